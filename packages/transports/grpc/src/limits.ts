@@ -3,14 +3,14 @@
 
 // Messages
 
-/** A larger message ends its stream with RESOURCE_EXHAUSTED. */
+/** The largest gRPC message. A larger one ends its stream with RESOURCE_EXHAUSTED. */
 export const messageBytesMax = 12_582_912;
-/** A larger unary request is rejected with INVALID_REQUEST before decoding. */
+/** The largest unary request. A larger one is rejected with INVALID_REQUEST before decoding. */
 export const adminRequestBytesMax = 1_048_576;
-/** Elements per repeated field of a request, including produce and fetch entries. */
+/** The most elements per repeated field of a request, including produce and fetch entries. */
 export const entriesMax = 1_000;
 
-/** Keys of one topic's configuration in one request. */
+/** The most keys of one topic's configuration in one request. */
 export const topicConfigEntriesMax = 100;
 
 // Produce
@@ -24,41 +24,47 @@ export const initialCreditBytes = 65_536;
 export const produceWindowBytesMax = 16_777_216;
 /** Pending requests per stream at which the server pauses reading. */
 export const produceInFlightMax = 1_024;
-/** Results per response message; the rest go in further messages. */
+/** The most results per produce response message; the rest go in further messages. */
 export const resultsPerResponseMax = 4_096;
-/** Used if a request's timeout is 0. Matches Kafka's request.timeout.ms. */
+/** The produce timeout for a request whose timeout is 0. Matches Kafka's request.timeout.ms. */
 export const produceTimeoutMsDefault = 30_000;
-/** Longer timeouts are clamped to this. */
+/** The longest produce timeout. Longer ones are clamped to this. */
 export const produceTimeoutMsMax = 300_000;
 
 // Fetch
 
-/** Pending requests per stream; one more ends the stream with RESOURCE_EXHAUSTED. */
+/** The most pending requests per fetch stream; one more ends the stream with RESOURCE_EXHAUSTED. */
 export const fetchInFlightMax = 100;
-/** Longer waits are clamped to this. */
+/** The longest wait of a fetch. Longer ones are clamped to this. */
 export const fetchWaitMsMax = 60_000;
-/** Batch bytes per response. An oversized first batch is returned whole. */
+/** The most batch bytes per fetch response. An oversized first batch is returned whole. */
 export const fetchBytesMax = 6_291_456;
-/** Replaces `fetchBytesMax` while `fetchUnsentBytesMax` is exceeded. */
+/** The most batch bytes per fetch response while the process's unsent responses exceed `fetchUnsentBytesMax`. */
 export const fetchBytesUnderPressureMax = 65_536;
-/** Streams of one process that may use runs. Each keeps up to `entriesMax` entries and results. */
+/**
+ * The most fetch streams of one process that may omit repeated entries (use runs). Each keeps up to `entriesMax`
+ * entries and results.
+ */
 export const fetchRunStreamsMax = 500;
-/** The client asks for runs in requests with at least this many entries. */
+/** The fewest entries in a fetch request for which the client asks to omit repeated ones (use runs). */
 export const fetchRunEntriesMin = 16;
 /** A stream's accumulated credit is clamped to this. */
 export const fetchCreditBytesMax = 1_073_741_824;
 
 // Consumer groups
 
-/** Topics that one group request names. */
+/** The most topics that one group request names. */
 export const groupTopicsMax = 10_000;
-/** Partitions that one group request names, over all of its topics. */
+/** The most partitions that one group request names, over all of its topics. */
 export const groupPartitionsMax = 100_000;
 /** Pending heartbeats of one stream; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
 export const heartbeatsPerStreamMax = 32_768;
 /** Pending heartbeats of all streams; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
 export const heartbeatsInProcessMax = 262_144;
-/** Encoded bytes of the pending heartbeats of all streams, with the same error. */
+/**
+ * The most encoded bytes of the pending heartbeats of all streams; further ones fail with
+ * THROTTLING_QUOTA_EXCEEDED.
+ */
 export const heartbeatBytesInProcessMax = 67_108_864;
 
 // Queues. Acquire also has the fetch limits on response size, pending requests and unsent bytes.
@@ -68,9 +74,9 @@ export const acquireWaitMsMax = 30_000;
 
 /** Acknowledgements and holds in progress on one subscription; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
 export const subscriptionRequestsMax = 300;
-/** The same for their size. */
+/** The most bytes of the acknowledgements and holds in progress on one job subscription. */
 export const subscriptionBytesMax = 12_582_912;
-/** With which a hold lists its jobs, three for each range. */
+/** The most numbers with which a hold request lists a worker's jobs, three for each range. */
 export const heldNumbersMax = 3_000_000;
 
 // Fair shares
@@ -85,7 +91,7 @@ export const quietStreamHeartbeatBytesMax = 65_536;
 
 // Unary calls
 
-/** Server-side deadline, after which the call ends with DEADLINE_EXCEEDED. */
+/** The server's deadline for a unary call, after which it ends with DEADLINE_EXCEEDED. */
 export const unaryCallMsMax = 60_000;
 
 // Logins and quotas
@@ -103,15 +109,15 @@ export const throttledFetchMsMax = 5_000;
 // Configurable connection and stream limits
 
 export interface GrpcLimits {
-  /** Connections with an open stream. Streams of further connections get RESOURCE_EXHAUSTED. */
+  /** The most connections with an open stream. Streams of further connections get RESOURCE_EXHAUSTED. */
   readonly connectionsMax: number;
   readonly streamsPerConnectionMax: number;
   /**
-   * A lower limit for produce and fetch streams. There is none by default: HTTP/2 cannot advertise it, so a
-   * pooling proxy would not open a second connection.
+   * The most produce and fetch streams per connection. There is no limit by default: HTTP/2 cannot advertise it,
+   * so a pooling proxy would not open a second connection.
    */
   readonly dataStreamsPerConnectionMax: number;
-  /** Streams of all connections. */
+  /** The most streams of all connections together. */
   readonly streamsMax: number;
   /** Total bytes of pending produce requests, above which streams over their share are throttled. */
   readonly producePoolBytesMax: number;
@@ -138,9 +144,15 @@ export const defaultGrpcLimits: GrpcLimits = {
 };
 
 export interface InputLimits {
-  /** Partly received messages of one listener. Above it, the streams whose messages began first end with UNAVAILABLE. */
+  /**
+   * The most bytes of partly received messages on one listener. Above it, the streams whose messages began first
+   * end with UNAVAILABLE.
+   */
   readonly partialMessageBytesMax: number;
-  /** Input in the paused streams of one listener. Above it, the streams that hold the most end with UNAVAILABLE. */
+  /**
+   * The most bytes of input in the paused streams of one listener. Above it, the streams that hold the most end
+   * with UNAVAILABLE.
+   */
   readonly pausedInputBytesMax: number;
 }
 
@@ -157,7 +169,7 @@ export const sweepIntervalMs = 10_000;
 
 // Client side
 
-/** Pending produce requests per stream. */
+/** The most produce requests that a client has pending per stream. */
 export const callerProduceInFlightMax = 512;
 /** How long past a request's timeout the client waits before it cancels the stream. */
 export const callerResponseGraceMs = 10_000;
@@ -177,8 +189,8 @@ export const fetchWindowBytesDefault = 16_777_216;
 // Between the nodes of a cluster
 
 /**
- * A larger message ends its stream with RESOURCE_EXHAUSTED. The next four limits keep messages
- * below it.
+ * The largest message between nodes. A larger one ends its stream with RESOURCE_EXHAUSTED. The next four limits
+ * keep messages below it.
  */
 export const peerMessageBytesMax = 16_777_216;
 /**
@@ -190,10 +202,10 @@ export const replicationMessageBytesMax = 12_582_912;
 export const replicationEntriesMax = 1_000;
 /** A leader's error message for a partition is truncated to this length. */
 export const replicationErrorCharactersMax = 1_000;
-/** Size of one Raft message, snapshot chunk, metadata update or coordination request. */
+/** The largest Raft message, snapshot chunk, metadata update or coordination request. */
 export const peerContentBytesMax = 16_711_680;
 
-/** Size of a controller request. It must fit the largest client request plus forwarding overhead. */
+/** The largest controller request. It must fit the largest client request plus forwarding overhead. */
 export const controllerRequestBytesMax = 2_097_152;
 
 /**
@@ -207,7 +219,7 @@ export const peerQuietMs = 750;
 export const handshakeMsMax = 10_000;
 /** How long a locally closed stream may take to flush and end before it is cancelled. */
 export const peerCloseMsMax = 30_000;
-/** Replaces `peerCloseMsMax` once the whole connection is closing. */
+/** How long a closed stream between nodes may take to flush, once its whole connection is closing. */
 export const peerDisconnectMsMax = 500;
 /** Timeout of a node's own calls to the controller and to other nodes. */
 export const controllerCallMsMax = 5_000;
@@ -220,7 +232,7 @@ export const forwardedCallsMax = 200;
 
 /** Limits of the cluster listener, independent of client traffic. */
 export interface PeerLimits {
-  /** Connections that have an open stream; each node has up to four. */
+  /** The most connections that have an open stream; each node has up to four. */
   readonly connectionsMax: number;
   readonly streamsPerConnectionMax: number;
 }

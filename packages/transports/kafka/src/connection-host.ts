@@ -21,7 +21,7 @@ export interface ConnectionHost<Connection> {
   /** Counts an authenticated connection, once. @returns false if `connectionsMax` is reached. */
   admit(connection: Connection): boolean;
   addUnsentBytes(change: number): void;
-  /** Calls `advance` again shortly. */
+  /** Calls the connection's `advance` again shortly. */
   retryLater(connection: Connection): void;
   /**
    * Lets one request at a time complete beyond the limit of the pool, so that partly
@@ -29,6 +29,6 @@ export interface ConnectionHost<Connection> {
    */
   beginOverdraft(): boolean;
   endOverdraft(): void;
-  /** The socket is closed and no request is left. May be called again. */
+  /** Forgets a connection whose socket is closed and that has no request left. Idempotent. */
   remove(connection: Connection): void;
 }

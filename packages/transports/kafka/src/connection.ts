@@ -23,14 +23,14 @@ interface Exchange {
   readonly upload: Upload;
   isProduce: boolean;
   isPipelined: boolean;
-  /** Set once `advance` has moved on from starting it. */
+  /** Whether `advance` has moved on from starting this request. */
   hasYielded: boolean;
   response: readonly Uint8Array[] | undefined;
   /** The leased chunks that the response refers to. */
   leased?: readonly Uint8Array[];
 }
 
-/** Requests started before other connections get a turn. */
+/** The most requests of one connection that are started before other connections get a turn. */
 const requestsPerTurnMax = 64;
 
 export class Connection implements TcpEvents {
@@ -40,7 +40,7 @@ export class Connection implements TcpEvents {
   readonly #throttle: ConnectionThrottle;
   readonly #receiver: RequestReceiver;
   readonly #closing = new AbortController();
-  /** In request order, until the response is written. */
+  /** The requests whose responses are not written yet, in request order. */
   readonly #inFlight: Exchange[] = [];
   #unsentBytes = 0;
   #pendingWrites = 0;
@@ -79,7 +79,7 @@ export class Connection implements TcpEvents {
     if (gate.isAuthenticated) host.admit(this);
   }
 
-  /** Of the latest request. */
+  /** The client id of the connection's latest request. */
   get clientId(): string {
     return this.#clientId ?? "";
   }
@@ -101,7 +101,10 @@ export class Connection implements TcpEvents {
     return this.#receiver.nextBuffer();
   }
 
-  /** Requests already received still run: an acks=0 producer closes right after its last write. */
+  /**
+   * Handles the socket's close. Requests already received still run: an acks=0 producer closes right after its
+   * last write.
+   */
   closed(): void {
     this.#isClosed = true;
     this.#abortWaits();
@@ -141,7 +144,7 @@ export class Connection implements TcpEvents {
     this.#fail("stalled", "a large request was waiting while others needed its memory");
   }
 
-  /** Call when the pool is full. */
+  /** Closes the connection if its request arrives too slowly to keep its memory. Call it when the pool is full. */
   dropSlowUpload(): void {
     // It would keep the other partly received requests from completing.
     if (this.#waiting.some(({ upload }) => upload === this.#receiver.overdrawn && upload.mustYield(this.#nowMs)))
@@ -228,7 +231,10 @@ export class Connection implements TcpEvents {
     });
   }
 
-  /** A request that needs the pool is nearly always a Produce, which must wait for its quota without memory. */
+  /**
+   * Whether a new request may reserve pool memory. Such a request is nearly always a Produce, which must wait for
+   * its quota without memory.
+   */
   #mayTakeMemory(): boolean {
     try {
       const { produceQuota } = this.#throttle.quotasOf(this.#login.session(), this.#clientId ?? "");

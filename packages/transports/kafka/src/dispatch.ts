@@ -14,7 +14,7 @@ import { encodeResponse, type RequestHeader, readRequest } from "./wire/frames.t
 import { ProtocolError } from "./wire/protocol-error.ts";
 import type { Reader } from "./wire/reader.ts";
 
-/** One per listener. */
+/** Decodes each request of a listener, runs its handler, and encodes the response. */
 export class Dispatcher {
   readonly #clock: Clock;
   /** Settles when the large requests that have begun so far are decoded. */
@@ -25,7 +25,7 @@ export class Dispatcher {
   }
 
   /**
-   * The handler starts synchronously, unless decoding takes more than one step.
+   * Serves one request. The handler starts synchronously, unless decoding takes more than one step.
    * @returns the response frame, or no chunks if the request has no response.
    */
   async dispatch(
@@ -75,7 +75,7 @@ export class Dispatcher {
   }
 }
 
-/** A bounded set of values, for logs and metric labels. */
+/** An API's name for logs and metric labels, from a bounded set of values. */
 export function apiName(apiKey: number): string {
   return handlers.get(apiKey)?.schema.name ?? "unknown";
 }

@@ -60,12 +60,15 @@ export class FetchSession {
   client: SessionClient;
   nextEpoch = 1;
   lastUsedMs = 0;
-  /** Set from `open` or `resume` until `release`, so that no other request changes the partitions. */
+  /**
+   * Whether a request is using the session, from `open` or `resume` until `release`. No other may then change its
+   * partitions.
+   */
   isBusy = true;
   /** The size that the cache has counted. */
   countedSize = 0;
   #size = 0;
-  /** By name or by id. A name is resolved at each fetch, so it follows a recreated topic. */
+  /** The session's topics, by name or by id. A name is resolved at each fetch, so it follows a recreated topic. */
   readonly #topics = new Map<string, CachedTopic>();
 
   constructor(id: number, client: SessionClient) {
@@ -73,7 +76,7 @@ export class FetchSession {
     this.client = client;
   }
 
-  /** Memory in units of one partition. */
+  /** The session's memory, in units of one partition. */
   get size(): number {
     return this.#size;
   }
@@ -127,7 +130,7 @@ export class FetchSession {
 export class FetchSessions {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #entropy: Entropy;
-  /** By id, least recently used first. */
+  /** The fetch sessions by id, least recently used first. */
   readonly #sessions = new Map<number, FetchSession>();
   readonly #usageByUser = new Map<string, Usage>();
   readonly #idsByConnection = new WeakMap<AbortSignal, readonly number[]>();
@@ -160,7 +163,8 @@ export class FetchSessions {
   }
 
   /**
-   * @param size the least that the session will hold.
+   * Opens a fetch session.
+   * @param size the least that it will hold.
    * @returns a busy, empty session; undefined if the cache is full.
    */
   open(client: SessionClient, size: number): FetchSession | undefined {
@@ -176,7 +180,10 @@ export class FetchSessions {
     return session;
   }
 
-  /** @returns the session, now busy, or the error for the response. Another user's session is not found. */
+  /**
+   * Continues a fetch session.
+   * @returns the session, now busy, or the error for the response. Another user's session is not found.
+   */
   resume(id: number, epoch: number, client: SessionClient): FetchSession | ErrorCode {
     const session = this.#sessions.get(id);
     if (session?.client.user !== client.user) return "FETCH_SESSION_ID_NOT_FOUND";
@@ -209,7 +216,7 @@ export class FetchSessions {
     return session.id;
   }
 
-  /** Does nothing if the session is unknown or belongs to another user. */
+  /** Closes a fetch session, unless it is unknown or belongs to another user. */
   close(id: number, user: string): void {
     const session = this.#sessions.get(id);
     if (session?.client.user === user) this.#remove(session);
@@ -228,7 +235,10 @@ export class FetchSessions {
       .sort((one, other) => one.lastUsedMs - other.lastUsedMs);
   }
 
-  /** Evicts only idle sessions. Otherwise more clients than fit would evict each other in turn. */
+  /**
+   * Makes space in the cache by evicting idle sessions. If others were evicted too, more clients than fit would
+   * evict each other in turn.
+   */
   #makeSpace(user: string, sessions: number, size: number): boolean {
     const idleSinceMs = this.#clock.monotonicMs() - fetchSessionIdleMs;
     for (const oldest of this.#sessions.values()) {
@@ -281,7 +291,7 @@ export class FetchSessions {
   }
 }
 
-/** The client chooses the name, so a long one counts for more. */
+/** The size that a topic counts as in a fetch session. The client chooses the name, so a long one counts for more. */
 function topicSize(key: string): number {
   return 2 + Math.floor(key.length / 64);
 }

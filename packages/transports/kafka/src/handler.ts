@@ -33,7 +33,10 @@ export interface ListenerServices {
   sendPressure(): number;
 }
 
-/** The client services check the session's permissions, and report this listener's broker addresses. */
+/**
+ * What a handler gets with each request. Its services check the session's permissions, and report this listener's
+ * broker addresses.
+ */
 export interface RequestContext
   extends ListenerServices,
     Omit<ClientServices, "schedules">,
@@ -43,7 +46,7 @@ export interface RequestContext
   readonly requestBytes: number;
   readonly connection: ConnectionAddresses;
   readonly throttle: Pick<ConnectionThrottle, "inheritDebt" | "charge" | "unmuted">;
-  /** One per connection. Aborts with a `ClusterError` when the connection closes or the broker stops. */
+  /** The connection's signal, which aborts with a `ClusterError` when the connection closes or the broker stops. */
   readonly signal: AbortSignal;
   /** Takes over one reference to each chunk, and releases it once the socket has the response. */
   releaseAfterResponse(chunks: readonly Uint8Array[]): void;
@@ -56,7 +59,7 @@ export interface Handler<Api extends ApiSchema = ApiSchema> {
   /** The advertised versions, if they differ from the schema's. */
   readonly versions?: VersionRange;
   /**
-   * Failures belong in the response: throwing closes the connection.
+   * Handles one request. Failures belong in the response: throwing closes the connection.
    * @returns undefined to send no response.
    */
   handle(request: Request<Api>, context: RequestContext): Promise<Response<Api> | undefined>;

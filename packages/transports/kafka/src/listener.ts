@@ -30,9 +30,9 @@ import { ShareSessions } from "./share-sessions.ts";
 
 /** One address to listen on. */
 export interface KafkaEndpoint {
-  /** `host:port`; port 0 picks a free one. */
+  /** The address to listen on, as `host:port`. Port 0 picks a free one. */
   readonly address: string;
-  /** Its services report the brokers' addresses in the same network. */
+  /** Logs this endpoint's clients in. Its services report the brokers' addresses in the same network. */
   readonly gatekeeper: Gatekeeper<ClientServices>;
   readonly tls?: ServerTls | undefined;
 }
@@ -48,12 +48,15 @@ export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | 
   readonly limits?: Partial<KafkaLimits>;
   readonly autoCreateTopics: () => boolean;
   readonly listsInternalTopics: () => boolean;
-  /** Connections are closed while this is false: a starting broker would report every topic as unknown. */
+  /**
+   * Whether the broker can serve clients. Connections are closed while it cannot, since a starting broker would
+   * report every topic as unknown.
+   */
   readonly isServing: () => boolean;
 }
 
 export interface KafkaListener {
-  /** One per endpoint, with the bound port. */
+  /** The bound address of each endpoint, with its real port. */
   readonly addresses: readonly string[];
   /** Closes the open connections, which makes their clients retry and refresh their metadata. */
   disconnectAll(): void;
@@ -61,14 +64,17 @@ export interface KafkaListener {
   drain(graceMs: number): Promise<void>;
 }
 
-/** A connection with its session, whose guarded API is most of it. */
+/** The estimated memory of a connection with its session, most of which is the session's permission-checking API. */
 const connectionBytes = { heap: 24_000, native: 4_000 };
 const deadlineCheckIntervalMs = 10_000;
 const memoryRetryMs = 5;
 const reclaimIntervalMs = 100;
 const ignoreEvents: TcpEvents = { data() {}, closed() {} };
 
-/** @throws if an address cannot be bound; nothing is left open then. */
+/**
+ * Starts the Kafka listener.
+ * @throws if an address cannot be bound; nothing is left open then.
+ */
 export async function serveKafka(options: KafkaListenerOptions): Promise<KafkaListener> {
   const server = new KafkaServer(options);
   try {
@@ -87,7 +93,7 @@ class KafkaServer implements KafkaListener {
   readonly #connections = new Set<Connection>();
   /** The connections that count against the limit. The gatekeeper bounds the others. */
   readonly #admitted = new Set<Connection>();
-  /** In order of arrival. */
+  /** The connections that wait for pool memory, in order of arrival. */
   readonly #waitingForMemory = new Set<Connection>();
   readonly #stopReclaiming: () => void;
   readonly #memory: MemoryGate | undefined;
@@ -255,7 +261,10 @@ class KafkaServer implements KafkaListener {
     });
   }
 
-  /** Polls, because another transport may be the one that frees memory. */
+  /**
+   * Retries a connection that waits for memory. It polls, because another transport may be the one that frees
+   * memory.
+   */
   #retryLater(connection: Connection): void {
     this.#waitingForMemory.add(connection);
     this.#retryTimer ??= this.#options.clock.setTimer(memoryRetryMs, () => {

@@ -22,11 +22,14 @@ export interface LoginStep {
 interface SaslExchange {
   readonly login: Login<ClientServices>;
   readonly mechanism: string;
-  /** After SaslHandshake v0, messages have a size prefix but no request header. */
+  /** Whether SASL messages have a size prefix but no request header, as after SaslHandshake v0. */
   readonly isRaw: boolean;
 }
 
-/** Java converts the lifetime to nanoseconds, which overflows for a token that never really expires. */
+/**
+ * The longest session lifetime that is reported. Java converts it to nanoseconds, which overflows for a token that
+ * never really expires.
+ */
 const lifetimeMsMax = 2 ** 31 - 1;
 
 export class ConnectionLogin {
@@ -35,7 +38,7 @@ export class ConnectionLogin {
   readonly #owner: LoginOwner;
   readonly #onEnded = () => this.#owner.fail((this.#session!.ended.reason as Error).message);
   #session: Session<ClientServices> | undefined;
-  /** Set from a handshake until the login is complete. */
+  /** The SASL exchange in progress, from a handshake until the login is complete. */
   #exchange: SaslExchange | undefined;
   /** The mechanism of a session that expires, and so may be renewed. */
   #renewableWith: string | undefined;
@@ -50,7 +53,7 @@ export class ConnectionLogin {
     return this.#gate.mechanisms;
   }
 
-  /** Also true without a login, if the client has a certificate or needs none. */
+  /** Whether the client may send requests. It may without a login if it has a certificate or needs none. */
   get isAuthenticated(): boolean {
     return this.#session !== undefined || this.#gate.isAuthenticated;
   }
@@ -76,14 +79,20 @@ export class ConnectionLogin {
     }
   }
 
-  /** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+  /**
+   * Checks that the connection's login has not expired.
+   * @throws {ClusterError} SASL_AUTHENTICATION_FAILED
+   */
   requireUnexpired(): void {
     const expiresMs = this.#session?.expiresMs;
     if (expiresMs === undefined || this.#clock.wallMs() < expiresMs) return;
     throw this.#reject(new ClusterError("SASL_AUTHENTICATION_FAILED", "the login has expired"));
   }
 
-  /** @throws {ClusterError} ILLEGAL_SASL_STATE or UNSUPPORTED_SASL_MECHANISM */
+  /**
+   * Starts a SASL exchange for a SaslHandshake request.
+   * @throws {ClusterError} ILLEGAL_SASL_STATE or UNSUPPORTED_SASL_MECHANISM
+   */
   handshake(mechanism: string, isRaw: boolean): void {
     try {
       if (this.#exchange !== undefined) throw illegalState("the client repeated SaslHandshake");

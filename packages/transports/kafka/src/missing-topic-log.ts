@@ -14,7 +14,7 @@ export class MissingTopicLog {
     this.#log = new ThrottledLogger({ clock, logger }, { intervalMs: windowMs, keysMax: topicsPerWindowMax });
   }
 
-  /** Writes at most one line a minute for each topic. */
+  /** Logs a client's use of a missing topic, at most once a minute for each topic. */
   write(topic: string, clientId: string, clientAddress: string): void {
     if (internalTopicNames.includes(topic)) return;
     const fields = {

@@ -10,17 +10,23 @@ import { encodeResponse, readRequest, readRequestHeader } from "./wire/frames.ts
 import { ProtocolError } from "./wire/protocol-error.ts";
 import { Reader } from "./wire/reader.ts";
 
-/** In total; the two requests are far smaller. */
+/** The most input that is read from a plaintext client of a TLS listener. Its two requests are far smaller. */
 const inputBytesMax = 2_048;
 const apiKeys = [ApiVersions, SaslHandshake].map(({ key, versions }) => ({
   apiKey: key,
   minVersion: versions.min,
   maxVersion: versions.max,
 }));
-/** Java quotes this list in its error. */
+/**
+ * The SASL mechanisms offered to a plaintext client, which carry the explanation because Java quotes this list in
+ * its error.
+ */
 const mechanisms = ["none, because this listener requires TLS"];
 
-/** The socket has no gate, and the TLS handshake's deadline closes it. */
+/**
+ * Tells a plaintext client that the listener requires TLS. The socket has no login, and the TLS handshake's
+ * deadline closes it.
+ */
 export function rejectPlaintext(socket: TcpSocket): TcpEvents {
   const input = new FrameBuffer();
   let receivedBytes = 0;

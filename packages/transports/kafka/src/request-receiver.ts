@@ -11,11 +11,11 @@ import { FrameBuffer } from "./wire/frame-buffer.ts";
 type ReceiverHost = Pick<ConnectionHost<unknown>, "services" | "pool" | "beginOverdraft" | "endOverdraft">;
 
 export interface ReceiverOwner {
-  /** The client sent an invalid request size. */
+  /** Closes the connection, because the client has sent an invalid request size. */
   fail(cause: string): void;
   /** Whether a new request may reserve pool memory now. */
   mayTakeMemory(): boolean;
-  /** The pool is full, so `nextFrame` must be called again shortly. */
+  /** Asks for `nextFrame` to be called again shortly, because the pool is full. */
   retryLater(): void;
 }
 
@@ -50,7 +50,7 @@ export class RequestReceiver {
     return this.#input.hasBacklog;
   }
 
-  /** See `FrameBuffer.heldBytes`. */
+  /** The memory that the received bytes hold, including the whole of a frame that is being assembled. */
   get bufferedBytes(): number {
     return this.#input.heldBytes;
   }
@@ -65,7 +65,7 @@ export class RequestReceiver {
     this.#input.push(chunk);
   }
 
-  /** See `TcpEvents.nextBuffer`. */
+  /** The buffer into which the socket should read next, if any. See `TcpEvents.nextBuffer`. */
   nextBuffer(): Uint8Array | undefined {
     return this.#input.nextBuffer();
   }
@@ -103,7 +103,7 @@ export class RequestReceiver {
     this.#host.endOverdraft();
   }
 
-  /** See `MemoryShare.rest`. */
+  /** Tells the memory pool that the connection is idle. See `MemoryShare.rest`. */
   rest(): void {
     this.#memory.rest();
   }

@@ -4,10 +4,10 @@ import { unauthenticatedBytesMax } from "@varve/security";
 import { requestBytesMax } from "./limits.ts";
 import type { ConnectionLogin } from "./login.ts";
 
-/** API key, version, correlation id and a null client id. */
+/** The size of the smallest request: API key, version, correlation id and a null client id. */
 const requestBytesMin = 10;
 
-/** Undefined if a request may have this size. */
+/** Says why a request may not have this size, or returns undefined if it may. */
 export function requestSizeProblem(
   size: number,
   { isAuthenticated, expectsRawMessage }: ConnectionLogin,

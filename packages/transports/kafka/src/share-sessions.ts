@@ -18,7 +18,7 @@ export interface ShareMember {
 }
 
 export interface ShareSession extends ShareMember {
-  /** By partition key. */
+  /** The partitions that the share session fetches, by partition key. */
   readonly partitions: ReadonlyMap<string, PartitionId>;
   /** The lock duration of the latest jobs; 0 before the first. */
   lockMs: number;
@@ -32,7 +32,7 @@ interface Entry extends ShareSession {
   lastUsedMs: number;
 }
 
-/** The session epochs that open and close a session. */
+/** The epoch of a request that opens a share session. */
 export const openingEpoch = 0;
 export const closingEpoch = -1;
 const heapBytesOf = { session: 1_500, partition: 200 };
@@ -55,9 +55,10 @@ export class ShareSessions {
   }
 
   /**
-   * Replaces an earlier session of the member, which keeps its jobs.
+   * Opens a share session. It replaces an earlier one of the member, which keeps its jobs.
    * @param releaseJobs called when the session ends.
-   * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED; GROUP_AUTHORIZATION_FAILED if another user has the member id.
+   * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED; GROUP_AUTHORIZATION_FAILED if another user has the member
+   * id.
    */
   open(member: ShareMember, connectionClosed: AbortSignal, releaseJobs: () => void): ShareSession {
     connectionClosed.throwIfAborted();
@@ -107,7 +108,7 @@ export class ShareSessions {
   }
 
   /**
-   * For a session that was just opened or resumed.
+   * Adds and removes the partitions of a session that was just opened or resumed.
    * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED, after closing the session, if no other is larger.
    */
   changePartitions(session: ShareSession, added: readonly PartitionId[], forgotten: readonly PartitionId[]): void {
@@ -133,7 +134,7 @@ export class ShareSessions {
     }
   }
 
-  /** Does nothing if the session has ended or was replaced. */
+  /** Closes a share session, unless it has ended or was replaced. */
   close(session: ShareSession): void {
     const entry = this.#entries.get(keyOf(session));
     if (entry === session) entry.end();
@@ -164,7 +165,10 @@ export class ShareSessions {
   }
 }
 
-/** A group id has no control characters. */
+/**
+ * Joins a member's group id and member id into a key, which is unambiguous since a group id has no control
+ * characters.
+ */
 function keyOf({ groupId, memberId }: ShareMember): string {
   return `${groupId}\n${memberId}`;
 }

@@ -54,7 +54,7 @@ export async function forEachInSteps<Item>(
   }
 }
 
-/** Without duplicates, in order of first occurrence. */
+/** Returns the items without duplicates, in order of first occurrence, and yields to the event loop between steps. */
 export async function distinctInSteps<Item>(clock: Clock, items: Iterable<Item>): Promise<Set<Item>> {
   const distinct = new Set<Item>();
   await forEachInSteps(clock, items, (item) => distinct.add(item));

@@ -26,7 +26,10 @@ export class ConnectionThrottle {
     return this.#timer !== undefined;
   }
 
-  /** The same objects for as long as the connection keeps its login and client id, as `inheritDebt` needs. */
+  /**
+   * Returns the connection's quotas. They are the same objects for as long as it keeps its login and client id, as
+   * `inheritDebt` needs.
+   */
   quotasOf(session: Session<unknown>, clientId: string): RateQuotas {
     if (this.#last?.session !== session || this.#last.clientId !== clientId)
       this.#last = { session, clientId, quotas: session.quotasOf(clientId) };
@@ -43,14 +46,17 @@ export class ConnectionThrottle {
     return this.#mute(quota);
   }
 
-  /** @returns the throttle time in ms. */
+  /**
+   * Charges bytes to a quota, and mutes the connection if it is exceeded.
+   * @returns the throttle time in ms.
+   */
   charge(quota: RateQuota, bytes: number): number {
     if (quota.bytesPerSecond === Number.POSITIVE_INFINITY) return 0;
     quota.charge(bytes);
     return this.#mute(quota);
   }
 
-  /** For one caller at a time. */
+  /** Resolves once the connection is no longer muted. Only one caller may wait at a time. */
   async unmuted(): Promise<void> {
     if (this.isMuted) await new Promise<void>((resolve) => (this.#wake = resolve));
   }

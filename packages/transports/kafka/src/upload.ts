@@ -3,12 +3,15 @@
 import type { MemoryPool } from "@varve/runtime";
 import { contendedStallMsMax, contendedUploadMsMax, stallMsMax, transferBytesPerMsMin } from "./limits.ts";
 
-/** Each step copies the request so far, so a larger factor copies less and reserves more. */
+/**
+ * The factor by which an arriving request's buffer grows. Each step copies the request so far, so a larger factor
+ * copies less and reserves more.
+ */
 const growthFactor = 4;
 
 export class Upload {
   readonly sizeBytes: number;
-  /** The size of its buffer. */
+  /** The size of the buffer for the arriving request. */
   capacityBytes = 0;
   pooledBytes = 0;
   #deadlineMs = 0;
@@ -28,7 +31,7 @@ export class Upload {
     return isPlentiful ? this.sizeBytes : Math.min(this.sizeBytes, arrivedBytes * growthFactor);
   }
 
-  /** Only bytes that arrive extend the deadlines. */
+  /** Records that bytes have arrived, which extends the request's deadlines. */
   received(bytes: number, nowMs: number): void {
     const contendedMs = (contendedUploadMsMax * bytes) / Math.max(1, this.pooledBytes);
     this.#deadlineMs = Math.min(this.#deadlineMs + bytes / transferBytesPerMsMin, nowMs + stallMsMax);
@@ -38,7 +41,7 @@ export class Upload {
     );
   }
 
-  /** For the time in which the broker, not the client, holds up the request. */
+  /** Restarts the request's deadlines, while the broker and not the client holds it up. */
   restartDeadlines(nowMs: number): void {
     this.#deadlineMs = nowMs + stallMsMax;
     this.#contendedDeadlineMs = nowMs + contendedStallMsMax;
@@ -48,7 +51,7 @@ export class Upload {
     return nowMs > this.#deadlineMs;
   }
 
-  /** Whether it arrives too slowly to keep memory that another request needs. */
+  /** Whether the request arrives too slowly to keep memory that another request needs. */
   mustYield(nowMs: number): boolean {
     return this.pooledBytes > 0 && nowMs > this.#contendedDeadlineMs;
   }

@@ -8,14 +8,14 @@ export interface Occupant {
   readonly hasAuthenticated: boolean;
   readonly isHeld: boolean;
   readonly isClosed: boolean;
-  /** Unless it is a guest, it must call `remove`. */
+  /** Closes the connection at once. It must then call `remove`, unless another server serves it. */
   abort(reason: CloseReason): void;
 }
 
 const outOfMemory: CloseReason = { kind: "overloaded", message: "the node has no memory for another connection" };
 
 export class Capacity<Member extends Occupant> {
-  /** Oldest first. A closed connection stays until its socket has closed. */
+  /** The listener's connections, oldest first. A closed one stays until its socket has closed. */
   readonly connections: Set<Member> = new Set();
   /** Why the latest socket found no free place. */
   reason: CloseReason;
@@ -23,14 +23,17 @@ export class Capacity<Member extends Occupant> {
   readonly #lacksMemory: (() => boolean) | undefined;
   readonly #connectionsMax: number;
   readonly #onFull: (() => void) | undefined;
-  /** Over the limit, and being told so. */
+  /** The connections that are over the limit, and are being told so. */
   readonly #rejected = new Set<Occupant>();
   /** Connections that another server serves. */
   readonly #guests = new Set<Occupant>();
-  /** Oldest first. Some have logged in since. */
+  /** The connections that a newcomer may evict, oldest first. Some have logged in since. */
   readonly #evictable = new Set<Occupant>();
 
-  /** @param onFull told of each socket that finds no place. */
+  /**
+   * Creates the limit on a node's gateway connections.
+   * @param onFull told of each socket that finds no place.
+   */
   constructor(connectionsMax: number, onFull?: () => void, lacksMemory?: () => boolean) {
     this.#lacksMemory = lacksMemory;
     this.#onFull = onFull;
@@ -58,14 +61,20 @@ export class Capacity<Member extends Occupant> {
     else if (!connection.hasAuthenticated) this.#evictable.add(connection);
   }
 
-  /** @returns false if it was removed before. */
+  /**
+   * Frees a connection's place.
+   * @returns false if it was removed before.
+   */
   remove(connection: Member): boolean {
     this.#rejected.delete(connection);
     this.#evictable.delete(connection);
     return this.connections.delete(connection);
   }
 
-  /** @returns what frees the guest's place, or undefined if there is none. */
+  /**
+   * Counts a connection that another server serves.
+   * @returns a function that frees its place, or undefined if there is none.
+   */
   addGuest(guest: Occupant): (() => void) | undefined {
     if (this.admit() !== "accept") return undefined;
     const remove = () => {

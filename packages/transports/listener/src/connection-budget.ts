@@ -2,7 +2,10 @@
 
 import { ConnectionShares, type MemoryGate, type StateMemory } from "@varve/runtime";
 
-/** An idle connection with its session. A protocol that takes much more counts the rest itself. */
+/**
+ * The estimated memory of an idle connection with its session. A protocol that takes much more counts the rest
+ * itself.
+ */
 const connectionBytes = { heap: 9_000, native: 4_000 };
 
 export class ConnectionBudget<Connection> extends ConnectionShares<Connection> {

@@ -15,7 +15,7 @@ type InputServices = Pick<ConnectionServices<unknown>, "frameMemory" | "inputMem
 type InputOwner = ConnectionOwner & FrameOwner & Pick<Connection, "isHeld" | "isClosed">;
 
 export class ConnectionInput {
-  /** Applies after a login. */
+  /** The largest frame that the client may send after a login. */
   frameBytesMax: number = unauthenticatedBytesMax;
   /** The least size of the incomplete frame, if the handler has reported one. */
   expectedBytes = 0;
@@ -49,7 +49,8 @@ export class ConnectionInput {
   }
 
   /**
-   * @returns how many bytes the handler took.
+   * Passes the waiting input to the handler.
+   * @returns how many bytes it took.
    * @throws {FrameError} if the incomplete frame is too large; as the handler.
    */
   passTo(handler: ConnectionHandler | undefined): number {
@@ -67,7 +68,10 @@ export class ConnectionInput {
     return handled;
   }
 
-  /** Input that waits for the node is not counted after a login: backpressure must not close a client. */
+  /**
+   * Updates the memory that this input counts as. After a login, input that waits for the node is not counted:
+   * backpressure must not close a client.
+   */
   countMemory(): void {
     const isPooled = this.#reservedBytes > 0 && !this.isWaitingForMemory;
     const isBacklog = (this.#owner.isHeld || this.hasFrames) && this.#login.hasAuthenticated;

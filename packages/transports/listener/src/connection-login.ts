@@ -14,7 +14,7 @@ export class ConnectionLogin {
   readonly #services: ConnectionServices<never>;
   readonly #owner: ConnectionOwner;
   #gate: Gate<unknown>;
-  /** Pending during a TLS upgrade, whose certificate a login may need. */
+  /** Resolves when a TLS upgrade in progress ends, since a login may need its certificate. */
   #upgrade: PromiseWithResolvers<void> | undefined;
   #needsCredentials: boolean;
   #isClosed = false;
@@ -30,7 +30,7 @@ export class ConnectionLogin {
     return this.#gate.isAuthenticated;
   }
 
-  /** Stays true after the session has ended. */
+  /** Whether the connection has ever been authenticated. It stays true after the session has ended. */
   get hasAuthenticated(): boolean {
     return !this.#needsCredentials || this.session !== undefined;
   }
@@ -56,7 +56,10 @@ export class ConnectionLogin {
     this.#upgrade = undefined;
   }
 
-  /** @param admit throws to reject a user whose credentials are valid. */
+  /**
+   * Logs the connection in.
+   * @param admit throws to reject a user whose credentials are valid.
+   */
   async login(credentials: Credentials, admit: (user: string) => void): Promise<Session<unknown>> {
     if (this.#upgrade !== undefined) await this.#upgrade.promise;
     if (this.#services.unavailable() !== undefined) await this.#waitUntilAvailable();
@@ -96,7 +99,10 @@ export class ConnectionLogin {
     }
   }
 
-  /** A new cluster reaches its feature level just after its last node is ready. */
+  /**
+   * Waits briefly until the node can serve the protocol. A new cluster reaches its feature level just after its
+   * last node is ready.
+   */
   async #waitUntilAvailable(): Promise<void> {
     const { clock, unavailable } = this.#services;
     for (let waitedMs = 0; ; waitedMs += unavailablePollMs) {

@@ -44,7 +44,10 @@ export class ConnectionScheduler {
     if (this.#advancing.length + this.#flushing.length > 0) this.#schedule();
   };
 
-  /** @returns those that did not get their turn, and those that were added meanwhile. */
+  /**
+   * Visits queued connections for one time slice.
+   * @returns those that did not get their turn, and those that were added meanwhile.
+   */
   #step(queue: ScheduledConnection[], visit: (connection: ScheduledConnection) => void): ScheduledConnection[] {
     const count = queue.length;
     if (count === 0) return queue;

@@ -35,13 +35,13 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
   readonly #input: ConnectionInput;
   readonly #output: OutputQueue;
   readonly #login: ConnectionLogin;
-  /** Undefined once it has been told of the close. */
+  /** The protocol's handler. Undefined once it has been told of the close. */
   #handler: ConnectionHandler | undefined;
-  /** "failing" lasts while the handler sends its last error. */
+  /** The connection's state. "failing" lasts while the handler sends its last error. */
   #state: "open" | "failing" | "closed" = "open";
-  /** "finishing" means that the handler knows that no more input follows. */
+  /** Whether the client still sends. "finishing" means that the handler knows that no more input follows. */
   #peer: "sending" | "ended" | "finishing" = "sending";
-  /** Set by `failSoon`. */
+  /** The reason with which the connection fails in its next turn. Set by `failSoon`. */
   #failure: CloseReason | undefined;
   #isSocketClosed = false;
   #isPaused = false;
@@ -51,7 +51,7 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
   #bytesSinceYield = 0;
   #idleTimeoutMs = 0;
   #isHandshake = false;
-  /** The latest input, start or end of a hold, or close. Every deadline counts from it. */
+  /** The time of the latest input, start or end of a hold, or close. Every deadline counts from it. */
   #activeMs: number;
 
   constructor(services: ConnectionServices<HostedConnection>, socket: HostSocket, options: ConnectionOptions) {
@@ -328,7 +328,7 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     else this.#socket.resume();
   }
 
-  /** The peer sends no more. Closes once the handler has had all of its input. */
+  /** Handles the end of the peer's input. Closes once the handler has had all of it. */
   #handleEnd(): void {
     const mayHaveFrames = this.isHeld ? this.#input.length > 0 : this.#input.hasFrames;
     if (mayHaveFrames) return;
@@ -356,7 +356,7 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     else this.#socket.end({ waitsForPeer: true });
   }
 
-  /** Idempotent. */
+  /** Completes the close of the connection. Idempotent. */
   #finish(): void {
     const handler = this.#handler;
     this.#handler = undefined;
@@ -387,7 +387,10 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
   }
 }
 
-/** Rethrows an `InvariantError`, which may concern state that other connections share. */
+/**
+ * Converts a thrown value to an error. Rethrows an `InvariantError`, which may concern state that other
+ * connections share.
+ */
 function errorOf(thrown: unknown): Error {
   if (thrown instanceof InvariantError) throw thrown;
   return thrown instanceof Error ? thrown : new Error(String(thrown));

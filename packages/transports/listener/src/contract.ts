@@ -2,16 +2,16 @@
 
 import type { RequestSignature, Session } from "@varve/security";
 
-/** One protocol on one node. */
+/** The server of one protocol on one node, which handles the connections that the listener accepts. */
 export interface ProtocolServer {
   /**
-   * "first" shakes hands before any byte of the protocol. "upgrade" starts in plaintext, and the
+   * When TLS starts. "first" shakes hands before any byte of the protocol. "upgrade" starts in plaintext, and the
    * handler calls `startTls`. "none" is for a protocol without TLS.
    */
   readonly tls: "first" | "upgrade" | "none";
   /**
-   * Over WebSocket, each `send` is one message, which is text if it is valid UTF-8, and clients may send
-   * text. Otherwise all messages are binary, and end anywhere.
+   * Whether each `send` over WebSocket is one message, which is text if it is valid UTF-8, and clients may send
+   * text. If not, all messages are binary, and end anywhere.
    */
   readonly hasTextFrames?: boolean;
   /** Called once for each listener, with the address that it has bound. */
@@ -23,7 +23,7 @@ export interface ProtocolServer {
 
 export type Credentials =
   | { readonly kind: "password"; readonly user: string; readonly password: string }
-  /** A JWT. */
+  /** A login with a JWT. */
   | { readonly kind: "token"; readonly token: string }
   /** One request's SigV4 signature. Log in for each request; see `Gate.signatureSession`. */
   | ({ readonly kind: "signature" } & RequestSignature)
@@ -41,9 +41,9 @@ export interface CloseReason {
     | "overloaded" // too many connections, or no memory
     | "shutdown"
     | "internal"; // the handler threw another error
-  /** May be sent to the client. */
+  /** A description of the reason, which may be sent to the client. */
   readonly message: string;
-  /** With "shutdown": the node keeps running, but has lost touch with its cluster. */
+  /** Set with the kind "shutdown" if the node keeps running, but has lost touch with its cluster. */
   readonly isUnavailable?: true;
 }
 
@@ -71,9 +71,9 @@ export interface ConnectionHandler {
    * @throws {FrameError} to close the connection.
    */
   receive(bytes: Uint8Array): number;
-  /** The socket has read `chunk`, also during a hold. `waitingBytes` is all unhandled input. */
+  /** Called when the socket has read `chunk`, even while `receive` is paused. `waitingBytes` is all unhandled input. */
   arrived?(chunk: Uint8Array, waitingBytes: number): void;
-  /** `send` returned false, and the client has caught up since. */
+  /** Called when the client has caught up, after `send` returned false. */
   writable?(): void;
   /**
    * The client has shut down its sending side, as `nc` does, and `receive` has had all its bytes. Send the
@@ -90,43 +90,43 @@ export interface ConnectionHandler {
 
 /** A TCP, TLS or WebSocket connection. */
 export interface Connection {
-  /** Unique in this process, from 1. */
+  /** The connection's id, which is unique in this process and counts from 1. */
   readonly id: number;
   readonly remoteAddress: string;
   readonly isTls: boolean;
   /** The server name that the client sent in its TLS handshake (SNI). */
   readonly serverName: string | undefined;
-  /** Of the protocol's listener through which it came. Empty for the main one. */
+  /** The name of the protocol's listener through which the connection came. Empty for the main one. */
   readonly listenerName: string;
   /** Whether an "upgrade" protocol can call `startTls`, and whether it must before a login. */
   readonly tlsOffer: "none" | "optional" | "required";
-  /** `login` with no credentials would fail. */
+  /** Whether `login` with no credentials would fail. */
   readonly needsCredentials: boolean;
-  /** It needs no credentials, or a login has succeeded. */
+  /** Whether the connection needs no credentials, or a login has succeeded. */
   readonly hasAuthenticated: boolean;
   readonly isClosed: boolean;
   /** Output that the kernel has not taken yet. It also drops to 0 when a write fails, just before the close. */
   readonly queuedBytes: number;
-  /** `receive` is paused. */
+  /** Whether `receive` is paused by `hold`. */
   readonly isHeld: boolean;
-  /** The socket is not being read, so input may wait in the kernel. */
+  /** Whether the socket is not being read, so that input may wait in the kernel. */
   readonly isPaused: boolean;
-  /** For connection listings and log lines. */
+  /** What the protocol reports about this connection, for connection listings and log lines. */
   readonly labels: { clientId: string; subscriptions: number; reader?: { lag(): number } };
   /**
-   * With `access.control=off` any credentials pass. A later login replaces the earlier one.
+   * Logs the client in. With `access.control=off` any credentials pass. A later login replaces the earlier one.
    * @throws {ClusterError} with a message for the client; the failure is already audited and delayed.
    * BROKER_NOT_AVAILABLE means that the cluster cannot serve the protocol yet, and the client should retry.
    */
   login(credentials: Credentials): Promise<Session<unknown>>;
   /**
-   * Calls to `send` so far leave in plaintext. All later bytes are encrypted, unless TLS is optional and the
-   * client declines. With a `tlsOffer`, call it once: no input arrives before it.
+   * Upgrades the connection to TLS. Calls to `send` so far leave in plaintext. All later bytes are encrypted,
+   * unless TLS is optional and the client declines. With a `tlsOffer`, call it once: no input arrives before it.
    */
   startTls(): void;
   /**
-   * Call it from `receive` with the least size of the incomplete frame, as soon as a length field is read. The
-   * host checks it, reserves the memory, and calls `receive` only when that much has arrived.
+   * Announces the least size of the incomplete frame. Call it from `receive` as soon as a length field is read.
+   * The host checks it, reserves the memory, and calls `receive` only when that much has arrived.
    */
   expect(frameBytes: number): void;
   /** Sets the largest frame after a login. Before one, the limit is `unauthenticatedBytesMax`. */

@@ -4,7 +4,10 @@ import type { Credentials } from "./contract.ts";
 
 const jwt = /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/;
 
-/** Many clients send no password without a user name, so a JWT comes with any name. */
+/**
+ * Treats a secret as a JWT or as a password. Many clients send no password without a user name, so a JWT comes
+ * with any name.
+ */
 export function passwordOrToken(user: string, secret: string): Credentials {
   return user === "" || jwt.test(secret)
     ? { kind: "token", token: secret }

@@ -14,9 +14,9 @@ import {
 export interface FrameOwner {
   /** How long the peer has sent nothing although it could. */
   silentMs(nowMs: number): number;
-  /** A `reserve` that returned false has been granted. */
+  /** Called when a `reserve` that returned false has been granted. */
   memoryGranted(): void;
-  /** Must call `release`. */
+  /** Closes the connection, which must then call `release`. */
   fail(reason: CloseReason): void;
 }
 
@@ -26,17 +26,23 @@ interface Reservation {
   sinceMs: number;
 }
 
-/** Waiters poll, because another transport may be the one that frees memory. */
+/**
+ * How often connections that wait for memory retry. They poll, because another transport may be the one that frees
+ * it.
+ */
 const retryMs = 5;
 
-/** Without it, a byte now and then would keep the memory for good, and shrink the shares of other clients. */
+/**
+ * The time limit for a frame of this size to arrive. Without it, a byte now and then would keep the memory for
+ * good, and shrink the shares of other clients.
+ */
 const uploadMsMax = (bytes: number): number => stallMsMax + bytes / transferBytesPerMsMin;
 
 export class FrameMemory {
   readonly #clock: Clock;
   readonly #pool: MemoryPool;
   readonly #reservations = new Map<FrameOwner, Reservation>();
-  /** In order of arrival. */
+  /** The connections that wait for memory, in order of arrival. */
   readonly #waiting = new Map<FrameOwner, Reservation>();
   readonly #stopWatching: () => void;
   #heldBytes = 0;

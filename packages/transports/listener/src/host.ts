@@ -35,7 +35,7 @@ export interface ConnectionHostOptions extends Pick<Ports, "clock" | "logger" | 
   readonly pool: MemoryPool;
   readonly gatekeeper: Gatekeeper<unknown>;
   readonly tls?: ServerTls | undefined;
-  /** For all protocols together. */
+  /** The most connections of all protocols together. */
   readonly connectionsMax: number;
   /** Told of each socket that is rejected because of `connectionsMax`. */
   readonly onFull?: (() => void) | undefined;
@@ -49,9 +49,12 @@ type Services = ConnectionServices<HostedConnection>;
 
 const ignoreEvents: TcpEvents = { data() {}, closed() {} };
 const shutdown: CloseReason = { kind: "shutdown", message: "the node is shutting down" };
-/** Of the grace period. The rest is for storing the state of the closed connections. */
+/**
+ * The fraction of a shutdown's grace period in which connections finish. The rest is for storing the state of the
+ * closed ones.
+ */
 const connectionsGraceShare = 0.5;
-/** Of the limit on all output. */
+/** The fraction of the limit on all output down to which slow readers are closed, once it is exceeded. */
 const shedToShare = 0.95;
 
 export class ConnectionHost {
@@ -200,8 +203,9 @@ export class ConnectionHost {
   }
 
   /**
-   * A fleet connects all at once, and small devices take seconds for a handshake. A socket that is not yet a
-   * connection holds a file descriptor too, so the listeners share the free capacity.
+   * The most pending TLS handshakes of a listener. A fleet connects all at once, and small devices take seconds
+   * for a handshake. A socket that is not yet a connection holds a file descriptor too, so the listeners share the
+   * free capacity.
    */
   #handshakesMax(isUpgrade: boolean): number {
     if (isUpgrade) return waitingGatewayLoginsMax;

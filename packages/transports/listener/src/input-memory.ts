@@ -12,7 +12,7 @@ const overloaded: CloseReason = { kind: "overloaded", message: "the node has no 
 
 export class InputMemory {
   readonly #bytes: Allowance;
-  /** The one that has made no progress for longest is first. */
+  /** The bytes of input that each connection holds. The one that has made no progress for longest is first. */
   readonly #holders = new Map<InputOwner, number>();
 
   constructor(bytes: Allowance) {

@@ -1,8 +1,11 @@
 // Limits of the connection host. docs/reference/limits.md lists those that a user can reach.
 
-/** A larger incomplete frame needs memory from the node's pool. */
+/** The largest incomplete frame that needs no memory from the node's pool. */
 export const unpooledFrameBytesMax = 65_536;
-/** Smaller ones, and input before a login, of all connections. The oldest are closed beyond it. */
+/**
+ * The limit on all connections' small incomplete frames and input before a login. The oldest holders are closed
+ * beyond it.
+ */
 export const nodeInputBytesMax = 268_435_456;
 /** The part of the pool that incomplete frames may hold. Publishing them needs the rest. */
 export const framePoolShareMax = 0.5;
@@ -15,7 +18,7 @@ export const largeReadBytes = 524_288;
 
 /** A frame that holds pool memory may stall this long. */
 export const stallMsMax = 60_000;
-/** Replaces `stallMsMax` for a frame while others wait for memory. */
+/** How long a frame that holds pool memory may stall while others wait for memory. */
 export const contendedStallMsMax = 2_000;
 /** While others wait for memory, a frame must be complete within this time. */
 export const contendedUploadMsMax = 20_000;
@@ -29,14 +32,14 @@ export const transferBytesPerMsMin = 25;
 export const outputStallMsMax = 3_600_000;
 /** `send` returns false above this much queued output. */
 export const behindBytes = 1_048_576;
-/** The same while the output of all connections takes over half of its limit. */
+/** The queued output above which `send` returns false, while all connections' output takes over half of its limit. */
 export const contendedBehindBytes = 16_384;
 /** A connection with more queued output is closed. Source: Redis's client-output-buffer-limit for Pub/Sub. */
 export const connectionOutputBytesMax = 33_554_432;
 /** Memory for the queued output of all connections. The slowest readers are closed beyond it. */
 export const nodeOutputBytesMax = 268_435_456;
 
-/** A hold hides whether the peer is still there, so it may last only this long. */
+/** The longest that a connection's input may be paused, since a pause hides whether the peer is still there. */
 export const holdMsMax = 600_000;
 /** After the peer has closed, its remaining input may wait this long for the handler. */
 export const endedInputMsMax = 30_000;
@@ -44,7 +47,7 @@ export const endedInputMsMax = 30_000;
 export const lingerMs = 2_000;
 /** A login waits this long for a node that cannot serve yet. */
 export const unavailableWaitMsMax = 5_000;
-/** Connections over the limit that are being told so. Further ones are reset. */
+/** The most connections over the limit that are being told so. Further ones are reset. */
 export const rejectedConnectionsMax = 100;
 /** TLS handshakes that a listener keeps pending even without free capacity. One more closes the oldest. */
 export const pendingHandshakesMin = 50;
@@ -52,5 +55,5 @@ export const pendingHandshakesMin = 50;
 export const webSocketPingMs = 25_000;
 /** Deadlines are checked this often. */
 export const deadlineCheckMs = 500;
-/** Log lines about closed connections, per protocol and reason. Further ones are only counted. */
+/** The most log lines per minute about closed connections, per protocol and reason. Further ones are only counted. */
 export const logLinesPerMinute = 20;

@@ -4,7 +4,10 @@ import type { ProtocolName } from "@varve/model";
 import type { Metrics } from "@varve/runtime";
 import type { ProtocolTotals } from "./services.ts";
 
-/** @returns a function that counts a connection that the node closed. */
+/**
+ * Registers the listener's metrics.
+ * @returns a function that counts a connection that the node closed.
+ */
 export function hostMetrics(
   metrics: Metrics,
   protocols: ReadonlyMap<ProtocolName, { readonly totals: ProtocolTotals }>,

@@ -3,7 +3,7 @@
 import { Allowance, releaseAll, slabs } from "@varve/runtime";
 import { nodeOutputBytesMax } from "./limits.ts";
 
-/** Larger frames are written without a copy. */
+/** The largest frame that is copied into a joined write. Larger ones are written without a copy. */
 const copiedFrameBytesMax = 8_192;
 /** Small writes of all connections are cut from blocks of this size, which saves an allocation each. */
 const blockBytes = 65_536;
@@ -12,7 +12,7 @@ export const writeOverheadBytes = 256;
 
 export class OutputMemory {
   readonly #bytes: Allowance;
-  /** A buffer that many connections send counts once. */
+  /** How many queued writes refer to each buffer, so that one which many connections send counts once. */
   readonly #references = new Map<ArrayBufferLike, number>();
   #block = new Uint8Array(0);
   #blockUsed = 0;
@@ -25,7 +25,7 @@ export class OutputMemory {
     this.#bytes = bytes;
   }
 
-  /** Above this, the host closes the slowest readers. */
+  /** The limit on all queued output, above which the host closes the slowest readers. */
   get bytesMax(): number {
     return this.#bytes.max;
   }
@@ -35,8 +35,9 @@ export class OutputMemory {
   }
 
   /**
-   * Subscribers that get the same frames share the result. Pass it to `release` once it is written.
-   * @param isBacklogged the write will wait, so it must not pin a shared block.
+   * Joins frames into the chunks of one write. Subscribers that get the same frames share the result. Pass it to
+   * `release` once it is written.
+   * @param isBacklogged whether the write will wait, and so must not pin a shared block.
    */
   join(frames: readonly Uint8Array[], isBacklogged: boolean): readonly Uint8Array[] {
     if (!isBacklogged && !isSameList(frames, this.#lastFrames)) {

@@ -16,14 +16,17 @@ export class OutputQueue {
   readonly #owner: ConnectionOwner;
   #frames: Uint8Array[] | undefined;
   #frameBytes = 0;
-  /** Given to the socket, but not yet taken by the kernel. */
+  /** The oldest write that was given to the socket, but not yet taken by the kernel. */
   #firstWrite: Write | undefined;
   #lastWrite: Write | undefined;
   #writingBytes = 0;
   #progressMs = 0;
   #isBehind = false;
 
-  /** @param owner is woken when `takeCaughtUp` may return true. */
+  /**
+   * Creates a connection's queue of output.
+   * @param owner is woken when `takeCaughtUp` may return true.
+   */
   constructor(services: ConnectionServices<never>, owner: ConnectionOwner) {
     this.#services = services;
     this.#owner = owner;
@@ -50,7 +53,10 @@ export class OutputQueue {
     return this.delayMs(nowMs) > outputStallMsMax;
   }
 
-  /** @returns false if the reader is behind. */
+  /**
+   * Queues a frame.
+   * @returns false if the reader is behind.
+   */
   add(frame: Uint8Array): boolean {
     if (frame.length >= slabBytesMin) retain(frame);
     if (this.#frames === undefined) this.#frames = [frame];

@@ -12,9 +12,15 @@ import type { OutputMemory } from "./output-memory.ts";
 
 /** A TCP socket, or a byte stream that behaves like one. */
 export interface HostSocket extends Omit<TcpSocket, "localAddress"> {
-  /** Set for the client of a proxy. As in `ClientConnection`, it decides whether a password needs TLS. */
+  /**
+   * Whether the client behind a proxy is on this machine, which decides whether a password needs TLS. Set only for
+   * such a client.
+   */
   readonly isLoopback?: boolean | undefined;
-  /** Set if the socket keeps the bounds of frames. Write the result ahead of the frame. */
+  /**
+   * Returns the bytes to write ahead of a frame. Set only if the socket keeps the bounds of frames, as a WebSocket
+   * does.
+   */
   readonly prefixOf?: ((frame: Uint8Array) => Uint8Array) | undefined;
   /** Called at each check of the deadlines, while the connection is open. */
   keepAlive?(nowMs: number): void;
@@ -40,13 +46,16 @@ export interface ConnectionServices<Member> {
   /** Why the node cannot serve clients yet, if so. */
   unavailable(): string | undefined;
   countClose(reason: string): void;
-  /** @throws {ClusterError} if the node has no memory for another connection of this user. */
+  /**
+   * Counts a connection for the user who has logged in.
+   * @throws {ClusterError} if the node has no memory for another of this user.
+   */
   admitUser(connection: Member, user: string): void;
-  /** The handler has been told of the close, and the socket has closed. Idempotent. */
+  /** Forgets a connection, once its handler has been told of the close and its socket has closed. Idempotent. */
   remove(connection: Member): void;
 }
 
-/** Read by connection listings, which get it through the connection's gate. */
+/** A connection's statistics. Connection listings read them through the connection's gate. */
 export interface ConnectionFigures {
   readonly transport: "tcp" | "websocket";
   clientId: string;
@@ -58,8 +67,8 @@ export interface ConnectionFigures {
 /** A connection as its parts see it. */
 export interface ConnectionOwner {
   readonly labels: ConnectionFigures;
-  /** Schedules a turn. */
+  /** Schedules a turn for the connection. */
   wake(): void;
-  /** Deferred, since one removed user may end thousands of sessions. */
+  /** Closes the connection in a later turn, since one removed user may end thousands of sessions. */
   failSoon(reason: CloseReason): void;
 }

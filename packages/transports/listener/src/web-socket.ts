@@ -28,10 +28,10 @@ export class WebSocketStream implements HostSocket, TcpEvents {
   readonly prefixOf: HostSocket["prefixOf"];
   readonly #socket: HostSocket;
   readonly #events: StreamEvents;
-  /** Of the current frame, ending with its masking key. */
+  /** The header of the current frame, ending with its masking key. */
   readonly #header = new Uint8Array(headerBytesMax);
   #headerBytes = 0;
-  /** Undefined while the header is incomplete. */
+  /** The payload size of the current frame. Undefined while its header is incomplete. */
   #payloadBytes: number | undefined;
   #payloadAt = 0;
   /** The payload of the current frame, if that is a control frame. */
@@ -46,7 +46,10 @@ export class WebSocketStream implements HostSocket, TcpEvents {
   /** The latest ping that arrived while a pong was being written. */
   #nextPong: Uint8Array | undefined;
 
-  /** @param hasTextFrames as in `ProtocolServer`. */
+  /**
+   * Wraps a socket whose WebSocket handshake is complete.
+   * @param hasTextFrames as in `ProtocolServer`.
+   */
   constructor(
     socket: HostSocket,
     client: WebSocketClient,
@@ -191,7 +194,10 @@ export class WebSocketStream implements HostSocket, TcpEvents {
     this.#payloadAt += count;
   }
 
-  /** @returns what is wrong with it. */
+  /**
+   * Handles the end of a frame.
+   * @returns what is wrong with the frame, if anything.
+   */
   #endFrame(): string | undefined {
     const opcode = (this.#header[0] as number) & 0x0f;
     const isMalformed = opcode === opcodes.close && !isClosePayload(this.#control as Uint8Array);
@@ -205,7 +211,7 @@ export class WebSocketStream implements HostSocket, TcpEvents {
     return isMalformed ? "a WebSocket close frame has an invalid status code" : undefined;
   }
 
-  /** Only the latest ping needs a pong, so a client that does not read queues at most one. */
+  /** Responds to a ping. Only the latest needs a pong, so a client that does not read queues at most one. */
   #pong(payload: Uint8Array | undefined): void {
     this.#nextPong = payload;
     if (payload === undefined || this.#isPongPending) return;
@@ -218,7 +224,10 @@ export class WebSocketStream implements HostSocket, TcpEvents {
   }
 }
 
-/** Empty, or starts with a status code that may be sent. The reason after it is not used. */
+/**
+ * Whether a close frame's payload is valid: empty, or starting with a status code that may be sent. The reason
+ * after it is not used.
+ */
 function isClosePayload(payload: Uint8Array): boolean {
   if (payload.length < 2) return payload.length === 0;
   const code = 256 * (payload[0] as number) + (payload[1] as number);
@@ -238,7 +247,7 @@ function isUtf8(bytes: Uint8Array): boolean {
   }
 }
 
-/** Of a final, unmasked frame. */
+/** Builds the header of a final, unmasked frame. */
 function headerOf(opcode: number, length: number): Uint8Array {
   const first = 0x80 | opcode;
   if (length <= controlBytesMax) return Uint8Array.of(first, length);

@@ -37,28 +37,34 @@ export interface AccessControlOptions {
   readonly metrics: Metrics;
   /** Receives the audit log. */
   readonly auditLogger: Logger;
-  /** Without it, OAUTHBEARER is not offered. */
+  /** Verifies a JWT. Without it, OAUTHBEARER is not offered. */
   readonly verifyToken?: VerifyToken | undefined;
 }
 
-/** The committed state. The maps are immutable, and replaced when they change. */
+/** The committed users, quotas and ACL changes. The maps are immutable, and replaced when they change. */
 export interface AccessUpdate {
   readonly users: Pick<ReadonlyMap<string, User>, "get">;
   readonly quotas: Pick<ReadonlyMap<string, QuotaValues>, "get">;
-  /** The same on all nodes, and unknown to clients. */
+  /** A secret that is the same on all nodes, and unknown to clients. */
   readonly clusterSecret: string;
-  /** Since the previous update. */
+  /** The ACLs that were added since the previous update. */
   readonly addedAcls: readonly Acl[];
   readonly removedAcls: readonly Acl[];
-  /** The names of the users that were added since then. Without it, their access keys are unknown. */
+  /** The names of the users that were added since the previous update. Without it, their access keys are unknown. */
   readonly addedUsers?: readonly string[] | undefined;
-  /** Those that were changed or removed since then. Without it, every session is checked. */
+  /**
+   * The names of the users that were changed or removed since the previous update. Without it, every session is
+   * checked.
+   */
   readonly changedUsers?: ReadonlySet<string> | undefined;
 }
 
 /** Deadlines and expiry times are checked this often. */
 const reviewIntervalMs = 1_000;
-/** Many logins can expire together, and ending one takes a while. */
+/**
+ * The most connections that are reviewed per event loop turn. Many logins can expire together, and ending one
+ * takes a while.
+ */
 const reviewsPerTurn = 100;
 
 export class AccessControl {
@@ -101,7 +107,7 @@ export class AccessControl {
     this.#host.shares = new ConnectionShares(gate);
   }
 
-  /** For a client listener. */
+  /** Returns the gatekeeper that logs in a client listener's connections, and checks their calls to these services. */
   gatekeeper(services: BrokerServices): Gatekeeper<ClientServices> {
     const nodeId = () => services.api.settings["node.id"];
     return this.#gatekeeper((caller) => ({
@@ -110,7 +116,7 @@ export class AccessControl {
     }));
   }
 
-  /** For a listener that serves no API and checks `Session.permissions` itself. */
+  /** Returns the gatekeeper for a listener that serves no API and checks `Session.permissions` itself. */
   bareGatekeeper(): Gatekeeper<undefined> {
     return this.#gatekeeper(() => undefined);
   }
@@ -141,7 +147,7 @@ export class AccessControl {
     return caller;
   }
 
-  /** Takes effect at once, also on open connections. */
+  /** Applies new users, quotas and ACLs. They take effect at once, also on open connections. */
   update({ users, quotas, clusterSecret, addedAcls, removedAcls, addedUsers = [], changedUsers }: AccessUpdate): void {
     const { directory, policy } = this.#host;
     for (const acl of removedAcls) policy.authorizer.remove(acl);
@@ -154,7 +160,7 @@ export class AccessControl {
     for (const gate of this.#gates) if (changedUsers === undefined || gate.hasSessionOf(changedUsers)) gate.review();
   }
 
-  /** Call after the listeners have closed. */
+  /** Shuts access control down. Call it after the listeners have closed. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -177,7 +183,10 @@ export class AccessControl {
     return this.#unauthenticated[gate.isOfGateway ? "gateways" : "others"];
   }
 
-  /** Evicting the oldest, rather than rejecting the newest, lets a prompt client through a flood. */
+  /**
+   * Drops the oldest connections that have not logged in. Evicting those, rather than rejecting the newest, lets a
+   * prompt client through a flood.
+   */
   #evict(gates: Set<ManagedGate>): void {
     if (gates.size <= unauthenticatedConnectionsMax) return;
     const youngMs = this.#host.clock.monotonicMs() - gatewayLoginGraceMs;

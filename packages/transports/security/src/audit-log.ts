@@ -8,7 +8,7 @@ import { auditEventsMax, auditSourcesMax, auditWindowMs } from "./limits.ts";
 
 type RepeatableEvent = "login" | "login-failed" | "denied";
 
-/** What one source has caused in the current window. */
+/** The audit events that one user or address has caused in the current window. */
 interface Budget {
   readonly source: LogFields;
   readonly events: Map<string, { readonly fields: LogFields; repeats: number }>;
@@ -51,6 +51,7 @@ export class AuditLog {
   }
 
   /**
+   * Audits a denial.
    * @param isEnforced false if the request went ahead, in permissive mode.
    * @param keys the key or the key prefix, if the request was not for the whole resource.
    */
@@ -74,7 +75,10 @@ export class AuditLog {
     });
   }
 
-  /** @param result "ok", or an error code. */
+  /**
+   * Audits an admin change.
+   * @param result "ok", or an error code.
+   */
   changed(
     connection: ClientConnection,
     user: string,
@@ -105,7 +109,10 @@ export class AuditLog {
     }
   }
 
-  /** A budget per source, so that one client's flood cannot hide another's events. */
+  /**
+   * Returns the audit budget of an event's source. Each source has its own, so that one client's flood cannot hide
+   * another's events.
+   */
   #budgetOf(event: RepeatableEvent, fields: LogFields): Budget {
     const window = this.#windows.get(event) ?? new Map<unknown, Budget>();
     this.#windows.set(event, window);

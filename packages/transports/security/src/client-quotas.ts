@@ -17,7 +17,7 @@ import { RateMeter } from "./rate-meter.ts";
 
 const sweepIntervalMs = 1_000;
 
-/** By `quotaEntityKey`. Replaced when a quota changes. */
+/** The configured quotas, by `quotaEntityKey`. The table is replaced when a quota changes. */
 export type QuotaTable = Pick<ReadonlyMap<string, QuotaValues>, "get">;
 
 interface Rule {
@@ -42,7 +42,10 @@ export class ClientQuotas {
     this.#onExceeded = onExceeded;
   }
 
-  /** @param userQuota applies unless a more specific value for this client id replaces it. */
+  /**
+   * Returns the byte rate for a user's client id.
+   * @param userQuota applies unless a more specific value for this client id replaces it.
+   */
   rate(user: string, clientId: string, key: QuotaKey, userQuota: RateQuota): RateQuota {
     // A longer id matches no name, and would make a large key.
     const shortId = clientId.slice(0, quotaClientIdBytesMax + 1);
@@ -90,7 +93,10 @@ export class ClientQuotas {
   }
 }
 
-/** @returns undefined if the user's own quota applies, or none. */
+/**
+ * Finds the quota that applies to a client id.
+ * @returns undefined if the user's own quota applies, or none.
+ */
 function findRule(table: QuotaTable, user: string, clientId: string, key: QuotaKey): Rule | undefined {
   for (const ruleUser of [user, defaultQuotaUser, allQuotaUsers]) {
     const meterUser = ruleUser === allQuotaUsers ? allQuotaUsers : user;

@@ -14,7 +14,10 @@ const poolableProtocols: readonly ClientConnection["protocol"][] = ["grpc", "htt
 interface CountedUser {
   readonly user: string;
   readonly isExempt: boolean;
-  /** False for the anonymous user and for the certificate's, which any direct client has beside its login. */
+  /**
+   * Whether the user has logged in. False for the anonymous user and for the certificate's, which any direct
+   * client has beside its login.
+   */
   readonly hasLogin: boolean;
   readonly usage: Usage;
 }
@@ -44,13 +47,13 @@ export class ConnectionCount {
     return usage;
   }
 
-  /** Call when the user's last session on the connection has ended. */
+  /** Stops counting the connection for a user. Call it when the user's last session on it has ended. */
   remove(user: string): void {
     this.#users = this.#users.filter((counted) => counted.user !== user);
     this.#quotas.disconnect(user, this.#kind);
   }
 
-  /** Call when the connection has closed. */
+  /** Stops counting the connection for all users. Call it when the connection has closed. */
   clear(): void {
     for (const { user } of this.#users) this.#quotas.disconnect(user, this.#kind);
     if (this.#sponsor !== undefined) this.#quotas.disconnect(this.#sponsor, "sponsored");

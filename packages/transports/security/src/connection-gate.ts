@@ -17,7 +17,7 @@ import type { UserDirectory } from "./login/user-directory.ts";
 import { unlimited } from "./open-gatekeeper.ts";
 import type { Quotas, Usage } from "./quotas.ts";
 
-/** What the gates of a node share. */
+/** What the gates of a node share. A gate holds the logins of one connection. */
 export interface GateHost {
   readonly clock: Clock;
   readonly policy: AccessPolicy;
@@ -27,15 +27,15 @@ export interface GateHost {
   readonly quotas: Quotas;
   /** The users' shares of the connections outside the gateways, which count their own. Undefined without a memory budget. */
   shares?: ConnectionShares<ManagedGate>;
-  /** The gate has gained or lost its authentication, or has closed. */
+  /** Reports that a connection has gained or lost its authentication, or has closed. */
   changed(gate: ManagedGate): void;
 }
 
-/** A gate as its host sees it. */
+/** One connection's login state (its gate), as the node's access control sees it. */
 export interface ManagedGate extends ListedGate {
   readonly isAuthenticated: boolean;
   readonly isOfGateway: boolean;
-  /** The node has a password to check, so the client is not the one that delays the login. */
+  /** Whether the node has a password to check, so that the client is not the one that delays the login. */
   readonly isVerifying: boolean;
   readonly unauthenticatedSinceMs: number;
   /** Whether time alone could give `review` something to do by now. */
@@ -64,14 +64,14 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   readonly #bind: (caller: Caller) => Services;
   readonly #drop: (cause: string) => void;
   readonly #counted: ConnectionCount;
-  /** By identity, least recently used first. */
+  /** The connection's sessions by identity, least recently used first. */
   readonly #sessions = new Map<string, OpenSession<Services>>();
   #headers: HeaderCache | undefined;
   #implicit: Session<Services> | undefined;
   /** The certificate's session, until it is used or another login replaces it. */
   #provisional: Session<Services> | undefined;
   #unauthenticatedSinceMs: number;
-  /** No session or certificate expires earlier, in Unix time. */
+  /** A Unix time before which none of the connection's sessions or certificates expires. */
   #expiresMs: number;
   #deadlineSuspensions = 0;
   #waitingPasswords = 0;
@@ -256,7 +256,10 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     this.#host.changed(this);
   }
 
-  /** The gateway's node has already audited the login and counted the caller's connection. */
+  /**
+   * Whether a gateway relays this connection. Its node has then already audited the login and counted the caller's
+   * connection.
+   */
   get #isRelayed(): boolean {
     return this.#connection.relayed !== undefined;
   }
@@ -299,7 +302,10 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     return identity.accessKeyId === undefined ? "the user's password has changed" : "the access key was deleted";
   }
 
-  /** @param isLogin false if an earlier login is resumed. */
+  /**
+   * Opens a session for an identity.
+   * @param isLogin false if an earlier login is resumed.
+   */
   #open(identity: Identity, isLogin = true): Session<Services> {
     const { policy, tokens, directory } = this.#host;
     const { user, person, mechanism, userId, passwordVersion, accessKeyId, expiresMs } = identity;
@@ -363,7 +369,10 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     };
   }
 
-  /** Deferred, so that the transport can first retain the sessions of this turn. */
+  /**
+   * Schedules the eviction of surplus sessions. It is deferred, so that the transport can first retain the
+   * sessions of this turn.
+   */
   #scheduleEviction(): void {
     if (this.#sessions.size <= sessionsPerConnectionMax || this.#isEvictionScheduled) return;
     this.#isEvictionScheduled = true;
@@ -377,7 +386,10 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     });
   }
 
-  /** A rejected connection is dropped, since it would otherwise keep the memory that other users need. */
+  /**
+   * Checks the memory budget for a user's connection. A rejected connection is dropped, since it would otherwise
+   * keep the memory that other users need.
+   */
   #requireMemory(user: string): void {
     if (this.isOfGateway || this.#isRelayed || this.#isClosed) return;
     try {

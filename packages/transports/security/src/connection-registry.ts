@@ -16,7 +16,7 @@ import type { ClientConnection } from "./gatekeeper.ts";
 
 export interface ListedGate {
   readonly connection: ClientConnection;
-  /** Of the latest login that still holds; empty if there is none. */
+  /** The user of the connection's latest login that still holds; empty if there is none. */
   readonly user: string;
   readonly isClosed: boolean;
 }
@@ -26,12 +26,12 @@ interface Entry {
   readonly connectedAtMs: number;
 }
 
-/** Reading the clock costs more than visiting a connection. */
+/** How many connections a listing visits between two reads of the clock, which costs more than a visit. */
 const visitsPerClockCheck = 256;
 
 export class ConnectionRegistry {
   readonly #clock: Clock;
-  /** In the order of their ids. */
+  /** The open connections, in the order of their ids. */
   readonly #entries = new Map<ListedGate, Entry>();
   #lastId = 0;
 
@@ -39,7 +39,10 @@ export class ConnectionRegistry {
     this.#clock = clock;
   }
 
-  /** Call when a gate opens and when it closes. A relayed connection is a gateway's own, and is left out. */
+  /**
+   * Adds or removes a connection; call it when its gate opens and when it closes. A relayed connection is a
+   * gateway's own, and is left out.
+   */
   track(gate: ListedGate): void {
     if (gate.isClosed) this.#entries.delete(gate);
     else if (gate.connection.relayed === undefined && !this.#entries.has(gate)) {
@@ -48,7 +51,10 @@ export class ConnectionRegistry {
     }
   }
 
-  /** The permission is needed in permissive mode too, since a listing names users. */
+  /**
+   * Returns the connection API for a caller. Its permission is needed in permissive mode too, since a listing
+   * names users.
+   */
   apiFor(caller: Caller, nodeId: () => NodeId): ConnectionApi {
     return {
       listConnections: async (query) => {

@@ -19,16 +19,16 @@ export interface ClientConnection extends ConnectionSecurity {
   readonly protocol: "grpc" | "kafka" | "http" | ProtocolName;
   /** The client's `host:port`. */
   readonly address: string;
-  /** The client is on this machine, so it may send a password or token without TLS. */
+  /** Whether the client is on this machine, and so may send a password or token without TLS. */
   readonly isLoopback?: boolean | undefined;
   /**
-   * The transport checks `Session.expiresMs` before each request. The latest session then does not end
+   * Whether the transport checks `Session.expiresMs` before each request. The latest session then does not end
    * with its token, so that an idle client can still log in again (KIP-368).
    */
   readonly checksExpiry?: boolean | undefined;
   /** The caller that a node of this cluster has authenticated. Must never come from a client. */
   readonly relayed?: Principal | undefined;
-  /** Read only for listings. */
+  /** What the protocol reports about the connection. It is read only for listings. */
   readonly labels?: ConnectionLabels | undefined;
 }
 
@@ -46,19 +46,19 @@ export interface ConnectionLabels {
 export interface Principal {
   readonly user: string;
   readonly mechanism: CallerDescription["mechanism"];
-  /** Set for a stored user, whose removal ends its access. */
+  /** The id of a stored user, whose removal ends its access. Undefined for any other user. */
   readonly userId?: string | undefined;
   /** The caller's IP address. Empty while access control is off. */
   readonly host: string;
   readonly protocol: ClientConnection["protocol"];
   /**
-   * The node itself, reading for many subscribers: it may read any topic without a quota, and do
+   * Whether this is the node itself, reading for many subscribers. It may read any topic without a quota, and do
    * nothing else. The node applies each subscriber's ACLs and quota.
    */
   readonly isSharedReader?: boolean | undefined;
   /**
-   * The node itself, acting for many callers after checking their ACLs and quotas. Without a quota, it
-   * may read, write, describe and create topics other than the internal ones, and use groups.
+   * Whether this is the node itself, acting for many callers after checking their ACLs and quotas. Without a
+   * quota, it may read, write, describe and create topics other than the internal ones, and use groups.
    */
   readonly isGatewayNode?: boolean | undefined;
 }
@@ -66,18 +66,19 @@ export interface Principal {
 /** What a request with AWS Signature Version 4 presents. The caller checks its date and its service. */
 export interface RequestSignature {
   readonly accessKeyId: string;
-  /** `YYYYMMDD/region/service/aws4_request` */
+  /** The signature's credential scope: `YYYYMMDD/region/service/aws4_request`. */
   readonly scope: string;
   readonly stringToSign: string;
-  /** 64 lowercase hexadecimal digits. */
+  /** The signature, as 64 lowercase hexadecimal digits. */
   readonly signature: string;
 }
 
 /** Admits the clients of one listener. */
 export interface Gatekeeper<Services> {
   /**
-   * @param drop must close the connection: it missed the login deadline, was evicted by newer ones,
-   * found no memory, or its certificate expired. Never called from inside this connection's `accept`.
+   * Creates the login state of a new connection.
+   * @param drop must close the connection: it missed the login deadline, was evicted by newer ones, found no
+   * memory, or its certificate expired. Never called from inside this connection's `accept`.
    */
   accept(connection: ClientConnection, drop: (cause: string) => void): Gate<Services>;
 }
@@ -88,9 +89,9 @@ export interface Gatekeeper<Services> {
  * THROTTLING_QUOTA_EXCEEDED for too many failures or connections. Failures are already audited and delayed.
  */
 export interface Gate<Services> {
-  /** Empty while access control is off. */
+  /** The SASL mechanisms that are offered. Empty while access control is off. */
   readonly mechanisms: readonly SaslMechanism[];
-  /** While false, the transport buffers at most `unauthenticatedBytesMax`. */
+  /** Whether the connection is authenticated. Until it is, the transport buffers at most `unauthenticatedBytesMax`. */
   readonly isAuthenticated: boolean;
   /** Whether the connection's user has a large share of the node's connections, and is stopped first. */
   readonly hasLargeShare?: boolean;
@@ -108,7 +109,7 @@ export interface Gate<Services> {
    */
   passwordSession(user: string, password: string): Promise<Session<Services>>;
   /**
-   * As `passwordSession`, for a JWT.
+   * Logs in with a JWT, under the same conditions as `passwordSession`.
    * @param verify replaces the node's JWT check, for another kind of token such as an authorization code.
    */
   tokenSession(token: string, verify?: VerifyToken): Promise<Session<Services>>;
@@ -126,7 +127,7 @@ export interface Gate<Services> {
    * @returns a function to call once, when that call has ended.
    */
   suspendDeadline(): () => void;
-  /** Call when the connection has closed. Idempotent. */
+  /** Releases the connection's logins. Call it when the connection has closed. Idempotent. */
   close(): void;
 }
 
@@ -175,29 +176,35 @@ export interface Session<Services> extends RateQuotas {
 export type KeyOperation = "read" | "write";
 
 /**
- * The services check whole resources themselves, so a transport needs those checks only to word a
- * response. A gateway that acts as the node must check each key.
+ * A session's ACL checks. The services check whole resources themselves, so a transport needs those checks only to
+ * word a response. A gateway that acts as the node must check each key.
  */
 export interface Permissions {
-  /** For listings. Leaves no trace in the audit log. */
+  /** Whether the operation is allowed, for filtering listings. Leaves no trace in the audit log. */
   allows(operation: AclOperation, resource: AclResource): boolean;
   /** The authorization failure for the resource's type, if any. A denial is audited. */
   check(operation: AclOperation, resource: AclResource): Failure | undefined;
-  /** As `check`, but fails only if an ACL denies the operation, not for want of an allow. */
+  /** Returns a failure only if an ACL denies the operation, and not for want of an allow. A denial is audited. */
   checkNotDenied(operation: AclOperation, resource: AclResource): Failure | undefined;
   /** What the ACLs say, even if they are not enforced. Not audited. */
   isGranted(operation: AclOperation, resource: AclResource): boolean;
-  /** As `isGranted`, for some resource of the type. Deny ACLs are not subtracted. */
+  /**
+   * Whether the ACLs grant the operation on some resource of the type, even if they are not enforced. Deny ACLs
+   * are not subtracted.
+   */
   isGrantedAny(operation: AclOperation, type: AclResourceType): boolean;
-  /** As `isGranted`, for any operation on any topic whose name starts with the prefix, or on some of its keys. */
+  /**
+   * Whether the ACLs grant any operation on any topic whose name starts with the prefix, or on some of its keys.
+   * Not audited.
+   */
   isGrantedUnder(topicPrefix: string): boolean;
   /**
-   * Fast enough for every delivery, and not audited.
+   * Whether the operation is allowed on a record key. Fast enough for every delivery, and not audited.
    * @param key with the topic's separator. A record without a key needs the whole topic.
    * @param clientId for ACLs with `${clientId}`. Empty if the protocol has none.
    */
   allowsKey(operation: KeyOperation, topic: string, key: Subject | undefined, clientId: string): boolean;
-  /** As `allowsKey`. A denial is audited. */
+  /** Returns and audits the denial of an operation on a record key, if any. The parameters are those of `allowsKey`. */
   checkKey(operation: KeyOperation, topic: string, key: Subject | undefined, clientId: string): Failure | undefined;
   /** Whether every key with the prefix is allowed. Not audited. */
   allowsKeyPrefix(operation: KeyOperation, topic: string, prefix: Subject, clientId: string): boolean;
@@ -209,7 +216,7 @@ export interface Permissions {
 
 /** A byte rate that all connections of a user, or of a client id, to this broker share. */
 export interface RateQuota {
-  /** Infinity without a quota. */
+  /** The allowed rate, or Infinity without a quota. */
   readonly bytesPerSecond: number;
   /** Counts bytes that were received or sent. */
   charge(bytes: number): void;

@@ -5,22 +5,25 @@
 export const loginMsMax = 10_000;
 /** Input that a transport may buffer for a connection that has not logged in. */
 export const unauthenticatedBytesMax = 65_536;
-/** Connections that have not logged in. One more closes the oldest. */
+/** The most connections that have not logged in. One more closes the oldest. */
 export const unauthenticatedConnectionsMax = 1_000;
 /**
- * The protocol gateways count their own, since a fleet connects all at once. They may exceed the limit above
- * with connections that are younger than this, or whose password waits to be hashed.
+ * The age below which a gateway's connection without a login may exceed `unauthenticatedConnectionsMax`, as may
+ * one whose password waits to be hashed. The gateways count their own, since a fleet connects all at once.
  */
 export const gatewayLoginGraceMs = 2_000;
-/** The most that may do so: young connections in all, and waiting passwords or TLS handshakes per protocol. */
+/**
+ * The most gateway connections that may exceed `unauthenticatedConnectionsMax`: young connections in all, and
+ * waiting passwords or TLS handshakes per protocol.
+ */
 export const waitingGatewayLoginsMax = 20_000;
-/** A gateway's client that has sent more gets no place in line beyond `waitingPasswordsMax`. */
+/** A gateway's client that has sent more than this many bytes gets no place in line beyond `waitingPasswordsMax`. */
 export const smallLoginBytesMax = 2_048;
-/** One SASL message or authorization header. */
+/** The largest SASL message or authorization header. */
 export const loginMessageBytesMax = 32_768;
 /**
- * Sessions without a stream, and verified headers, that one connection keeps. One more evicts the
- * least recently used.
+ * The most sessions without a stream, and verified headers, that one connection keeps. One more evicts the least
+ * recently used.
  */
 export const sessionsPerConnectionMax = 32;
 /** A connection verifies a repeated JWT again after this long, in case its signing key was withdrawn. */
@@ -30,11 +33,14 @@ export const sessionTokenMs = 3_600_000;
 
 /** The keys that sign JWTs are loaded again after this long. */
 export const jwksRefreshMs = 600_000;
-/** The same after a failed load. Tokens that name unknown keys also cause at most one load in this time. */
+/**
+ * How soon the keys that sign JWTs are loaded again after a failure. Tokens that name unknown keys also cause at
+ * most one load in this time.
+ */
 export const jwksRetryMs = 10_000;
 /** Keys that cannot be refreshed stay in use for this long after their last load. */
 export const jwksAgeMsMax = 86_400_000;
-/** One request for the keys or to an OpenID Connect provider, and its response. */
+/** The time limit of one request for signing keys or to an OpenID Connect provider. */
 export const jwksRequestMsMax = 5_000;
 export const jwksBytesMax = 1_048_576;
 /** An OpenID Connect provider's discovery document is used for this long. */
@@ -42,25 +48,31 @@ export const oidcDiscoveryMs = 60_000;
 
 /** The response to a failed login waits this long. Source: Kafka's connection.failed.authentication.delay.ms. */
 export const failedLoginDelayMs = 100;
-/** Failed logins for one user from one address. Further attempts are rejected without a check. */
+/** The allowed rate of failed logins for one user from one address. Further attempts are rejected without a check. */
 export const userFailures = { burst: 10, perSecond: 1 } as const;
-/** The same for all users from one address. */
+/** The allowed rate of failed logins for all users from one address. */
 export const addressFailures = { burst: 100, perSecond: 10 } as const;
-/** Wrong passwords of the gateways' clients that a node recognizes. One more evicts the least recently tried. */
+/**
+ * The most wrong passwords of the gateways' clients that a node remembers. One more evicts the least recently
+ * tried.
+ */
 export const knownWrongPasswordsMax = 40_000;
-/** PLAIN passwords that wait to be hashed, per protocol. */
+/** The most PLAIN passwords that wait to be hashed, per protocol. */
 export const waitingPasswordsMax = 1_000;
 
 /** A repeated login or denial is written to the audit log once per window, and then counted. */
 export const auditWindowMs = 60_000;
 /**
- * Distinct events of one kind per window from one user, or for failed logins one address. Further
+ * The most distinct audit events of one kind per window from one user, or for failed logins one address. Further
  * ones are only counted.
  */
 export const auditEventsMax = 100;
-/** Users or addresses with events of one kind per window. The events of further ones share one budget. */
+/**
+ * The most users or addresses with audit events of one kind per window. The events of further ones share one
+ * budget.
+ */
 export const auditSourcesMax = 1_000;
-/** Client ids whose bytes a broker counts apart. Further ones under a default quota share one count. */
+/** The most client ids whose bytes a broker counts apart. Further ones under a default quota share one count. */
 export const clientMetersMax = 10_000;
 
 /** How long a connection stays open after the memory budget has rejected its login, so that the error arrives. */

@@ -72,12 +72,12 @@ export class Quotas {
     return kind === "relayed" || count < this.#limit(user, "connections");
   }
 
-  /** The user's debt stays, so that reconnecting does not evade a rate. */
+  /** Stops counting a connection. The user's rate debt stays, so that reconnecting does not evade a quota. */
   disconnect(user: string, kind: ConnectionKind): void {
     this.#usage.get(user)![kind] -= 1;
   }
 
-  /** As `Session.quotasOf`. */
+  /** Returns the byte rates for a user's client id. An empty id has only those of the user. */
   ofClient(user: string, clientId: string, own: RateQuotas): RateQuotas {
     if (clientId === "") return own;
     return {
@@ -117,7 +117,7 @@ interface RateHost {
   exceeded(key: QuotaKey): void;
 }
 
-/** A class with a lazy meter, since every connected user has two. */
+/** One byte rate of a user. Its meter is created on first use, since every connected user has two rates. */
 class UserRate implements RateQuota {
   readonly #host: RateHost;
   readonly #user: string;

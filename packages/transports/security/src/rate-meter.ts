@@ -9,13 +9,19 @@ export class RateMeter {
   readonly #bucket = new TokenBucket();
   #lastRate = 1;
 
-  /** @returns the delay that the bytes leave. */
+  /**
+   * Counts bytes against the rate.
+   * @returns how long the client must then wait.
+   */
   charge(bytes: number, nowMs: number, rate: number): number {
     this.#bucket.take(bytes, nowMs, rate);
     return this.delayMs(nowMs, rate);
   }
 
-  /** @param rate finite, in bytes per second. */
+  /**
+   * How long until the client is within the rate again.
+   * @param rate finite, in bytes per second.
+   */
   delayMs(nowMs: number, rate: number): number {
     this.#lastRate = rate;
     return Math.max(0, Math.ceil((this.#bucket.usedAt(nowMs, rate) / rate - burstSeconds) * 1_000));

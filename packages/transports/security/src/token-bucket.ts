@@ -5,7 +5,10 @@ export class TokenBucket {
   #used = 0;
   #updatedMs = 0;
 
-  /** The rate is an argument, so that a change applies to tokens already taken. */
+  /**
+   * How many tokens are missing from the bucket at a time. The rate is an argument, so that a change applies to
+   * tokens already taken.
+   */
   usedAt(nowMs: number, perSecond: number): number {
     this.#used = Math.max(0, this.#used - ((nowMs - this.#updatedMs) * perSecond) / 1_000);
     this.#updatedMs = nowMs;

@@ -21,7 +21,7 @@ export function invalidRequest(message: string): ClusterError {
   return new ClusterError("INVALID_REQUEST", message);
 }
 
-/** @returns the text of a UUID. */
+/** Converts a UUID's bytes to its text. */
 export function toUuid(bytes: Uint8Array, field: string): string {
   if (bytes.length !== idLength) throw invalidRequest(`${field} has ${bytes.length} bytes, an id has ${idLength}`);
   return uuidToText(bytes);
@@ -56,7 +56,10 @@ export function toSafeInteger(value: number, field: string): number {
   return value;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST unless `value` is a safe integer of at least `min`. */
+/**
+ * Validates an integer field.
+ * @throws {ClusterError} INVALID_REQUEST unless `value` is a safe integer of at least `min`.
+ */
 export function atLeast(min: number, value: number, field: string): number {
   if (!Number.isSafeInteger(value) || value < min)
     throw invalidRequest(`${field} must be an integer in [${min}, 2^53), not ${value}`);
@@ -68,12 +71,15 @@ export function required<T>(value: T | undefined, field: string): T {
   return value;
 }
 
-/** protobufjs may return a `Buffer`, whose `slice` does not copy, or an array for an absent field. */
+/**
+ * Converts a decoded bytes field to a plain Uint8Array. protobufjs may return a `Buffer`, whose `slice` does not
+ * copy, or an array for an absent field.
+ */
 export function toBytes(field: Uint8Array): Uint8Array {
   return field.length === 0 ? new Uint8Array(0) : new Uint8Array(field.buffer, field.byteOffset, field.length);
 }
 
-/** Returns a Map, so that client-supplied keys cannot collide with `Object.prototype`. */
+/** Converts a config field to a Map, so that client-supplied keys cannot collide with `Object.prototype`. */
 export function toConfig(config: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
   const entries = Object.entries(config);
   if (entries.length > topicConfigEntriesMax) {
@@ -92,13 +98,19 @@ export function mapOutcomes<From, To>(
   );
 }
 
-/** @throws {ClusterError} INVALID_REQUEST if there are more than `max` items. */
+/**
+ * Checks the length of a repeated field.
+ * @throws {ClusterError} INVALID_REQUEST if there are more than `max` items.
+ */
 export function bounded<T>(items: readonly T[], field: string, max: number = entriesMax): readonly T[] {
   if (items.length > max) throw invalidRequest(`${field} has ${items.length} elements, the limit is ${max}`);
   return items;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST unless a response has one result per item of its request. */
+/**
+ * Checks that a response has one result per item of its request.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function onePerItem<Result>(items: readonly unknown[], results: readonly Result[]): readonly Result[] {
   if (results.length !== items.length)
     throw invalidRequest(`the response has ${results.length} results for ${items.length} items`);

@@ -12,11 +12,11 @@ export interface UnaryCalls {
   readonly timeoutMs: number;
   /** The error code for a call that times out. */
   readonly timeoutCode: ErrorCode;
-  /** The response may be leased, and the caller then holds its reference. */
+  /** Whether the response may arrive in a pooled buffer, whose reference the caller then holds. */
   readonly leasesResponse?: boolean;
 }
 
-/** Rejects as `callUnary` does. */
+/** Returns a function that sends an operation as a unary call. It rejects as `callUnary` does. */
 export function operationCaller(calls: UnaryCalls): CallOperation {
   return async (operation, args, signal) => {
     const timeoutMs = calls.timeoutMs + (operation.waitMs?.(...args) ?? 0);
@@ -28,7 +28,7 @@ export function operationCaller(calls: UnaryCalls): CallOperation {
 }
 
 /**
- * Rejects with the signal's reason on abort.
+ * Makes one unary call. Rejects with the signal's reason on abort.
  * @throws {ClusterError} the server's error, or the transport failure as mapped by `fromStatus`.
  */
 export function callUnary(

@@ -38,46 +38,58 @@ import type { DataCallEvents } from "./data-call.ts";
 
 export interface GrpcCallerOptions {
   readonly network: MessageNetwork;
-  /** `host:port`. */
+  /** The broker's address, as `host:port`. */
   readonly address: string;
   readonly clock: Clock;
   /** How long a unary call may take before it fails with REQUEST_TIMED_OUT. */
   readonly callTimeoutMs?: number;
-  /** See `ConnectOptions`. Set it on a connection for produce and fetch streams. */
+  /** Whether the connection is for produce and fetch streams. See `ConnectOptions`. */
   readonly isData?: boolean;
 }
 
 export interface GrpcCaller {
   readonly address: string;
   /**
-   * Calls reject with the server's `ClusterError`, NETWORK_EXCEPTION on a transport failure, or the
-   * signal's reason on abort.
+   * The broker's admin API. Calls reject with the server's `ClusterError`, NETWORK_EXCEPTION on a transport
+   * failure, or the signal's reason on abort.
    */
   readonly admin: AdminApi;
   /**
-   * Rejects as `admin` does. All heartbeats share one stream, which stays open when a heartbeat is
-   * aborted. Heartbeats have no timeout of their own.
+   * The consumer group API, whose calls reject as those of `admin` do. All heartbeats share one stream, which
+   * stays open when a heartbeat is aborted. Heartbeats have no timeout of their own.
    */
   readonly groups: GroupApi;
-  /** Rejects as `admin` does. */
+  /** The transaction API, whose calls reject as those of `admin` do. */
   readonly transactions: TransactionApi;
-  /** Rejects as `admin` does. The timeout of `acquire` starts after its `maxWaitMs`. */
+  /**
+   * The queue API, whose calls reject as those of `admin` do. The timeout of `acquire` starts after its
+   * `maxWaitMs`.
+   */
   readonly queues: QueueApi;
-  /** Rejects as `admin` does. The timeout of `awaitJobs` starts after its `maxWaitMs`. */
+  /**
+   * The job API, whose calls reject as those of `admin` do. The timeout of `awaitJobs` starts after its
+   * `maxWaitMs`.
+   */
   readonly jobs: JobApi;
-  /** Rejects as `admin` does. */
+  /** The API for schedules, whose calls reject as those of `admin` do. */
   readonly schedules: ScheduleApi;
-  /** Rejects as `admin` does. */
+  /** The API for users, ACLs and quotas, whose calls reject as those of `admin` do. */
   readonly security: SecurityApi;
-  /** Rejects as `admin` does. */
+  /** The API for the broker's client connections, whose calls reject as those of `admin` do. */
   readonly connections: ConnectionApi;
-  /** Rejects as `admin` does. */
+  /** The API for AMQP exchanges and queues, whose calls reject as those of `admin` do. */
   readonly exchanges: ExchangeApi;
   readonly schemas: SchemaServiceApi;
-  /** Its requests reject as `admin` does, but have no timeout. */
+  /**
+   * Opens a stream for acquiring and acknowledging jobs. Its requests reject as those of `admin` do, but have no
+   * timeout.
+   */
   subscribe(ended: SubscriptionEnded): JobSubscription;
   openProduce(events: DataCallEvents): ProduceCall;
-  /** @param windowBytes see `openFetchCall`. */
+  /**
+   * Opens a fetch stream.
+   * @param windowBytes see `openFetchCall`.
+   */
   openFetch(events: DataCallEvents, windowBytes?: number): FetchCall;
   /** Whether `service` ("" for the whole server) reports SERVING. Rejects as `admin` does. */
   checkHealth(service: string, signal: AbortSignal): Promise<boolean>;
@@ -85,7 +97,10 @@ export interface GrpcCaller {
   close(): Promise<void>;
 }
 
-/** A maximum-size batch must fit in a fetch response along with other partitions' results. */
+/**
+ * The largest response message. A maximum-size batch must fit in a fetch response along with other partitions'
+ * results.
+ */
 const responseBytesMax = messageBytesMax + 1_048_576;
 
 export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {

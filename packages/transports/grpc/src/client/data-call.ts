@@ -27,13 +27,13 @@ export interface DataCall {
   readonly isReady: boolean;
   /** Number of requests awaiting a response. */
   readonly inFlight: number;
-  /** Half-closes. The stream closes after the last response. */
+  /** Half-closes the stream, which closes after the last response. */
   end(): void;
   /** Fails all requests in flight, whose outcome is then unknown. `closed` follows. */
   cancel(): void;
 }
 
-/** `Done` is the type of a request's completion callback. */
+/** The client's side of a produce or fetch stream. `Done` is the type of a request's completion callback. */
 export abstract class DataCallStream<Response, Done> implements DataCall, StreamEvents {
   readonly borrowsMessages: boolean;
   protected readonly requests: RequestsInFlight<Done>;
@@ -60,7 +60,10 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
   }
 
   abstract get isReady(): boolean;
-  /** @throws {ClusterError} for a malformed message. */
+  /**
+   * Decodes a response message.
+   * @throws {ClusterError} if it is malformed.
+   */
   protected abstract decode(bytes: Uint8Array): Response;
   protected abstract handleResponse(response: Response, byteLength: number): void;
   protected abstract fail(done: Done, error: ClusterError): void;
@@ -100,7 +103,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
     this.#notifyReady();
   }
 
-  /** Nothing to do: `closed` follows with the status. */
+  /** Ignores the server's half-close, since `closed` follows with the status. */
   ended(): void {}
 
   closed(status: StreamStatus): void {
@@ -116,7 +119,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
     return this.#state === "open" && this.#hasCapacity;
   }
 
-  /** See `RequestsInFlightOptions`. */
+  /** Whether the server has credit to respond. Timeouts are suspended while it has none. */
   protected get canRespond(): boolean {
     return true;
   }
@@ -124,7 +127,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
   /** Sends what waited for the transport. */
   protected resumeSending(): void {}
 
-  /** Call after everything else that can make `isReady` false. */
+  /** Writes a message to the stream. Call it after everything else that can make `isReady` false. */
   protected write(message: OutgoingMessage): void {
     if (!this.#stream.write(message)) this.#hasCapacity = false;
     this.#wasReady &&= this.isReady;

@@ -18,7 +18,7 @@ export interface RequestsInFlightOptions {
   readonly cancel: (cause: ClusterError) => void;
   /** Whether the server has credit to respond. Timeouts are suspended while it has none. */
   readonly canRespond: () => boolean;
-  /** See `MessageConnection`. */
+  /** Returns how many bytes the connection has received so far. See `MessageConnection`. */
   readonly receivedBytes: () => number;
 }
 
@@ -26,7 +26,7 @@ export interface RequestsInFlightOptions {
 const downloadBytesMin = 32_768;
 const correlationMax = 0xffff_ffff;
 
-/** `Done` is the type of a request's completion callback. */
+/** Tracks a stream's pending requests and their timeouts. `Done` is the type of a request's completion callback. */
 export class RequestsInFlight<Done> {
   readonly #clock: Clock;
   readonly #options: RequestsInFlightOptions;
@@ -57,7 +57,10 @@ export class RequestsInFlight<Done> {
     return correlation;
   }
 
-  /** @param waitMs the server-side timeout. The deadline adds a grace period and upload time. */
+  /**
+   * Registers a request that was sent.
+   * @param waitMs the server-side timeout. The deadline adds a grace period and upload time.
+   */
   add(correlation: number, entryCount: number, waitMs: number, done: Done, requestBytes = 0): void {
     this.#requestBytes += requestBytes;
     const deadlineMs =

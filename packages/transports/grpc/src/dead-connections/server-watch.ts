@@ -3,7 +3,10 @@
 import type { MessageConnection } from "@varve/runtime";
 import { tickMs, type WatchedConnection } from "./watched-connection.ts";
 
-/** No server has this method, so every release rejects it from memory, and without a login. */
+/**
+ * The method that probes whether a server is alive. No server has it, so every release rejects it from memory, and
+ * without a login.
+ */
 const probeMethod = "/varve.v1.Probe/Connection";
 /** A probe without a response is repeated after this time, which avoids the kernel's SYN backoff. */
 const probeMsMax = 1_000;

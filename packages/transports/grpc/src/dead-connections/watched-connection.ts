@@ -4,12 +4,15 @@ import type { MessageConnection, OutgoingStream, StreamEvents } from "@varve/run
 import { uploadBytesPerMsMin } from "../limits.ts";
 import { type StreamWatcher, WatchedStream } from "./watched-stream.ts";
 
-/** Silence is counted in ticks, not in elapsed time, so that a blocked event loop blames no server. */
+/**
+ * The interval of the checks for dead connections. Silence is counted in these ticks, not in elapsed time, so that
+ * a blocked event loop blames no server.
+ */
 export const tickMs = 250;
 
 export interface WatchedConnectionOptions {
   readonly dial: () => MessageConnection;
-  /** See `watchedNetwork`. */
+  /** How long a connection may await input before it is pinged, and then how long it has to respond. */
   readonly quietMs: number;
   /** Called for each new stream and each write. */
   readonly onUse: () => void;
@@ -51,7 +54,7 @@ export class WatchedConnection implements MessageConnection {
     return this.#quietMs >= this.#options.quietMs && this.pingAgeMs === tickMs;
   }
 
-  /** 0 without a pending ping. */
+  /** How long the pending ping has gone without a response; 0 if there is none. */
   get pingAgeMs(): number {
     return this.#ping?.ageMs ?? 0;
   }
@@ -75,7 +78,10 @@ export class WatchedConnection implements MessageConnection {
     return this.#current.close();
   }
 
-  /** @param wasDormant skips the usual waits. */
+  /**
+   * Checks the connection for silence once.
+   * @param wasDormant whether the process was idle or frozen, which skips the usual waits.
+   */
   tick(wasDormant: boolean): void {
     const uploads = [...this.#streams].filter(({ uploadBytes }) => uploadBytes > 0);
     for (const stream of uploads) stream.uploaded((tickMs * uploadBytesPerMsMin) / uploads.length);

@@ -13,14 +13,15 @@ import { tickMs, WatchedConnection } from "./watched-connection.ts";
 const dormantMs = 60_000;
 
 /**
- * The streams of a dead connection end with UNAVAILABLE, and the next stream dials again. Connections
- * without `ping` are passed through.
- * @param quietMs a connection that awaits input is pinged after this long without input, and has as long to respond.
+ * Wraps a network so that it detects dead connections. Their streams end with UNAVAILABLE, and the next stream
+ * dials again. Connections without `ping` are passed through.
+ * @param quietMs a connection that awaits input is pinged after this long without input, and has as long to
+ * respond.
  */
 export function watchedNetwork(network: MessageNetwork, clock: Clock, quietMs: number): MessageNetwork {
   const servers = new Map<string, ServerWatch>();
   let lastTickWallMs = clock.wallMs();
-  /** Runs only while a stream awaits input, so that an idle client has no timer. */
+  /** The timer of the next check. It runs only while a stream awaits input, so that an idle client has no timer. */
   let timer: Timer | undefined;
 
   function scheduleTick(): void {

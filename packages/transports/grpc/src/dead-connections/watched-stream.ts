@@ -20,7 +20,10 @@ export interface StreamWatcher {
 }
 
 export class WatchedStream implements OutgoingStream, StreamEvents {
-  /** Makes the cancellation that follows a retriable failure. */
+  /**
+   * Whether the stream's connection was found dead, which turns the cancellation that follows into a retriable
+   * failure.
+   */
   isOnDeadConnection = false;
   readonly #stream: OutgoingStream;
   readonly #events: StreamEvents;

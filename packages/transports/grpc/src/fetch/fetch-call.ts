@@ -15,9 +15,12 @@ import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./
  */
 export type FetchDone = (outcome: readonly FetchResult[] | ClusterError, heldBytes: number) => void;
 
-/** It is ready while it is below `fetchInFlightMax` requests. */
+/** The client's side of a fetch stream. It is ready while it has fewer than `fetchInFlightMax` requests in flight. */
 export interface FetchCall extends DataCall {
-  /** Requires `isReady`. The caller owns the returned batches, unless it has set `borrowsMessages`. */
+  /**
+   * Sends a fetch request; `isReady` must be true. The caller owns the returned batches, unless it has set
+   * `borrowsMessages`.
+   */
   send(request: FetchRequest, done: FetchDone): void;
   /** Returns the bytes of consumed responses to the server as credit. */
   release(heldBytes: number): void;
@@ -26,6 +29,7 @@ export interface FetchCall extends DataCall {
 const grantOnly: FetchRequest = { maxWaitMs: 0, minBytes: 0, maxBytes: 0, entries: [] };
 
 /**
+ * Opens a fetch stream.
  * @param windowBytes response bytes in transit or unreleased at which the server pauses; at least
  * `initialCreditBytes`.
  */
@@ -88,7 +92,7 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implement
     if (this.isWritable && this.#ungrantedBytes * 2 >= this.#windowBytes) this.#write(0, grantOnly);
   }
 
-  /** A server without credit cannot respond. */
+  /** Whether the server has credit, without which it cannot respond. */
   protected override get canRespond(): boolean {
     return this.#heldBytes + this.#ungrantedBytes < this.#windowBytes;
   }

@@ -42,7 +42,7 @@ export type DecodedFetch =
 
 export interface FetchResponse {
   readonly correlation: number;
-  /** One per entry, in request order, except for those that `runs` repeat. */
+  /** One result per entry, in request order, except for those that `runs` repeat from the previous response. */
   readonly results: readonly FetchResult[];
   readonly runs?: readonly Run[];
 }
@@ -63,7 +63,10 @@ const requestTag = {
 const entryTag = { topicId: 10, partition: 16, from: 24, maxBytes: 32, leaderEpoch: 40, leaderOnly: 48 } as const;
 const responseTag = { correlation: 8, results: 18 } as const;
 
-/** @throws {ClusterError} INVALID_REQUEST if malformed or over `entriesMax` entries. */
+/**
+ * Decodes a message of a fetch stream's client.
+ * @throws {ClusterError} INVALID_REQUEST if malformed or over `entriesMax` entries.
+ */
 export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): DecodedFetch {
   const reader = new WireReader(message);
   const entries: FetchEntry[] = [];
@@ -182,7 +185,7 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
   return isLeaderOnly ? { ...entry, isLeaderOnly } : entry;
 }
 
-/** A request without entries only grants credit and gets no response. */
+/** Encodes a fetch request. One without entries only grants credit and gets no response. */
 export function encodeFetchRequest(
   correlation: number,
   request: FetchRequest,
@@ -258,7 +261,7 @@ function entrySize(entry: FetchEntry): number {
   );
 }
 
-/** The returned message references large batches instead of copying them. */
+/** Encodes a fetch response. The returned message references large batches instead of copying them. */
 export function encodeFetchResponse(response: FetchResponse): {
   readonly message: OutgoingMessage;
   readonly byteLength: number;
@@ -283,7 +286,7 @@ export function encodeFetchResponse(response: FetchResponse): {
 }
 
 /**
- * Takes ownership of `message`: the batches are views into it.
+ * Decodes a fetch response, and takes ownership of `message`: the batches are views into it.
  * @throws {ClusterError} INVALID_REQUEST for a malformed message.
  */
 export function decodeFetchResponse(message: Uint8Array): FetchResponse {

@@ -13,13 +13,16 @@ import { decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./f
 import { batchBytes, fetchBytesMaxNow, releaseBatches } from "./fetch-responses.ts";
 import { ServedRuns } from "./served-runs.ts";
 
-/** Well below the second that the SDK gives a follower beyond a fetch's wait. */
+/**
+ * How often throttled fetches are checked for being overdue. It is well below the second that the SDK gives a
+ * follower beyond a fetch's wait.
+ */
 const overdueCheckMs = 500;
 
 interface PendingFetch {
   readonly correlation: number;
   readonly request: FetchRequest;
-  /** From then on (monotonic), the quota no longer delays the response but empties it. */
+  /** The monotonic time from which the quota no longer delays this fetch's response, but empties it. */
   readonly overdueMs: number;
 }
 
@@ -56,7 +59,7 @@ export class FetchStream extends DataStream {
     super.closed();
   }
 
-  /** Closes at once: fetches have no side effects, so the client can retry on the next leader. */
+  /** Closes the stream at once: fetches have no side effects, so the client can retry on the next leader. */
   override drain(status: StreamStatus = drainingStatus): void {
     this.finish(status);
   }
@@ -188,7 +191,10 @@ export class FetchStream extends DataStream {
     });
   }
 
-  /** @param onSettled called when the read completes, before its response is handled. */
+  /**
+   * Starts the read for a fetch.
+   * @param onSettled called when the read completes, before its response is handled.
+   */
   #read(pending: PendingFetch, request: FetchRequest, onSettled: () => void): void {
     const entryCount = request.entries.length;
     const memory = this.stream.acceptsMappings === true ? "mapped" : "pooled";
@@ -214,7 +220,7 @@ export class FetchStream extends DataStream {
 
   readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.context, this.throttle.quota);
 
-  /** Takes over the references to the response's batches. */
+  /** Sends or holds a response, and takes over the references to its batches. */
   #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
     if (this.isFinished) return releaseBatches(response);
     const bytes = batchBytes(response);

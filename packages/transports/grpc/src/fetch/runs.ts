@@ -7,7 +7,10 @@ import { entriesMax } from "../limits.ts";
 import type { WireReader } from "../wire/wire-reader.ts";
 import { lengthSize, uint32Size, type WireWriter } from "../wire/wire-writer.ts";
 
-/** `count` items of the previous list, starting at `from`, are at index `at` of this one. */
+/**
+ * A stretch of a fetch message that repeats the previous message, and so is not sent again: `count` items of the
+ * previous list, starting at `from`, are at index `at` of this one.
+ */
 export interface Run {
   readonly at: number;
   readonly from: number;
@@ -16,7 +19,7 @@ export interface Run {
 
 /** Which items of a list may be repeated. */
 interface Repeatable<Item> {
-  /** False for an item that must not be retained. */
+  /** Whether an item may be remembered for comparison with the next list. */
   mayKeep(item: Item): boolean;
   isSame(kept: Item, item: Item): boolean;
 }
@@ -44,7 +47,10 @@ function isIdle(result: FetchResult): result is FetchResult & { readonly kind: "
   return result.kind === "batches" && result.byteLength === 0 && result.preferredReplica === undefined;
 }
 
-/** The sending end of one direction of a stream. Every list that it packs must be sent, in order. */
+/**
+ * Replaces the items that repeat a stream's previous fetch message with runs. Every list that it packs must be
+ * sent, in order.
+ */
 export class RunPacker<Item> {
   readonly #repeatable: Repeatable<Item>;
   #entries: readonly FetchEntry[] = [];
@@ -55,6 +61,7 @@ export class RunPacker<Item> {
   }
 
   /**
+   * Finds the runs in the next list.
    * @param entries the request, which names the partition of each item.
    * @param mayRepeat false if the receiver may not have kept the previous list.
    * @returns the runs, and the items outside them.
@@ -86,7 +93,7 @@ export class RunPacker<Item> {
   }
 }
 
-/** The receiving end. */
+/** Restores the full lists of fetch messages whose repeated items a `RunPacker` has replaced with runs. */
 export class RunUnpacker<Item> {
   readonly #repeatable: Repeatable<Item>;
   #items: readonly (Item | undefined)[] = [];
@@ -95,7 +102,10 @@ export class RunUnpacker<Item> {
     this.#repeatable = repeatable;
   }
 
-  /** @throws {ClusterError} INVALID_REQUEST if the runs do not fit the previous list or `rest`. */
+  /**
+   * Rebuilds a list from its runs and remaining items.
+   * @throws {ClusterError} INVALID_REQUEST if the runs do not fit the previous list or `rest`.
+   */
   unpack(runs: readonly Run[], rest: readonly Item[]): Item[] {
     if (runs.reduce((sum, { count }) => sum + count, rest.length) > entriesMax)
       throw invalidRun(`makes more than ${entriesMax} entries`);
@@ -132,7 +142,10 @@ function invalidRun(problem: string): ClusterError {
 export const runsTag = { usesRuns: 80, runs: 90 } as const;
 const runTag = { at: 8, from: 16, count: 24 } as const;
 
-/** @param runs undefined for a message without `uses_runs`. */
+/**
+ * The encoded size of a message's runs.
+ * @param runs undefined for a message without `uses_runs`.
+ */
 export function runsSize(runs: readonly Run[] | undefined): number {
   return runs?.reduce((size, run) => size + 1 + lengthSize(runSize(run)), 2) ?? 0;
 }

@@ -15,12 +15,18 @@ export class ServedRuns {
   readonly #pending = new Map<number, readonly FetchEntry[]>();
   #isAdmitted = false;
 
-  /** @param shared counts the admitted streams of the process. */
+  /**
+   * Creates the server's run state for one fetch stream.
+   * @param shared counts the process's streams that use runs.
+   */
   constructor(shared: { runStreams: number }) {
     this.#shared = shared;
   }
 
-  /** Takes every request, in order. @throws {ClusterError} INVALID_REQUEST for a wrong run. */
+  /**
+   * Restores the entries that a request repeats. Pass every request, in order.
+   * @throws {ClusterError} INVALID_REQUEST for a wrong run.
+   */
   unpack(decoded: DecodedFetch): DecodedFetch {
     if (decoded.kind === "credit" || decoded.runs === undefined) return decoded;
     const { correlation, creditBytes, runs } = decoded;
@@ -34,7 +40,7 @@ export class ServedRuns {
     return { kind: "invalid", correlation, creditBytes, entries, failure: failure! };
   }
 
-  /** Takes every response, in the order of sending. */
+  /** Replaces a response's repeated results with runs. Pass every response, in the order of sending. */
   pack(response: FetchResponse): FetchResponse {
     const { correlation, results } = response;
     const entries = this.#pending.get(correlation);
@@ -44,7 +50,7 @@ export class ServedRuns {
     return { correlation, results: rest, runs };
   }
 
-  /** Call once, when the stream ends. */
+  /** Stops counting the stream among those that use runs. Call it once, when the stream ends. */
   dispose(): void {
     if (this.#isAdmitted) this.#shared.runStreams -= 1;
   }

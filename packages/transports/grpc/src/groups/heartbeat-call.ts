@@ -28,7 +28,10 @@ export class HeartbeatCall implements StreamEvents {
     return this.#isClosed;
   }
 
-  /** An abort drops the response and keeps the stream: closing it would disconnect every member. */
+  /**
+   * Sends one member's heartbeat. An abort drops the response and keeps the stream, since closing it would
+   * disconnect every member.
+   */
   async send(request: GroupHeartbeatRequest, signal: AbortSignal): Promise<GroupHeartbeatResponse> {
     signal.throwIfAborted();
     if (this.#pending.size >= heartbeatsPerStreamMax) {

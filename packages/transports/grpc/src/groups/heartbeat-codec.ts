@@ -22,13 +22,19 @@ export interface HeartbeatResult {
   readonly outcome: Outcome<GroupHeartbeatResponse>;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST if the server would end the shared stream over its size. */
+/**
+ * Encodes one heartbeat.
+ * @throws {ClusterError} INVALID_REQUEST if the server would end the shared stream over its size.
+ */
 export function encodeHeartbeat(correlation: number, request: GroupHeartbeatRequest): Uint8Array {
   const owned = request.owned && { topics: fromTopics(request.owned) };
   return checkSize(codec.request.encode({ heartbeats: [{ ...request, correlation, owned }] }));
 }
 
-/** @throws {ClusterError} INVALID_REQUEST for a malformed or oversized message. */
+/**
+ * Decodes a message of heartbeats.
+ * @throws {ClusterError} INVALID_REQUEST for a malformed or oversized message.
+ */
 export function decodeHeartbeats(bytes: Uint8Array): readonly contract.MemberHeartbeat[] {
   // Count first: an empty element takes two bytes on the wire and a whole object in memory.
   const reader = new WireReader(checkSize(bytes));
@@ -39,8 +45,11 @@ export function decodeHeartbeats(bytes: Uint8Array): readonly contract.MemberHea
   return codec.request.decode(bytes).heartbeats;
 }
 
-/** @throws {ClusterError} for an invalid value, which fails only this heartbeat. */
-/** @param clientHost from the connection, whatever the message claims. */
+/**
+ * Validates a decoded heartbeat.
+ * @param clientHost from the connection, whatever the message claims.
+ * @throws {ClusterError} for an invalid value, which fails only this heartbeat.
+ */
 export function toHeartbeatRequest(
   message: contract.MemberHeartbeat,
   clientHost: string | undefined,

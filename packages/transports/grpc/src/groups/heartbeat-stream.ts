@@ -29,9 +29,15 @@ export class HeartbeatStream implements ServedStream {
   readonly #onClosed: (stream: ServedStream) => void;
   readonly #groups: GroupApi;
   readonly #clientHost: string | undefined;
-  /** Shared by all heartbeats. Its abort tells the coordinator that their members disconnected. */
+  /**
+   * The controller whose signal all the stream's heartbeats share. Its abort tells the coordinator that their
+   * members disconnected.
+   */
   readonly #lifetime = new AbortController();
-  /** Bounded, because the stream is not read while the transport is full. */
+  /**
+   * The results that wait to be sent. The set is bounded, because the stream is not read while the transport is
+   * full.
+   */
   readonly #unsent = new Set<HeartbeatResult>();
   #pending = 0;
   #pendingBytes = 0;
@@ -85,7 +91,10 @@ export class HeartbeatStream implements ServedStream {
     this.#onClosed(this);
   }
 
-  /** Held heartbeats would only delay the shutdown: their members must find another coordinator. */
+  /**
+   * Ends the stream without awaiting held heartbeats. They would only delay the shutdown, since their members must
+   * find another coordinator.
+   */
   drain(status: StreamStatus = drainingStatus): void {
     this.#finish(status);
   }
@@ -104,7 +113,7 @@ export class HeartbeatStream implements ServedStream {
     }
   }
 
-  /** Rejects only with errors that must reach the process boundary. */
+  /** Handles one heartbeat. Rejects only with errors that must reach the process boundary. */
   async #serve(heartbeat: contract.MemberHeartbeat, byteLength: number): Promise<void> {
     const { clock, heartbeats: total, metrics } = this.#context;
     const { signal } = this.#lifetime;

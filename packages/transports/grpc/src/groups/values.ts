@@ -6,7 +6,10 @@ import type { contract } from "@varve/proto";
 import { atLeast, bounded, fromTopicId, invalidRequest, toTopicId } from "../admin/values.ts";
 import { groupPartitionsMax, groupTopicsMax } from "../limits.ts";
 
-/** @throws {ClusterError} INVALID_REQUEST for too many partitions or a negative one. */
+/**
+ * Validates a group request's partitions.
+ * @throws {ClusterError} INVALID_REQUEST for too many or a negative one.
+ */
 export function checkPartitions(topics: readonly TopicPartitions[]): readonly TopicPartitions[] {
   let count = 0;
   for (const { partitions } of topics) {

@@ -18,7 +18,7 @@ import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type AdminService, adminService } from "./values.gen.ts";
 
-/** Produce and fetch are streams. */
+/** The part of `ClusterApi` that is served as unary calls. Produce and fetch are streams. */
 export type AdminApi = Omit<ClusterApi, "produce" | "fetch">;
 
 const noPartitions = { count: 0, first: [] };
@@ -260,7 +260,7 @@ async function inRequestOrder<T>(
   return topics.flatMap((topic) => ("name" in topic ? names : ids).next().value ?? []);
 }
 
-/** A response carries the metadata version once, for all its topics. */
+/** A response about several topics, which carries the metadata version once for all of them. */
 interface TopicsResponse<T> {
   readonly topics: readonly Outcome<T>[];
   readonly metadataVersion?: MetadataVersion | undefined;

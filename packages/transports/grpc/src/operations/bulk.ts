@@ -8,7 +8,7 @@ import type { Bulk, Operation } from "./table.ts";
 const lengthDelimited = 2;
 const noBatches = new Uint8Array(0);
 
-/** Borrows any batches until the message has been written. */
+/** Encodes an operation's request. It borrows any batches until the message has been written. */
 export function requestOf(operation: Operation, args: readonly unknown[]): OutgoingMessage {
   if (operation.bulk?.in !== "request") return operation.encodeRequest(args);
   const [request] = args as [{ readonly batches: Uint8Array }];
@@ -21,13 +21,19 @@ export function argumentsOf(operation: Operation, request: Uint8Array, stream: I
   return operation.bulk?.in === "response" && !stream.acceptsMappings ? [{ ...args[0], mayMap: false }] : args;
 }
 
-/** Takes over the result's lease, if it has one: the writer releases the message's parts. */
+/**
+ * Encodes an operation's response, and takes over the result's lease, if it has one: the writer releases the
+ * message's parts.
+ */
 export function responseOf(operation: Operation, result: unknown): OutgoingMessage {
   if (operation.bulk?.in !== "response") return operation.encodeResult(result);
   return withBatches(noBatches, operation.bulk, result as Uint8Array);
 }
 
-/** @param rest the encoded message without its batches. */
+/**
+ * Adds a batches field to an encoded message.
+ * @param rest the encoded message without its batches.
+ */
 function withBatches(rest: Uint8Array, { fieldNumber }: Bulk, batches: Uint8Array): OutgoingMessage {
   const header = new WireWriter(rest.length + 1 + uint32Size(batches.length));
   header.raw(rest);

@@ -72,7 +72,7 @@ export const catalogOperations: Operations<CatalogPeerApi> = defineOperations<Ca
   },
 );
 
-/** Copies the value, since an entry that is kept must not pin its whole message. */
+/** Converts a decoded catalog entry. Copies the value, since an entry that is kept must not pin its whole message. */
 function toEntry(entry: wire.CatalogEntry): CatalogEntry {
   return { ...entry, value: new Uint8Array(entry.value), owner: entry.owner && toOwnership(entry.owner) };
 }

@@ -11,7 +11,7 @@ import { defineOperations, forwarded, type Operations } from "./table.ts";
 import { type ClusterService, clusterService } from "./values.gen.ts";
 
 const service = clusterService();
-/** Indexed by the numbers of the `NodePhase` enum. */
+/** A node's phases, indexed by the numbers of the `NodePhase` enum. */
 const nodePhases = [undefined, "starting", "running", "waiting", "leaving"] as const;
 
 export const controllerOperations: Operations<ControllerApi> = {
@@ -96,7 +96,7 @@ export const controllerOperations: Operations<ControllerApi> = {
   ),
 };
 
-/** The other two are served by the Coordination service. */
+/** The part of `NodeApi` whose operations this file defines. The rest have tables of their own. */
 type OwnNodeApi = Omit<NodeApi, "catalog" | "links" | "transactions" | "queues">;
 
 export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeApi, ClusterService>(service, {

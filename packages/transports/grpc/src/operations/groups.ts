@@ -9,7 +9,7 @@ import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type GroupService, groupService } from "./values.gen.ts";
 
-/** Heartbeats share a stream. */
+/** The part of `GroupApi` that is served as unary calls. Heartbeats share a stream instead. */
 type UnaryGroupApi = Omit<GroupApi, "heartbeat">;
 
 export const groupOperations: Operations<UnaryGroupApi> = defineOperations<UnaryGroupApi, GroupService>(

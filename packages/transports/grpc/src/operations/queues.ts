@@ -226,7 +226,7 @@ function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
 
 type AcquireLimits = Pick<AcquireRequest, "maxRecords" | "maxBytes" | "maxWaitMs">;
 
-/** The client clamps too, since a value above 2^32 would wrap around. */
+/** Clamps an acquire request's limits. The client does so too, since a value above 2^32 would wrap around. */
 function withinLimits({ maxRecords, maxBytes, maxWaitMs }: AcquireLimits): AcquireLimits {
   return {
     maxRecords: Math.min(maxRecords, acquireRecordsMax),

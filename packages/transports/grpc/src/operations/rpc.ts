@@ -6,15 +6,18 @@ import { bounded } from "../admin/values.ts";
 /** The most elements of repeated fields, by their name at any depth of a message. */
 export type Bounds<List extends string = string> = { readonly [Name in List]?: number };
 
-/** `List` names the message's repeated fields. */
+/** Encodes and decodes one protobuf message type. `List` names the message's repeated fields. */
 export interface ValueCodec<Input, Value, List extends string> {
   encode(value: Input): Uint8Array;
-  /** @throws {ClusterError} INVALID_REQUEST for a malformed message or an invalid value. */
+  /**
+   * Decodes and validates a message.
+   * @throws {ClusterError} INVALID_REQUEST for a malformed message or an invalid value.
+   */
   decode(bytes: Uint8Array, bounds: Bounds<List>): Value;
 }
 
 export interface Rpc<Request, Response> {
-  /** `/varve.v1.Service/Method`. */
+  /** The RPC's path, as in `/varve.v1.Service/Method`. */
   readonly path: string;
   readonly request: Request;
   readonly response: Response;

@@ -19,7 +19,7 @@ import type * as values from "./values.gen.ts";
 import { type SchemaService, schemaService } from "./values.gen.ts";
 
 const settingNames = ["compatibility", "mode", "normalize", "compatibilityPolicy", "protobufMapEntries"] as const;
-/** The registry's own limit is lower. */
+/** The most references that a schema message may list. The registry's own limit is lower. */
 const bounds = { references: 1_024 };
 
 const report = {

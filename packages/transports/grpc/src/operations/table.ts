@@ -15,7 +15,7 @@ import type { Bounds, Rpc, ValueCodec } from "./rpc.ts";
 
 /** The node to which the caller must send the call. "broker" is the one that the request names. */
 type DirectRoute = "any" | "broker" | "leader" | "coordinator" | "controller";
-/** Any broker accepts the call, and the cluster listener serves it too. */
+/** The route of a call that any broker accepts and forwards. The cluster listener serves it too. */
 type ForwardRoute = "forward to leader" | "forward to coordinator" | "forward to controller";
 
 /** The fields of a message that can carry a `T` both ways. "*" is the whole message. */
@@ -24,13 +24,13 @@ type Field<T, Input, Value> =
   | Carries<T, Input, Value, "*">;
 type Carries<T, Input, Value, Name> = [T, Value] extends [Input, T] ? Name : never;
 
-/** For arguments that are not just fields of the request. */
+/** Converts between a call's arguments and its request, if they are not just fields of the request. */
 export interface RequestConversion<Args extends readonly unknown[], Input, Value> {
   readonly decode: (request: Value) => Args;
   readonly encode: (...args: Args) => Input;
 }
 
-/** For a result that is not just a field of the response. */
+/** Converts between a call's result and its response, if it is not just a field of the response. */
 export interface ResultConversion<Result, Input, Value> {
   readonly decode: (response: Value) => Result;
   readonly encode: (result: Result) => Input;
@@ -42,7 +42,7 @@ export interface Bulk {
   readonly fieldNumber: number;
 }
 
-/** The parts of a row that do not depend on its messages. `Args` omits the signal. */
+/** The options of an operation that do not depend on its messages. `Args` omits the signal. */
 interface Behaviour<Args extends readonly unknown[], Result> {
   readonly route: DirectRoute | ForwardRoute;
   /** Runs on the caller's side in place of a single `call`, to split a request or check its result. */
@@ -51,9 +51,15 @@ interface Behaviour<Args extends readonly unknown[], Result> {
   readonly waitMs?: (...args: Args) => number;
   /** Between nodes: the broker for which the call speaks. Over TLS, it must be the caller. */
   readonly actsAs?: (...args: Args) => NodeId;
-  /** A large request may exceed the limit of other calls. Between nodes, the two kinds must not share a connection. */
+  /**
+   * Which message of the call may exceed the size limit of other calls. Between nodes, the two kinds must not
+   * share a connection.
+   */
   readonly large?: "request" | "response";
-  /** On the client listener. The batches are the call's result, or a field of its only argument. */
+  /**
+   * Set if the call carries batches in leased memory on the client listener. They are the call's result, or a
+   * field of its only argument.
+   */
   readonly bulk?: Bulk;
 }
 
@@ -76,21 +82,24 @@ type Row<Method, Messages> = [Method, Messages] extends [
     }
   : never;
 
-/** A row for each method of `Api`. `Forwarded` names those that a broker passes on to another node. */
+/** Maps each method of `Api` to its RPC. `Forwarded` names the methods that a broker passes on to another node. */
 type Table<Api, Service, Forwarded> = {
   readonly [Name in keyof Api]: Row<Api[Name], Service[Name & keyof Service]> & {
     readonly route: Name extends Forwarded ? ForwardRoute : DirectRoute;
   };
 };
 
-/** A row together with its RPC, as callers and servers use it. */
+/** An API method together with its RPC and codecs, as callers and servers use it. */
 // biome-ignore lint/suspicious/noExplicitAny: without arguments, this is any operation.
 export interface Operation<Args extends readonly unknown[] = any, Result = any> extends Behaviour<Args, Result> {
-  /** Of the API method. */
+  /** The name of the API method. */
   readonly name: string;
   readonly path: string;
   encodeRequest(args: Args): Uint8Array;
-  /** @throws {ClusterError} INVALID_REQUEST for a malformed message or an invalid value, as does `decodeResult`. */
+  /**
+   * Decodes a request into the method's arguments.
+   * @throws {ClusterError} INVALID_REQUEST for a malformed message or an invalid value, as does `decodeResult`.
+   */
   decodeRequest(bytes: Uint8Array): Args;
   encodeResult(result: Result): Uint8Array;
   decodeResult(bytes: Uint8Array): Result;

@@ -18,8 +18,8 @@ export type AcceptPeerStream<Up, Down> = (from: PeerIdentity, stream: PeerStream
 
 export interface AcceptedStreamContext extends CallContext {
   /**
-   * @returns the caller's identity.
-   * @throws {ClusterError} for a `Hello` that is invalid or does not match the connection's certificate.
+   * Verifies a peer's `Hello`, and returns its identity.
+   * @throws {ClusterError} if it is invalid or does not match the connection's certificate.
    */
   identify(hello: contract.Hello | null, connection: IncomingConnection): PeerIdentity;
 }
@@ -108,7 +108,7 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
     this.#events?.drained();
   }
 
-  /** The caller half-closed, which is a clean close. */
+  /** Handles the caller's half-close, which is a clean close. */
   ended(): void {
     if (this.#state === "handshake") {
       this.#reject(new ClusterError("INVALID_REQUEST", "the stream ended before its Hello"));
@@ -158,7 +158,7 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
     this.#context.clock.defer(() => this.#notifyClosed());
   }
 
-  /** Must not run synchronously inside a call from the owner. */
+  /** Tells the owner that the stream has closed. Must not run synchronously inside a call from the owner. */
   #notifyClosed(): void {
     const events = this.#events;
     this.#events = undefined;

@@ -28,18 +28,21 @@ import { type StreamKind, type StreamKinds, streamKinds } from "./stream-kinds.t
 export interface ConnectPeersOptions {
   readonly network: MessageNetwork;
   readonly clock: Clock;
-  /** Gets the TLS failures. */
+  /** The logger for TLS failures. */
   readonly logger?: Logger | undefined;
   /** This node's identity. */
   readonly identity: PeerIdentity;
-  /** A peer must have the certificate of the node being dialled, whatever its host name. */
+  /**
+   * The TLS settings for dialling. A peer must have the certificate of the node being dialled, whatever its host
+   * name.
+   */
   readonly tls?: Pick<ClientTls, "material" | "allowPlaintext"> | undefined;
 }
 
 export interface Peers {
   /**
-   * Peers for the same node and address share a connection, which closes with the last of them.
-   * Closing one peer does not affect the calls and streams of the others.
+   * Returns a peer for a node. Peers for the same node and address share a connection, which closes with the last
+   * of them. Closing one peer does not affect the calls and streams of the others.
    */
   readonly connect: ConnectPeer;
   /** Closes all peers. Any created later are closed immediately. */
@@ -56,11 +59,11 @@ const connectOptions: ConnectOptions = { messageBytesMax: peerMessageBytesMax, s
 interface SharedConnections extends CallConnections {
   readonly data: MessageConnection;
   /**
-   * Dials whenever it is not connected. `control` fails streams without dialling during its reconnect
-   * backoff, which can outlast a restart and would get the new process fenced.
+   * The connection for liveness streams, which dials whenever it is not connected. `control` fails streams without
+   * dialling during its reconnect backoff, which can outlast a restart and would get the new process fenced.
    */
   readonly liveness: MessageConnection;
-  /** A snapshot on a slow or lossy link must not hold up heartbeats. */
+  /** A separate connection for metadata, so that a snapshot on a slow or lossy link does not hold up heartbeats. */
   readonly metadata: MessageConnection;
   users: number;
 }

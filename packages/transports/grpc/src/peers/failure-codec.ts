@@ -6,7 +6,10 @@ import { int32Size, lengthSize, type WireWriter } from "../wire/wire-writer.ts";
 
 const errorTag = { code: 8, message: 18 } as const;
 
-/** @param text the failure's message as UTF-8. */
+/**
+ * The encoded size of a failure.
+ * @param text the failure's message as UTF-8.
+ */
 export function failureSize(failure: Failure, text: Uint8Array): number {
   return 1 + int32Size(errorTable[failure.code].code) + 1 + lengthSize(text.length);
 }
@@ -18,7 +21,7 @@ export function writeFailure(writer: WireWriter, failure: Failure, text: Uint8Ar
   writer.bytes(text);
 }
 
-/** Reads to the end of the message that the reader has entered. */
+/** Decodes a failure, up to the end of the message that the reader has entered. */
 export function readFailure(reader: WireReader): Failure {
   let code = 0;
   let message = "";

@@ -84,6 +84,7 @@ function writeBody(writer: WireWriter, entry: FollowerEntry): void {
 }
 
 /**
+ * Decodes a follower's replication message.
  * @returns a `ClusterError` if the follower is closing the stream with an error.
  * @throws {ClusterError} INVALID_REQUEST for a malformed message.
  */

@@ -8,7 +8,7 @@ import { invalidRequest, toUuid } from "../admin/values.ts";
 
 /** How much of a foreign cluster id an error message quotes. */
 const clusterIdCharactersShown = 40;
-/** The longest DNS name, a colon and a port fit. */
+/** The longest address in a `Hello`: the longest DNS name, a colon and a port. */
 const addressLengthMax = 261;
 
 export function helloTo(nodeId: NodeId, self: PeerIdentity): contract.HelloInput {

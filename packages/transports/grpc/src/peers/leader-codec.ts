@@ -49,7 +49,7 @@ export function splitLeaderMessage({ entries }: LeaderMessage): readonly (readon
   return parts;
 }
 
-/** The returned message references large batches instead of copying them. */
+/** Encodes a leader's replication entries. The returned message references large batches instead of copying them. */
 export function encodeLeaderEntries(entries: readonly LeaderEntry[], topicIds: TopicIds): EncodedMessage {
   // Two sizes per entry: the whole entry, then its body.
   const sizes: number[] = [];
@@ -79,7 +79,10 @@ export function encodeLeaderEntries(entries: readonly LeaderEntry[], topicIds: T
   return { message: writer.finish(), byteLength };
 }
 
-/** @param texts collects the UTF-8 error messages, so that each is encoded once. */
+/**
+ * The encoded size of an entry's body.
+ * @param texts collects the UTF-8 error messages, so that each is encoded once.
+ */
 function bodySize(entry: LeaderEntry, texts: Uint8Array[]): number {
   switch (entry.kind) {
     case "batches": {
@@ -134,7 +137,7 @@ function writeBody(writer: WireWriter, entry: Exclude<LeaderEntry, { kind: "refu
 }
 
 /**
- * The batches are views into `message`.
+ * Decodes a leader's replication message. The batches are views into `message`.
  * @throws {ClusterError} INVALID_REQUEST for a malformed message.
  */
 export function decodeLeaderMessage(message: Uint8Array, topicIds: TopicIds): LeaderMessage {

@@ -25,6 +25,7 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
   #deadline: Timer | undefined;
 
   /**
+   * Opens a stream to another node.
    * @param handshake the encoded `Hello`.
    * @param onClosed called when the transport has closed the stream.
    */
@@ -92,7 +93,7 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
     this.#events.drained();
   }
 
-  /** Nothing to do: `closed` follows with the status. */
+  /** Ignores the server's half-close, since `closed` follows with the status. */
   ended(): void {}
 
   closed(status: StreamStatus): void {
@@ -103,7 +104,7 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
     this.#notifyClosed(isClean ? undefined : (this.#cause ?? fromStatus(status, this.#address)));
   }
 
-  /** Must not run synchronously inside a call from the owner. */
+  /** Tells the owner that the stream has closed. Must not run synchronously inside a call from the owner. */
   #notifyClosed(error: ClusterError | undefined): void {
     if (this.#isOwnerNotified) return;
     this.#isOwnerNotified = true;

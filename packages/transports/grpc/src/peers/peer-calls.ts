@@ -15,16 +15,25 @@ import { type CallOperation, callerOf } from "../operations/table.ts";
 
 export interface CallConnections {
   readonly control: MessageConnection;
-  /** Keeps the many calls of transactions and queues from delaying Raft and heartbeats. */
+  /**
+   * A separate connection for the many calls of transactions and queues, so that they do not delay Raft and
+   * heartbeats.
+   */
   readonly coordination: MessageConnection;
-  /** For calls between gateways, which clients cause in any number. Undefined until the first one. */
+  /** The connection for calls between gateways, which clients cause in any number. Undefined until the first call. */
   links?: MessageConnection;
-  /** For link probes, which block their connection on a path that loses large packets. Undefined until the first one. */
+  /**
+   * The connection for link probes, which block it on a path that loses large packets. Undefined until the first
+   * probe.
+   */
   probes?: MessageConnection;
   readonly connectAnother: () => MessageConnection;
 }
 
-/** @param closing aborts all pending calls with its reason. */
+/**
+ * Builds the unary APIs with which this node calls another.
+ * @param closing aborts all pending calls with its reason.
+ */
 export function peerCalls(
   connections: CallConnections,
   clock: Clock,

@@ -15,7 +15,7 @@ import type {
 
 /** A repeated failure is logged once per interval. */
 const repeatMs = 30_000;
-/** Distinct failures logged per interval. */
+/** The most distinct TLS failures that are logged per interval. */
 const failuresMax = 100;
 
 /** Requires a certificate of a node of this cluster from every TLS caller. */

@@ -45,16 +45,16 @@ export interface ServePeersOptions {
   /** This node's identity. */
   readonly identity: PeerIdentity;
   readonly api: PeerApi;
-  /** `host:port`; port 0 picks a free port. */
+  /** The address to listen on, as `host:port`. Port 0 picks a free port. */
   readonly address: string;
   /** Overrides of `defaultPeerLimits`. */
   readonly limits?: Partial<PeerLimits>;
-  /** A caller over TLS must have the certificate of the node that it claims to be. */
+  /** The listener's TLS settings. A caller over TLS must have the certificate of the node that it claims to be. */
   readonly tls?: ServerTls | undefined;
 }
 
 export interface PeerListener {
-  /** `host:port` with the real port. */
+  /** The bound address, as `host:port` with the real port. */
   readonly address: string;
   /**
    * Announces shutdown by closing current and future liveness (`Presence`) streams. Other traffic
@@ -69,7 +69,7 @@ export interface PeerListener {
 }
 
 /**
- * Resolves once the server accepts connections.
+ * Starts the cluster listener, and resolves once it accepts connections.
  * @throws if the address is in use.
  */
 export async function servePeers(options: ServePeersOptions): Promise<PeerListener> {
@@ -85,7 +85,7 @@ interface Served extends StreamEvents {
 
 type Serve = (stream: IncomingStream) => Served;
 
-/** Lets the calls in flight on such a connection get their own errors. */
+/** How long a connection with the wrong certificate stays open, so that its calls in flight get their own errors. */
 const wrongCertificateLingerMs = 100;
 
 class PeerServer implements PeerListener {
@@ -220,7 +220,10 @@ class PeerServer implements PeerListener {
     return [kind.method, serve];
   }
 
-  /** @param apiOf throws on a node that is not a broker. */
+  /**
+   * Builds the handlers of a service's unary operations.
+   * @param apiOf throws on a node that is not a broker.
+   */
   #unary<Name extends string>(
     operations: Readonly<Record<Name, Operation>>,
     label: PeerMethod,

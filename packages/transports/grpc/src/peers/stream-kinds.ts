@@ -19,22 +19,29 @@ import type { EncodedMessage } from "../wire/wire-writer.ts";
 import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } from "./follower-codec.ts";
 import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "./leader-codec.ts";
 
-/** `Up` messages go from caller to server, `Down` messages from server to caller. */
+/**
+ * The method and codecs of one kind of stream between nodes. `Up` messages go from caller to server, and `Down`
+ * messages back.
+ */
 export interface StreamKind<Up, Down> {
-  /** `/varve.v1.Cluster/Method`. */
+  /** The stream's path, as in `/varve.v1.Cluster/Method`. */
   readonly method: string;
   readonly name: PeerMethod;
   /** Whether a clean close is reported only after the server has received everything. */
   readonly isEndConfirmed: boolean;
-  /** Returns several messages if one would exceed a limit. */
+  /** Encodes a caller's message, as several if one would exceed a limit. */
   encodeUp(message: Up): readonly EncodedMessage[];
   /**
+   * Decodes a caller's message.
    * @returns a `ClusterError` if the caller is closing with an error.
    * @throws {ClusterError} INVALID_REQUEST for a malformed message.
    */
   decodeUp(bytes: Uint8Array): Up | ClusterError;
   encodeDown(message: Down): readonly EncodedMessage[];
-  /** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
+  /**
+   * Decodes a server's message.
+   * @throws {ClusterError} INVALID_REQUEST if it is malformed.
+   */
   decodeDown(bytes: Uint8Array): Down;
 }
 

@@ -30,7 +30,10 @@ export function writeSubject(
   writer.uint32(generation);
 }
 
-/** Collects an entry's subject fields, which may arrive in any order. Reused across entries. */
+/**
+ * Collects the fields that name a replication entry's partition, epoch and generation (its subject), which may
+ * arrive in any order. Reused across entries.
+ */
 export class SubjectReader {
   readonly #topicIds: TopicIds;
   #topicId: TopicId | undefined;
@@ -82,7 +85,10 @@ export class SubjectReader {
   }
 }
 
-/** @throws {ClusterError} INVALID_REQUEST if the offset is not in [0, 2^53). */
+/**
+ * Reads an offset field.
+ * @throws {ClusterError} INVALID_REQUEST if it is not in [0, 2^53).
+ */
 export function readOffset(reader: WireReader, field: string): Offset {
   const value = reader.int64();
   if (value >= 0) return value as Offset;

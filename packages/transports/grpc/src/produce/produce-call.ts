@@ -14,13 +14,13 @@ import { decodeProduceResponse, encodeProduceRequest, type ProduceResponse } fro
  */
 export type ProduceDone = (outcome: readonly ProduceResult[] | ClusterError) => void;
 
-/** It is ready while it has credit and is below `callerProduceInFlightMax`. */
+/** The client's side of a produce stream. It is ready while it has credit and is below `callerProduceInFlightMax`. */
 export interface ProduceCall extends DataCall {
   /** How long the oldest request may take to upload on a slow link; 0 if there is none. */
   readonly uploadMsMax: number;
   /**
-   * Requires `isReady`. Requests are appended in send order. The batches must not change until
-   * `done` is called, which is immediate with acks=none.
+   * Sends a produce request; `isReady` must be true. Requests are appended in send order. The batches must not
+   * change until `done` is called, which is immediate with acks=none.
    * @throws {ClusterError} MESSAGE_TOO_LARGE, without sending anything.
    */
   send(request: ProduceRequest, done: ProduceDone): void;

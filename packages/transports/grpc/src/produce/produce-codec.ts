@@ -31,7 +31,7 @@ import {
   WireWriter,
 } from "../wire/wire-writer.ts";
 
-/** A valid request, or an invalid one whose entries all fail. */
+/** A decoded produce request: a valid one, or an invalid one whose entries all fail. */
 export type DecodedProduce =
   | { readonly kind: "request"; readonly correlation: number; readonly request: ProduceRequest }
   | {
@@ -45,7 +45,7 @@ export type DecodedProduce =
 /** The results of one request. A `ProduceResponse` carries several. */
 export interface ProduceAnswer {
   readonly correlation: number;
-  /** One per entry, in request order. */
+  /** One result per entry, in request order. */
   readonly results: readonly ProduceResult[];
 }
 
@@ -55,7 +55,10 @@ export interface ProduceResponse {
 }
 
 const acksNames: readonly Acks[] = ["all", "leader", "none"];
-/** "all" in a transaction. Older brokers reject it; they would ignore the transaction's own fields. */
+/**
+ * The wire value for acks=all in a transaction. Older brokers reject it; they would ignore the transaction's own
+ * fields.
+ */
 const transactionalAcks = 3;
 const acksNumbers: Readonly<Record<Acks, number>> = { all: 0, leader: 1, none: 2 };
 const invalidTopicId = "" as TopicId;
@@ -83,7 +86,7 @@ const resultTag = {
 } as const;
 
 /**
- * Takes ownership of `message`: the batches are views into it.
+ * Decodes a produce request, and takes ownership of `message`: the batches are views into it.
  * @throws {ClusterError} INVALID_REQUEST if malformed or over `entriesMax` entries.
  */
 export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): DecodedProduce {
@@ -174,8 +177,8 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): ProduceEntry {
 }
 
 /**
- * The returned message references the batches, which must not change until the response arrives.
- * With acks=none there is no response, so they are copied.
+ * Encodes a produce request. The returned message references the batches, which must not change until the response
+ * arrives. With acks=none there is no response, so they are copied.
  */
 export function encodeProduceRequest(
   correlation: number,
@@ -299,7 +302,10 @@ function encodeResult(writer: WireWriter, result: ProduceResult): void {
   writer.int64(result.logStart);
 }
 
-/** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
+/**
+ * Decodes a produce response.
+ * @throws {ClusterError} INVALID_REQUEST for a malformed message.
+ */
 export function decodeProduceResponse(message: Uint8Array): ProduceResponse {
   const reader = new WireReader(message);
   const answers: ProduceAnswer[] = [];

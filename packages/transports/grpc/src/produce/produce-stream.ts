@@ -30,7 +30,7 @@ export class ProduceStream extends DataStream {
     this.#share = options.context.producePool.join();
   }
 
-  /** A request that has no response when the stream finishes was not executed. */
+  /** Stops accepting requests. One that has no response when the stream finishes was not executed. */
   override drain(status?: StreamStatus): void {
     this.#throttled = [];
     super.drain(status);
@@ -70,7 +70,7 @@ export class ProduceStream extends DataStream {
     if (this.#inFlight === 0 && this.#share.heldBytes === 0) this.#share.rest();
   }
 
-  /** Requests still being processed return their pool bytes later, in `#respond`. */
+  /** Frees the stream's resources. Requests still being processed return their pool bytes later, in `#respond`. */
   protected dispose(): void {
     this.#throttled = [];
     this.throttle.cancel(this.#onQuota);
@@ -78,7 +78,10 @@ export class ProduceStream extends DataStream {
     this.#share.rest();
   }
 
-  /** It is this stream's turn: runs a waiting request, or grants the credit that was withheld. */
+  /**
+   * Called when the quota lets this stream continue. Runs a waiting request, or grants the credit that was
+   * withheld.
+   */
   readonly #onQuota = (): void => {
     this.touch();
     const bytes = this.#throttled.shift();

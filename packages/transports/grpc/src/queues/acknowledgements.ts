@@ -7,7 +7,7 @@ import { atLeast, invalidRequest } from "../admin/values.ts";
 import { adminRequestBytesMax } from "../limits.ts";
 import type * as values from "../operations/values.gen.ts";
 
-/** Upper bounds of the encoded sizes, without causes, progress and results. */
+/** An upper bound for the encoded size of an acknowledge request without its acknowledgements. */
 const requestHeadBytes = 2_048;
 const acknowledgementBytes = 136;
 
@@ -128,7 +128,7 @@ export function fromAcknowledgement({
 
 const noFailure = { cause: undefined, stack: undefined };
 
-/** A surrogate pair that is split here must not make the message invalid UTF-8. */
+/** Truncates a failed job's cause and stack. Splitting a surrogate pair must not make the message invalid UTF-8. */
 function shortened(cause: string, stack: string | undefined): { cause: string; stack: string | undefined } {
   const shorten = (text: string, lengthMax: number) => text.slice(0, lengthMax).replaceAll(/\p{Cs}/gu, "\uFFFD");
   return {

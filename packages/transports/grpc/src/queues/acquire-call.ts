@@ -14,7 +14,7 @@ export class AcquireCall extends UnaryCall {
   readonly #context: ServedContext;
   readonly #queues: QueueApi;
   readonly #limits: AcquireLimits;
-  /** Of the response, until the stream closes. */
+  /** The size of the response, which counts as unsent until the stream closes. */
   #unsentBytes = 0;
 
   constructor(
@@ -42,7 +42,7 @@ export class AcquireCall extends UnaryCall {
     super.closed();
   }
 
-  /** Writes the response itself, in several parts. */
+  /** Handles the acquire request, and writes the response itself, in several parts. */
   async #serve(bytes: Uint8Array, signal: AbortSignal): Promise<StreamStatus> {
     const { fetches, metrics } = this.#context;
     const request = {

@@ -28,9 +28,9 @@ export class AcquireLimits {
   }
 
   /**
-   * Call `end` once it has settled.
+   * Starts an acquire within the limits. Call `end` once it has settled.
    * @param request has this object's `bytesMaxNow`.
-   * @param isBusy its stream has other requests waiting.
+   * @param isBusy whether its stream has other requests waiting.
    */
   start(request: AcquireRequest, signal: AbortSignal, acquire: Acquire, isBusy = false): Promise<Outcomes> {
     const { fetches, limits, metrics } = this.#context;
@@ -51,7 +51,10 @@ export class AcquireLimits {
     }
   }
 
-  /** A request without a time limit then does not wait for jobs, since it may have missed an interrupt. */
+  /**
+   * Acquires jobs after a wait for the quota. A request without a time limit then does not wait for jobs, since it
+   * may have missed an interrupt.
+   */
   async #afterQuota(request: AcquireRequest, signal: AbortSignal, acquire: Acquire): Promise<Outcomes> {
     const { clock } = this.#context;
     const receivedMs = clock.monotonicMs();

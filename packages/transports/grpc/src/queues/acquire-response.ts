@@ -17,7 +17,10 @@ const tags = {
 };
 const rangeTags = { firstOffset: 0x08, lastOffset: 0x10, deliveryCount: 0x18 };
 
-/** @param start returns a writer with room for `copiedSize` more bytes. */
+/**
+ * Encodes the response to an acquire request.
+ * @param start returns a writer with space for `copiedSize` more bytes.
+ */
 export function encodeAcquireResponse(
   outcomes: readonly Outcome<AcquiredJobs>[],
   start: (size: number, copiedSize: number) => WireWriter = (_, copiedSize) => new WireWriter(copiedSize),

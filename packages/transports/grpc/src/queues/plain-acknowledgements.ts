@@ -17,7 +17,11 @@ const tags = {
 };
 const accept = { kind: "accept" } as const;
 
-/** @returns undefined for any other request, which needs the general decoder. @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Decodes a plain acknowledge request quickly.
+ * @returns undefined for any other, which needs the general decoder.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodePlainAcknowledgements(bytes: Uint8Array, topicIds: TopicIds): Acknowledgement[] | undefined {
   const reader = new WireReader(bytes);
   let acknowledgements: Acknowledgement[] | undefined;

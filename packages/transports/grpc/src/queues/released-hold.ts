@@ -6,7 +6,11 @@ import { ClusterError, type Failure, failureOf, type Offset } from "@varve/model
 
 const pageJobs = 1_000;
 
-/** Other members' jobs are listed too, and the broker rejects their return. @throws {ClusterError} if retriable. */
+/**
+ * Requeues the jobs that an older broker has locked for this member, but that never arrived. Other members' jobs
+ * are listed too, and the broker rejects their return.
+ * @throws {ClusterError} if retriable.
+ */
 export async function returnUnreceived(
   queues: Pick<QueueApi, "acknowledge" | "listJobs">,
   { groupId, memberId, partitions, received, isInDoubt }: HoldRequest,
@@ -40,7 +44,10 @@ export async function returnUnreceived(
   }
 }
 
-/** A partition that has not started has no locks, and the next acquire meets any other lasting failure. */
+/**
+ * Throws only a retriable failure. A partition that has not started has no locks, and the next acquire meets any
+ * other lasting failure.
+ */
 function throwIfRetriable({ code, message }: Failure): void {
   const error = new ClusterError(code, message);
   if (error.retriable) throw error;

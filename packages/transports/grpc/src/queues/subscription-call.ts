@@ -42,7 +42,7 @@ interface Pending {
   readonly fallBack: () => Promise<unknown>;
 }
 
-/** A released broker cannot be interrupted. */
+/** The wait of each poll at a broker of an older release, whose polls cannot be interrupted. */
 const pollMs = 500;
 const limitFields: ReadonlySet<string> = new Set(["maxRecords", "maxBytes", "maxWaitMs"]);
 
@@ -53,7 +53,7 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
   readonly #pending = new Map<number, Pending>();
   readonly #lifetime = new AbortController();
   #ended: SubscriptionEnded | undefined;
-  /** As the server has them. */
+  /** The acquire parameters (terms) that the server currently has for this stream. */
   #terms: AcquireRequest | undefined;
   #lastCorrelation = 0;
   #isUnary = false;
@@ -115,7 +115,7 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
     }
   }
 
-  /** Its owner bounds the requests in flight, so writes need no backpressure. */
+  /** Ignores the transport's capacity. The owner bounds the requests in flight, so writes need no backpressure. */
   room(): void {}
 
   ended(): void {}
@@ -160,7 +160,10 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
     });
   }
 
-  /** A lost connection ends the subscription, so that the next one finds an upgraded broker. */
+  /**
+   * Makes a unary call in place of a stream request. A lost connection ends the subscription, so that the next one
+   * finds an upgraded broker.
+   */
   #call<Result>(call: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     return call(anySignal([this.#lifetime.signal])).catch((error) => {
       if (error instanceof ClusterError && error.code === "NETWORK_EXCEPTION") this.#end(error);
@@ -177,7 +180,7 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
   }
 }
 
-/** Lists must be the same object. */
+/** Whether two acquire requests have the same parameters. Lists are compared by identity. */
 function hasSameTerms(one: AcquireRequest, other: AcquireRequest): boolean {
   const covers = (some: AcquireRequest, rest: AcquireRequest) => {
     for (const field in some)

@@ -27,7 +27,10 @@ export type Hold = Pick<HoldRequest, "generation" | "received" | "onlyReturns">;
 
 export interface SubscriptionRequest {
   correlation: number;
-  /** This, `acknowledge` and `hold` are still encoded: an invalid value in them fails only the request. */
+  /**
+   * The stream's new acquire parameters. Like `acknowledge` and `hold`, they are still encoded, so that an invalid
+   * value fails only this request.
+   */
   terms: Uint8Array | undefined;
   credit: Credit | undefined;
   acknowledge: Uint8Array | undefined;
@@ -39,7 +42,10 @@ export interface SubscriptionRequest {
 const emptyResult = Uint8Array.of(0x0a, 0);
 export const interruptRequest: Uint8Array = Uint8Array.of(tags.interrupt, 1);
 
-/** @param terms undefined if they are the stream's. */
+/**
+ * Encodes a request for more jobs.
+ * @param terms the acquire parameters; undefined if the stream has them already.
+ */
 export function encodeCredit(correlation: number, terms: AcquireRequest | undefined, credit: Credit): OutgoingMessage {
   const [records, bytes] = [Math.min(credit.maxRecords, 2 ** 31), Math.min(credit.maxBytes, 2 ** 31)];
   const size = 4 + uint32Size(records) + uint32Size(bytes);
@@ -104,7 +110,10 @@ function startRequest(
   return writer;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Decodes a message of a job subscription's client.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodeSubscriptionRequest(bytes: Uint8Array): SubscriptionRequest {
   const reader = new WireReader(bytes);
   const request: SubscriptionRequest = {
@@ -223,7 +232,10 @@ function isFailed({ kind }: Outcome<void>): boolean {
   return kind === "failed";
 }
 
-/** @param copiedSize the part of `size` that is not attached by reference. */
+/**
+ * Starts encoding a job subscription's response.
+ * @param copiedSize the part of `size` that is not attached by reference.
+ */
 function startResponse(correlation: number, tag: number, size: number, copiedSize: number): WireWriter {
   const writer = new WireWriter(2 + uint32Size(correlation) + uint32Size(size) + copiedSize);
   writer.tag(responseTags.correlation);
@@ -233,7 +245,10 @@ function startResponse(correlation: number, tag: number, size: number, copiedSiz
   return writer;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Decodes a message of a job subscription's server.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodeSubscriptionResponse(bytes: Uint8Array): {
   readonly correlation: number;
   readonly outcomes: readonly Outcome<unknown>[];

@@ -21,7 +21,7 @@ import {
   type SubscriptionRequest,
 } from "./subscription-codec.ts";
 
-/** As for the unary calls. */
+/** The metric labels for a subscription's acquires, which are the same as for the unary calls. */
 const acquireLabels = { method: "acquire" } as const;
 const otherLabels = { method: "queues" } as const;
 
@@ -36,15 +36,15 @@ export class SubscriptionStream implements ServedStream {
   readonly #closing = new AbortController();
   #terms: AcquireRequest | undefined;
   #credits = 0;
-  /** Acknowledgements and holds without a response, and their size. */
+  /** The number of acknowledgements and holds that have no response yet. */
   #changes = 0;
   #changeBytes = 0;
   #hasHold = false;
-  /** Of the responses since the transport became full. */
+  /** The bytes of the responses written since the transport became full. */
   #unsentBytes = 0;
   #activeAtMs: number;
   #fullSinceMs: number | undefined;
-  /** The stream finishes with it after the last change. */
+  /** The status with which the stream finishes after its last acknowledgement or hold. */
   #finalStatus: StreamStatus | undefined;
   #isFinished = false;
 
@@ -104,7 +104,10 @@ export class SubscriptionStream implements ServedStream {
     this.#onClosed(this);
   }
 
-  /** Acknowledgements in progress get their responses. Credit gets none, and the broker returns its jobs. */
+  /**
+   * Ends the stream. Acknowledgements in progress get their responses. Requests for jobs get none, and the broker
+   * returns their jobs.
+   */
   drain(status: StreamStatus = drainingStatus): void {
     this.#finalStatus ??= status;
     this.#subscription.close();
@@ -126,7 +129,10 @@ export class SubscriptionStream implements ServedStream {
     }
   }
 
-  /** @throws {ClusterError} */
+  /**
+   * Serves a request for more jobs.
+   * @throws {ClusterError}
+   */
   #serveCredit(
     correlation: number,
     terms: AcquireRequest | undefined,
@@ -163,7 +169,10 @@ export class SubscriptionStream implements ServedStream {
     change.then(respond, (error) => respond(failedAsWhole(error)));
   }
 
-  /** @throws {ClusterError} */
+  /**
+   * Applies a request's acknowledgements or hold.
+   * @throws {ClusterError}
+   */
   #change({ acknowledge, hold, onlyReturns }: SubscriptionRequest, terms: AcquireRequest | undefined) {
     if (acknowledge !== undefined) {
       const plain = terms && decodePlainAcknowledgements(acknowledge, this.#context.topicIds);
@@ -182,7 +191,10 @@ export class SubscriptionStream implements ServedStream {
     });
   }
 
-  /** @returns the request's terms. @throws {ClusterError} */
+  /**
+   * Validates a request, and returns the acquire parameters that apply to it.
+   * @throws {ClusterError}
+   */
   #admit({ terms, credit }: SubscriptionRequest): AcquireRequest | undefined {
     if (terms !== undefined) {
       // Invalid terms must not leave the earlier ones in force.

@@ -19,10 +19,16 @@ import type * as wire from "../operations/values.gen.ts";
 
 const permissions = ["allow", "deny"] as const;
 const patternTypes = ["literal", "prefixed"] as const;
-/** The resource type of a message with a key or a key prefix. An older node would ignore those, but rejects this. */
+/**
+ * The resource type on the wire for an ACL with a key or a key prefix. An older node would ignore those fields,
+ * but rejects this type.
+ */
 const topicKeys = "topic-keys";
 
-/** @throws {ClusterError} INVALID_REQUEST unless `value` is among `choices`. */
+/**
+ * Validates a field with a fixed set of values.
+ * @throws {ClusterError} INVALID_REQUEST unless `value` is among `choices`.
+ */
 export function oneOf<const Choice extends string>(choices: readonly Choice[], value: string, field: string): Choice {
   const choice = choices.find((known) => known === value);
   if (choice === undefined) throw invalidRequest(`${field} must be one of ${choices.join(", ")}`);
@@ -43,7 +49,10 @@ function toResourceType(type: string, key: string | undefined): AclResourceType 
   return "topic";
 }
 
-/** Another type stays, so that the receiver rejects it. */
+/**
+ * Returns an ACL's resource type for the wire. With a key, a type other than topic stays as it is, so that the
+ * receiver rejects it.
+ */
 function fromResourceType(type: AclResourceType, key: string | undefined): string {
   return key !== undefined && type === "topic" ? topicKeys : type;
 }
@@ -136,7 +145,10 @@ export function toQuotaChange({ user, clientId, clientUser, set, unset }: wire.Q
   return { ...entity, set: toQuotaValues(set), unset: unset.map((key) => oneOf(quotaKeys, key, "unset")) };
 }
 
-/** An older broker would ignore the client id and change the user's own quota, so the user has another field then. */
+/**
+ * Encodes a quota change. With a client id the user goes in another field, since an older broker would ignore the
+ * id and change the user's own quota.
+ */
 export function fromQuotaChange({ user, clientId, set, unset }: QuotaChange): wire.QuotaChangeInput {
   return { ...(clientId === undefined ? { user } : { clientId, clientUser: user }), set: fromQuotaValues(set), unset };
 }
@@ -161,7 +173,10 @@ export function fromAccessQuery({ resource, ...query }: AccessQuery): wire.TestA
   return { ...query, resourceType: fromResourceType(resource.type, query.key), resourceName: resource.name };
 }
 
-/** An older client cannot read an ACL with a key prefix. It gets one only as the cause of a denial. */
+/**
+ * Encodes an access decision. An older client cannot read an ACL with a key prefix, and so gets one only as the
+ * cause of a denial.
+ */
 export function fromAccessDecision(decision: AccessDecision): wire.TestAccessResponseInput {
   if (decision.reason !== "acl" || decision.acl.keyPrefix === undefined) return decision;
   const { allowed, acl } = decision;

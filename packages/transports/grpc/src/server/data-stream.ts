@@ -24,17 +24,17 @@ export abstract class DataStream implements ServedStream {
   protected readonly api: ClusterApi;
   protected readonly throttle: Throttle;
   protected readonly labels: { readonly method: "produce" | "fetch" };
-  /** Of the requests that await a response. */
+  /** The correlation ids of the requests that await a response. */
   protected correlations: Set<number> = new Set();
   /** What the sender of batches may still send; negative if its last message overdrew it. */
   protected creditBytes: number = initialCreditBytes;
   protected isWritable = true;
   protected isFinished = false;
-  /** Monotonic. */
+  /** The monotonic time of the stream's last activity. */
   protected lastActivityMs: number;
   readonly #onClosed: (stream: ServedStream) => void;
   readonly #abort = new AbortController();
-  /** Set once the stream takes no more requests. It finishes with this after the last response. */
+  /** The status with which the stream finishes after its last response. Set once it takes no more requests. */
   #finalStatus: StreamStatus | undefined;
 
   constructor({ stream, context, session, onClosed }: DataStreamOptions, method: "produce" | "fetch") {
@@ -51,7 +51,10 @@ export abstract class DataStream implements ServedStream {
   protected abstract get isBusy(): boolean;
   /** Takes a message while the stream is open. */
   protected abstract receive(bytes: Uint8Array): void;
-  /** @throws {ClusterError} if the stream must end. */
+  /**
+   * Decodes and starts one request.
+   * @throws {ClusterError} if the stream must end.
+   */
   protected abstract handleRequest(bytes: Uint8Array): void;
   /** Sends what waited for the transport. */
   protected abstract resumeSending(): void;
@@ -119,7 +122,10 @@ export abstract class DataStream implements ServedStream {
     }
   }
 
-  /** @throws {ClusterError} INVALID_REQUEST */
+  /**
+   * Rejects a correlation id that a pending request already has.
+   * @throws {ClusterError} INVALID_REQUEST
+   */
   protected requireUnused(correlation: number): void {
     if (this.correlations.has(correlation))
       throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is already in flight`);

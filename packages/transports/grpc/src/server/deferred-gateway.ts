@@ -14,12 +14,15 @@ export type GatewayRoute = (
 ) => ServedStream | StreamStatus;
 
 export class DeferredGateway {
-  /** Empty on a listener without a gateway. */
+  /** The paths of the gateway's methods. Empty on a listener without a gateway. */
   readonly methods: readonly string[];
   readonly #load: (() => Promise<GatewayRoute>) | undefined;
   #route: GatewayRoute | undefined;
 
-  /** @param protocol replaces the gateway, and needs no loading. */
+  /**
+   * Wraps a gRPC gateway that is loaded on first use.
+   * @param protocol replaces the gateway, and needs no loading.
+   */
   constructor(load: (() => Promise<GatewayRoute>) | undefined, protocol?: GrpcProtocol) {
     this.methods = protocol?.methods ?? (load === undefined ? [] : Object.values(gatewayMethods));
     this.#load = load;

@@ -6,7 +6,7 @@ import type { ServedContext, ServedStream } from "./served-stream.ts";
 
 export interface GrpcProtocol {
   readonly name: "pubsub";
-  /** As in `ListenOptions`. */
+  /** The paths of the protocol's gRPC methods, as in `ListenOptions`. */
   readonly methods: readonly string[];
   readonly bulkMethods: readonly string[];
   /** Returns the handler of a stream that has a session, or a status to reject it. */
@@ -16,7 +16,7 @@ export interface GrpcProtocol {
     session: Session<unknown>,
     onClosed: (stream: ServedStream) => void,
   ): ServedStream | StreamStatus;
-  /** For connection listings, which read the result as it changes. */
+  /** Returns a connection's labels for listings, which read the result as it changes. */
   labelsOf(connection: IncomingConnection): ConnectionLabels;
   /** Stops the protocol's background work. It runs beside the listener's drain, and takes at most `graceMs`. */
   close(graceMs: number): Promise<void>;

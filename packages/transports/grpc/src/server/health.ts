@@ -42,7 +42,10 @@ export class Health {
     for (const watcher of [...this.#watchers]) watcher();
   }
 
-  /** @returns a function that unsubscribes. */
+  /**
+   * Calls `watcher` whenever the serving status changes.
+   * @returns a function that unsubscribes.
+   */
   watch(watcher: () => void): () => void {
     this.#watchers.add(watcher);
     return () => this.#watchers.delete(watcher);
@@ -71,7 +74,7 @@ export class HealthWatch implements ServedStream {
   readonly #health: Health;
   readonly #gate: LoginDeadline;
   readonly #requestDeadline: Timer;
-  /** Undo what the request started. */
+  /** The functions that undo what the watch request has started. */
   readonly #stops: (() => void)[] = [];
   #state: "open" | "watching" | "finished" = "open";
 
@@ -107,10 +110,10 @@ export class HealthWatch implements ServedStream {
     }
   }
 
-  /** Updates are rare and small, so backpressure is ignored. */
+  /** Ignores backpressure, since health updates are rare and small. */
   room(): void {}
 
-  /** After the request, the client's half-close does not end a server-streaming call. */
+  /** Handles the client's half-close, which after the request does not end a server-streaming call. */
   ended(): void {
     if (this.#state === "open") this.#finish(failedStatus("INVALID_REQUEST", "the call ended without a request"));
   }
@@ -124,7 +127,7 @@ export class HealthWatch implements ServedStream {
     this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
   }
 
-  /** A watch has no idle timeout. */
+  /** Does nothing, since a health watch has no idle timeout. */
   sweep(): void {}
 
   #finish(status: StreamStatus): void {

@@ -48,11 +48,17 @@ import { type TransportMetrics, transportMetrics } from "./transport-metrics.ts"
 
 /** One address that serves clients. */
 export interface ClientEndpoint {
-  /** The listener serves the node's own gateways, so the memory budget neither counts nor rejects its connections. */
+  /**
+   * Whether the endpoint serves the node's own gateways, so that the memory budget neither counts nor rejects its
+   * connections.
+   */
   readonly isInternal?: boolean;
-  /** `host:port`; port 0 picks a free port. */
+  /** The address to listen on, as `host:port`. Port 0 picks a free port. */
   readonly address: string;
-  /** The only way to the broker. Its API advertises the addresses reachable from this endpoint's network. */
+  /**
+   * Logs clients in, and is their only way to the broker. Its API advertises the addresses reachable from this
+   * endpoint's network.
+   */
   readonly gatekeeper: Gatekeeper<GrpcServices>;
   readonly tls?: ServerTls | undefined;
 }
@@ -63,13 +69,16 @@ export interface GrpcListenerOptions extends ClientEndpoint {
   readonly additionalEndpoints?: readonly ClientEndpoint[];
   /** Overrides of `defaultGrpcLimits`. */
   readonly limits?: Partial<GrpcLimits>;
-  /** Shared with other transports. Defaults to a private pool of `producePoolBytesMax`. */
+  /**
+   * The memory for requests in flight, shared with other transports. Defaults to a private pool of
+   * `producePoolBytesMax`.
+   */
   readonly pool?: MemoryPool;
   /** The budget that counts the connections and the produce and fetch streams, and sizes the limits on bytes. */
   readonly memory?: StateMemory | undefined;
   /** Gives the handlers of reflection and `Records` when a call needs them. Without it they are UNIMPLEMENTED. */
   readonly loadGateway?: () => Promise<GatewayRoute>;
-  /** While not serving, only health calls are accepted. `drain` sets it to not serving. */
+  /** The serving status. While it is not serving, only health calls are accepted. `drain` sets it to not serving. */
   readonly health: Health;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -77,11 +86,11 @@ export interface GrpcListenerOptions extends ClientEndpoint {
 }
 
 export interface GrpcListener {
-  /** `host:port` with the real port; the first of `addresses`. */
+  /** The first endpoint's bound address, as `host:port` with the real port. */
   readonly address: string;
   /** The bound address of each endpoint, in order. */
   readonly addresses: readonly string[];
-  /** For calls that reach the broker without a stream. */
+  /** The listener's metrics, for calls that reach the broker without a stream. */
   readonly metrics: TransportMetrics;
   /**
    * Reports NOT_SERVING, rejects new streams except health checks, completes requests in flight and
@@ -91,7 +100,7 @@ export interface GrpcListener {
 }
 
 /**
- * Resolves once the server accepts connections.
+ * Starts the gRPC client listener, and resolves once it accepts connections.
  * @throws if an address is in use.
  */
 export async function serveGrpc(options: GrpcListenerOptions): Promise<GrpcListener> {
@@ -115,7 +124,7 @@ export interface GrpcProtocolListener extends GrpcListener {
   endStreams(message: string): void;
 }
 
-/** As `serveGrpc`, with only the protocol's methods. Draining also closes `protocol`. */
+/** Starts a gRPC listener with only one protocol's methods. Draining also closes `protocol`. */
 export async function serveGrpcProtocol(
   protocol: GrpcProtocol,
   options: GrpcProtocolOptions,
@@ -142,7 +151,7 @@ export function requestPool(poolBytesMax: number): MemoryPool {
   return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
 }
 
-/** A connection with its session, whose guarded API is most of it. */
+/** The estimated memory of a connection with its session, most of which is the session's permission-checking API. */
 const connectionBytes = { heap: 28_000, native: 20_000 };
 const streamHeapBytes = 5_000;
 const resetsLogIntervalMs = 10_000;
@@ -237,7 +246,10 @@ class GrpcServer implements GrpcProtocolListener {
     return this.#endpoints.map(({ address, listener }) => listener?.address ?? address);
   }
 
-  /** @throws if an address is in use, after closing the endpoints already bound. */
+  /**
+   * Binds all endpoints.
+   * @throws if an address is in use, after closing the endpoints already bound.
+   */
   async listen(): Promise<void> {
     const { network, logger, protocol, onHttp1 } = this.#options;
     const { streamsPerConnectionMax } = this.#host.context.limits;
@@ -364,7 +376,10 @@ class GrpcServer implements GrpcProtocolListener {
     return this.#admissions.get(stream.connection)!.admit(stream);
   }
 
-  /** One timer serves all streams, and stops when there are none. */
+  /**
+   * Schedules the next check for idle and stalled streams. One timer serves all streams, and stops when there are
+   * none.
+   */
   #scheduleSweep(): void {
     this.#sweep ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
       this.#sweep = undefined;

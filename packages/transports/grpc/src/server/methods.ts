@@ -27,7 +27,7 @@ import { UnaryCall } from "./serve-unary.ts";
 import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
 import type { ServedMethod } from "./transport-metrics.ts";
 
-/** Returns undefined if the session lacks the method's service. */
+/** Creates the handler of one method's stream. Returns undefined if the session lacks the method's service. */
 type Route = (
   stream: IncomingStream,
   context: ServedContext,
@@ -37,7 +37,10 @@ type Route = (
 
 let routes: ReadonlyMap<string, Route> | undefined;
 
-/** Built on first use, so that a bundler can drop the handlers from a client. */
+/**
+ * Returns the routes by method path. They are built on first use, so that a bundler can drop the handlers from a
+ * client.
+ */
 function routeTable(): ReadonlyMap<string, Route> {
   if (routes !== undefined) return routes;
   const { acquire, queueHeartbeat, ...otherQueueOperations } = queueOperations;
@@ -107,7 +110,7 @@ function limitsOf(context: ServedContext, quota: GrpcSession["fetchQuota"]): Acq
   return new AcquireLimits(context, context.throttles.of(quota));
 }
 
-/** A member's host comes from its connection, whatever the request claims. */
+/** Sets a group member's host from its connection, whatever the request claims. */
 function withClientHost(
   queues: ForwardedQueueApi,
   { connection }: IncomingStream,

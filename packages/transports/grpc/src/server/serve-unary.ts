@@ -18,8 +18,8 @@ import { drainingStatus, type ServedContext, type ServedStream } from "./served-
 import type { ServedMethod } from "./transport-metrics.ts";
 
 /**
- * Returns the encoded response, whose leased parts the call releases, or a failure status. A thrown `ClusterError`
- * becomes a status.
+ * Handles a unary call. Returns the encoded response, whose leased parts the call releases, or a failure status. A
+ * thrown `ClusterError` becomes a status.
  */
 export type UnaryHandler = (
   request: Uint8Array,
@@ -28,7 +28,7 @@ export type UnaryHandler = (
 
 export type CallContext = Pick<ServedContext, "clock" | "metrics" | "callBytesMax">;
 
-/** The default reason, built once: its stack trace costs more than a short call. */
+/** The abort reason of a call that has ended. It is built once, since its stack trace costs more than a short call. */
 const callEnded = new DOMException("This operation was aborted", "AbortError");
 
 export class UnaryCall implements ServedStream {
@@ -79,7 +79,7 @@ export class UnaryCall implements ServedStream {
     }
   }
 
-  /** A single response needs no backpressure. */
+  /** Does nothing, since a single response needs no backpressure. */
   room(): void {}
 
   ended(): void {
@@ -98,15 +98,18 @@ export class UnaryCall implements ServedStream {
     this.#onClosed(this);
   }
 
-  /** A running call completes. One still awaiting its request is safe to close. */
+  /** Closes the call if it still awaits its request. A running call completes. */
   drain(status: StreamStatus = drainingStatus): void {
     if (this.#state === "open") this.finish(status);
   }
 
-  /** The deadline already covers idle and stalled calls. */
+  /** Does nothing, since the deadline already covers idle and stalled calls. */
   sweep(): void {}
 
-  /** Rejects only with invariant and corruption errors, which must end the process. */
+  /**
+   * Runs the handler, and sends its response. Rejects only with invariant and corruption errors, which must end
+   * the process.
+   */
   async #run(request: Uint8Array): Promise<void> {
     try {
       const response = await this.#handler(request, this.#abort.signal);

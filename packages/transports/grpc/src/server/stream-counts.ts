@@ -4,7 +4,10 @@ import type { Allowance, MemoryGate } from "@varve/runtime";
 import type { Gate } from "@varve/security";
 import { fetchBytesUnderPressureMax, type GrpcLimits, unsentBytesMax } from "../limits.ts";
 
-/** This many data streams of a connection are essential, unless its user has a large share of the connections. */
+/**
+ * How many produce and fetch streams of a connection the memory budget rejects last, unless its user has a large
+ * share of the connections.
+ */
 const essentialStreamCount = 8;
 
 export class StreamCounts {
@@ -21,12 +24,12 @@ export class StreamCounts {
     this.#unsentBytes = unsentBytes;
   }
 
-  /** Connections with an open stream. */
+  /** The number of connections with an open stream. */
   get connections(): number {
     return this.#byPeer.size;
   }
 
-  /** Produce and fetch streams. */
+  /** The number of open produce and fetch streams. */
   get dataStreams(): number {
     return this.#dataStreams;
   }

@@ -4,7 +4,7 @@ import type { Clock, Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import { quotaDebtMsMax } from "../limits.ts";
 
-/** A long wait is checked this often, so that a raised quota takes effect. */
+/** How often a throttled user's quota is checked again, so that a raised quota takes effect. */
 const recheckMs = 1_000;
 
 export class Throttle {
@@ -48,7 +48,10 @@ export class Throttle {
     this.#timer = undefined;
   }
 
-  /** One stream per timer, so that its bytes are charged before the next one's turn. */
+  /**
+   * Schedules the next waiting stream. Each timer resumes one, so that its bytes are charged before the next one's
+   * turn.
+   */
   #schedule(): void {
     this.#timer ??= this.#clock.setTimer(Math.min(recheckMs, this.quota.delayMs()), () => {
       this.#timer = undefined;

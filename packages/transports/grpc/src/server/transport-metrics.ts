@@ -41,7 +41,10 @@ export interface TransportMetrics {
   readonly rejections: Counter<"reason">;
 }
 
-/** @param prefix `varve_grpc` for the client listener, `varve_cluster` for the cluster listener, or a protocol's. */
+/**
+ * Registers a listener's metrics.
+ * @param prefix `varve_grpc` for the client listener, `varve_cluster` for the cluster listener, or a protocol's.
+ */
 export function transportMetrics(
   metrics: Metrics,
   prefix: "varve_grpc" | "varve_cluster" | "varve_pubsub",

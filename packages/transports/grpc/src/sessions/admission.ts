@@ -64,7 +64,10 @@ export class Admission {
     }
   }
 
-  /** Only the transport's limit on streams per connection applies while the header is verified or the gateway loads. */
+  /**
+   * Holds a stream while its authorization header is verified or the gateway loads. Only the transport's limit on
+   * streams per connection applies meanwhile.
+   */
   #await(
     stream: IncomingStream,
     verifying: GrpcSession | Promise<GrpcSession>,
@@ -121,7 +124,10 @@ export class Admission {
     );
   }
 
-  /** Only the transport's limit per connection applies, so that a flood of such streams blocks no other client. */
+  /**
+   * Admits a stream that needs no login. Only the transport's limit per connection applies, so that a flood of
+   * such streams blocks no other client.
+   */
   #sessionless(serve: Serve): Admitted {
     return this.#open(undefined, serve, () => {});
   }

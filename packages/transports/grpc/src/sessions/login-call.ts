@@ -11,20 +11,23 @@ export interface LoginOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly hashing: Hashing;
-  /** Called for each login. What it throws becomes the cause of the failure. */
+  /** Returns the credentials for each login. What it throws becomes the cause of the failure. */
   readonly credentials: () => Credentials | Promise<Credentials>;
 }
 
 export interface SessionToken {
   /** The value of the `authorization` header. */
   readonly header: string;
-  /** Monotonic, and never later than on the broker. */
+  /** The monotonic time at which the token expires, which is never later than on the broker. */
   readonly expiresMs: number;
 }
 
 const nonceBytes = 24;
 
-/** Resolves with the token, or with the status that streams waiting for it should end with. Never rejects. */
+/**
+ * Logs in at a broker. Resolves with the session token, or with the status that streams waiting for it should end
+ * with. Never rejects.
+ */
 export function callLogin(
   connection: MessageConnection,
   options: LoginOptions,
@@ -58,7 +61,10 @@ export function callLogin(
       stream!.write(request.encode({ mechanism, message }));
     }
 
-    /** A token counts only once the mechanism is complete, which for SCRAM authenticates the broker. */
+    /**
+     * Handles one login response. A token counts only once the mechanism is complete, which for SCRAM
+     * authenticates the broker.
+     */
     async function onResponse(exchange: SaslClient, bytes: Uint8Array): Promise<void> {
       const { message, sessionToken, tokenLifetimeMs } = response.decode(bytes);
       const next = await exchange.next(message);

@@ -8,7 +8,7 @@ import { drainingStatus, type ServedContext, type ServedStream } from "../server
 import { errorStatus, failedStatus, okStatus } from "../wire/status.ts";
 
 const labels = { method: "login" } as const;
-/** Allows for the mechanism's name and the field headers. */
+/** The largest login request: a SASL message, plus the mechanism's name and the field headers. */
 const requestBytesMax = loginMessageBytesMax + 256;
 
 export class LoginStream implements ServedStream {
@@ -47,7 +47,7 @@ export class LoginStream implements ServedStream {
     void this.#step(bytes).catch((error: unknown) => this.#finish(errorStatus(error)));
   }
 
-  /** A login has at most two small responses. */
+  /** Ignores backpressure, since a login has at most two small responses. */
   room(): void {}
 
   ended(): void {
@@ -66,7 +66,7 @@ export class LoginStream implements ServedStream {
     this.#finish(drainingStatus);
   }
 
-  /** The deadline covers idle logins. */
+  /** Does nothing, since the deadline covers idle logins. */
   sweep(): void {}
 
   async #step(bytes: Uint8Array): Promise<void> {

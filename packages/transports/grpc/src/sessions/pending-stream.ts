@@ -7,13 +7,16 @@ import { drainingStatus, type ServedStream } from "../server/served-stream.ts";
 export class PendingStream implements ServedStream {
   readonly #stream: IncomingStream;
   readonly #onClosed: (stream: ServedStream) => void;
-  /** A paused stream delivers at most one more message. */
+  /** The messages that arrived before the stream got its handler. A paused stream delivers at most one more. */
   readonly #messages: Uint8Array[] = [];
   #handler: StreamEvents | undefined;
   #isHalfClosed = false;
   #isFinished = false;
 
-  /** @param onClosed called when the stream closes or gets its handler. */
+  /**
+   * Pauses a stream until its session is verified.
+   * @param onClosed called when the stream closes or gets its handler.
+   */
   constructor(stream: IncomingStream, onClosed: (stream: ServedStream) => void) {
     this.#stream = stream;
     this.#onClosed = onClosed;
@@ -24,7 +27,10 @@ export class PendingStream implements ServedStream {
     return this.#handler?.borrowsMessages === true;
   }
 
-  /** @param admit returns the handler, or a status to reject the stream. Not called if the stream has ended. */
+  /**
+   * Hands the stream to its handler.
+   * @param admit returns the handler, or a status to reject the stream. Not called if the stream has ended.
+   */
   start(admit: () => StreamEvents | StreamStatus): void {
     if (this.#isFinished) return;
     const handler = admit();
@@ -62,6 +68,6 @@ export class PendingStream implements ServedStream {
     this.#stream.finish(status);
   }
 
-  /** The verification always settles. */
+  /** Does nothing, since the verification that the stream waits for always settles. */
   sweep(): void {}
 }

@@ -11,10 +11,16 @@ export interface SecureNetworkOptions {
   readonly login: LoginOptions | undefined;
 }
 
-/** Beyond this, the logins are forgotten, since brokers may change addresses. */
+/**
+ * The most broker addresses whose logins are remembered. Beyond this they are forgotten, since brokers may change
+ * addresses.
+ */
 const addressesMax = 1_000;
 
-/** A stream of the result ends with UNAUTHENTICATED only if its unanswered requests were not executed. */
+/**
+ * Wraps a network with TLS and logins. One of its streams ends with UNAUTHENTICATED only if its requests without a
+ * response were not executed.
+ */
 export function secureNetwork(network: MessageNetwork, { clock, tls, login }: SecureNetworkOptions): MessageNetwork {
   const logins = new Map<string, BrokerLogin>();
   return {

@@ -17,15 +17,21 @@ import {
 import type { LocalStatus } from "../wire/status.ts";
 import type { HeldToken, TokenSource } from "./token-source.ts";
 
-/** The held token, another connection's newer one, and one from this connection's own login. */
+/**
+ * The most tokens that a stream tries: the held one, another connection's newer one, and one from this
+ * connection's own login.
+ */
 const tokensMax = 3;
-/** A broker may still count a connection that was just closed, so a full quota is tried again. */
+/**
+ * The backoffs for retrying a full connection quota, since a broker may still count a connection that was just
+ * closed.
+ */
 const quotaBackoffsMs = [50, 200, 750];
 
 export interface SessionStreamHost {
   readonly connection: MessageConnection;
   readonly clock: Clock;
-  /** Undefined if the client has no login. */
+  /** The source of session tokens. Undefined if the client has no login. */
   readonly tokens: TokenSource | undefined;
   /** The streams that are not open on `connection`, which its `close` therefore misses. */
   readonly waiting: Set<OutgoingStream>;

@@ -11,7 +11,7 @@ const renewalShare = 0.8;
 const rejectionMs = 1_000;
 
 export interface HeldToken extends SessionToken {
-  /** Monotonic. */
+  /** The monotonic time from which a new stream logs in again to renew the token. */
   renewMs: number;
   isRevoked: boolean;
 }
@@ -27,7 +27,7 @@ export class TokenSource {
   readonly #options: LoginOptions;
   readonly #shared: BrokerLogin;
   readonly #closing = new AbortController();
-  /** From this connection's own login. */
+  /** The token from this connection's own login. */
   #own: HeldToken | undefined;
   #login: Promise<HeldToken | LocalStatus> | undefined;
 
@@ -38,7 +38,7 @@ export class TokenSource {
   }
 
   /**
-   * Synchronous if a fresh token is at hand.
+   * Returns a session token, synchronously if a fresh one is at hand.
    * @param mayShare false if the address may lead each connection to another broker.
    */
   get(mayShare: boolean): HeldToken | Promise<HeldToken | LocalStatus> {
@@ -56,7 +56,10 @@ export class TokenSource {
     this.#closing.abort();
   }
 
-  /** @param previous is used until it expires if the renewal fails. */
+  /**
+   * Logs in for a new token.
+   * @param previous is used until it expires if the renewal fails.
+   */
   async #logIn(previous: HeldToken | undefined): Promise<HeldToken | LocalStatus> {
     const { clock } = this.#options;
     const shared = this.#shared;

@@ -4,7 +4,7 @@ import type { ProducerIdentity, TransactionOutcome, TransactionProtocol } from "
 import { validateTransactionalId } from "@varve/model";
 import { atLeast, invalidRequest, required } from "../admin/values.ts";
 
-/** A record batch stores the epoch as an int16. */
+/** The highest producer epoch, since a record batch stores it as an int16. */
 const producerEpochMax = 32_767;
 
 const producerKeyLengthMax = 64;

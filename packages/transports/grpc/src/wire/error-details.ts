@@ -23,7 +23,10 @@ export function encodeErrorDetails(details: ErrorDetails): Uint8Array {
   return writer.finish() as Uint8Array;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
+/**
+ * Decodes the details of an error from its protobuf message.
+ * @throws {ClusterError} INVALID_REQUEST if it is malformed.
+ */
 export function decodeErrorDetails(message: Uint8Array): ErrorDetails {
   const reader = new WireReader(message);
   const details: { -readonly [Name in keyof ErrorDetails]: ErrorDetails[Name] } = { reason: "" as ErrorReason };

@@ -10,7 +10,10 @@ export interface LocalStatus extends StreamStatus {
   readonly cause?: unknown;
 }
 
-/** Unlisted errors map to UNAVAILABLE if retriable, otherwise to FAILED_PRECONDITION. */
+/**
+ * The gRPC status for each error code. Unlisted errors map to UNAVAILABLE if retriable, otherwise to
+ * FAILED_PRECONDITION.
+ */
 const statusNames: Readonly<Partial<Record<ErrorCode, StatusName>>> = {
   UNKNOWN_SERVER_ERROR: "INTERNAL",
   OFFSET_OUT_OF_RANGE: "OUT_OF_RANGE",
@@ -49,7 +52,7 @@ const statusNames: Readonly<Partial<Record<ErrorCode, StatusName>>> = {
   THROTTLING_QUOTA_EXCEEDED: "RESOURCE_EXHAUSTED",
 };
 
-/** Fallback for a status without a Varve error name, such as one from a proxy or from grpc-js. */
+/** The error code for a gRPC status that has no Varve error name, such as one from a proxy or from grpc-js. */
 const errorCodes: Readonly<Partial<Record<StatusName, ErrorCode>>> = {
   INVALID_ARGUMENT: "INVALID_REQUEST",
   DEADLINE_EXCEEDED: "REQUEST_TIMED_OUT",

@@ -20,7 +20,10 @@ const wireFixed32 = 5;
 
 const utf8 = new TextDecoder();
 
-/** On malformed input, every method throws `ClusterError` INVALID_REQUEST with the byte position. */
+/**
+ * Reads protobuf fields. On malformed input, every method throws `ClusterError` INVALID_REQUEST with the byte
+ * position.
+ */
 export class WireReader {
   readonly #bytes: Uint8Array;
   #position = 0;
@@ -48,7 +51,7 @@ export class WireReader {
     return tag;
   }
 
-  /** Truncates to the low 32 bits, as protobuf specifies. */
+  /** Reads a varint, truncated to its low 32 bits as protobuf specifies. */
   uint32(): number {
     this.#varint();
     return (this.#low | (this.#middle << 28)) >>> 0;
@@ -59,20 +62,20 @@ export class WireReader {
     return this.#low | (this.#middle << 28);
   }
 
-  /** Returns NaN beyond ±(2^53 - 1), so that the caller can name the field in its error. */
+  /** Reads an int64. Returns NaN beyond ±(2^53 - 1), so that the caller can name the field in its error. */
   int64(): number {
     this.#varint();
     const upper = this.#high * twoTo28 + this.#middle;
     return safeOrNaN((this.#high >= 128 ? upper - twoTo36 : upper) * twoTo28 + this.#low);
   }
 
-  /** NaN beyond 2^53 - 1. */
+  /** Reads a uint64. Returns NaN beyond 2^53 - 1. */
   uint64(): number {
     this.#varint();
     return safeOrNaN((this.#high * twoTo28 + this.#middle) * twoTo28 + this.#low);
   }
 
-  /** A view into the message. */
+  /** Reads a bytes field, as a view into the message. */
   bytes(): Uint8Array {
     const end = this.#lengthEnd();
     const view = this.#bytes.subarray(this.#position, end);
@@ -88,7 +91,7 @@ export class WireReader {
     return topicIds.text(this.#bytes, begin, end);
   }
 
-  /** Ill-formed UTF-8 becomes U+FFFD. */
+  /** Reads a string field. Ill-formed UTF-8 becomes U+FFFD. */
   text(): string {
     return utf8.decode(this.bytes());
   }

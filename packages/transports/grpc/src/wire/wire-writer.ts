@@ -47,7 +47,7 @@ export interface EncodedMessage {
   readonly byteLength: number;
 }
 
-/** Supports only one-byte tags (field number * 8 + wire type below 128). */
+/** Writes a protobuf message of known size. It supports only one-byte tags (field number * 8 + wire type below 128). */
 export class WireWriter {
   readonly #bytes: Uint8Array;
   readonly #parts: Uint8Array[] = [];
@@ -55,7 +55,10 @@ export class WireWriter {
   #partStart = 0;
   #position = 0;
 
-  /** @param length the message size, excluding bytes attached by reference. */
+  /**
+   * Allocates the message's buffer.
+   * @param length the message size, excluding bytes attached by reference.
+   */
   constructor(length: number) {
     this.#bytes = new Uint8Array(length);
   }
@@ -65,7 +68,10 @@ export class WireWriter {
     this.#position += 1;
   }
 
-  /** @param value an integer in [0, 2^32). */
+  /**
+   * Writes a varint.
+   * @param value an integer in [0, 2^32).
+   */
   uint32(value: number): void {
     let rest = value;
     while (rest > 127) {
@@ -77,13 +83,19 @@ export class WireWriter {
     this.#position += 1;
   }
 
-  /** @param value an integer in [-2^31, 2^31). */
+  /**
+   * Writes an int32.
+   * @param value an integer in [-2^31, 2^31).
+   */
   int32(value: number): void {
     if (value < 0) this.int64(value);
     else this.uint32(value);
   }
 
-  /** @param value a safe integer. */
+  /**
+   * Writes an int64.
+   * @param value a safe integer.
+   */
   int64(value: number): void {
     if (!Number.isSafeInteger(value))
       throw new InvariantError(`${value} is not a safe integer, as an int64 field requires`);

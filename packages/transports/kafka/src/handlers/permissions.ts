@@ -8,7 +8,10 @@ import { operationCodes } from "./security/acl-codes.ts";
 
 type Access = Pick<RequestContext, "api" | "permissions">;
 
-/** A name is checked whether or not the topic exists. An unknown id has no denial. */
+/**
+ * Returns the denial of an operation on a topic, if any. A name is checked whether or not the topic exists. An
+ * unknown id has no denial.
+ */
 export function topicDenial(
   { api, permissions }: Access,
   operation: AclOperation,

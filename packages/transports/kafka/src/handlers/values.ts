@@ -4,7 +4,7 @@ import type { Isolation, Outcome } from "@varve/api";
 import { type ErrorCode, errorTable, failureOf, hostOf, replaceWildcard } from "@varve/model";
 import type { RequestContext } from "../handler.ts";
 
-/** 0 for no error. */
+/** Kafka's number for an error code, or 0 for no error. */
 export function errorNumber(code: ErrorCode | undefined): number {
   return code === undefined ? 0 : errorTable[code].code;
 }
@@ -18,7 +18,7 @@ export async function attempt<T>(call: () => T | Promise<T>): Promise<Outcome<T>
   }
 }
 
-/** Kafka sends -1 for an unknown epoch. */
+/** Converts an epoch from a request, in which Kafka sends -1 for an unknown one. */
 export function optionalEpoch(epoch: number): number | undefined {
   return epoch < 0 ? undefined : epoch;
 }
@@ -27,7 +27,10 @@ export function isolationOf(isolationLevel: number): Isolation {
   return isolationLevel === 0 ? "read-uncommitted" : "read-committed";
 }
 
-/** Kafka clients cannot dial a wildcard host, so it becomes the one this client connected to. */
+/**
+ * Splits a broker's address into host and port. Kafka clients cannot dial a wildcard host, so that becomes the one
+ * this client connected to.
+ */
 export function endpointOf(
   address: string,
   { connection }: RequestContext,

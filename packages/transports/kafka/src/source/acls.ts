@@ -119,7 +119,10 @@ function translate(rules: readonly Rule[], chosen: PrincipalMap): SourceAcls {
   };
 }
 
-/** @returns the ACL, or why Varve cannot express the rule. */
+/**
+ * Converts a Kafka ACL.
+ * @returns the Varve ACL, or why Varve cannot express the rule.
+ */
 function aclOrCause(rule: Rule): Acl | string {
   if (isKafkaOnly(rule.resourceType, rule.operation)) return "Varve has no delegation tokens or two-phase commit";
   try {
@@ -133,7 +136,7 @@ function whoOf({ principal, host }: Rule): Pick<Acl, "principal" | "host"> {
   return { principal, host };
 }
 
-/** For a rule whose operation or resource has no name in Varve. */
+/** Describes a Kafka ACL whose operation or resource has no name in Varve. */
 function describeRule({ permissionType, principal, operation, resourceType, resourceName }: Rule): string {
   const permission = permissionType === permissionCodes.deny ? "deny" : "allow";
   return `${permission} ${principal} operation ${operation} on ${resourceName} of resource type ${resourceType}`;

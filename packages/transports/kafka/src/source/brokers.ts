@@ -10,14 +10,20 @@ import { handshake, type SourcePorts } from "./handshake.ts";
 const connectTimeoutMs = 10_000;
 export const requestTimeoutMs = 30_000;
 const throttleMsMax = 30_000;
-/** Load balancers silently drop connections that have been idle for a few minutes. */
+/**
+ * How long an idle connection to the source is reused. Load balancers silently drop those that have been idle for
+ * a few minutes.
+ */
 const idleMsMax = 180_000;
 /** How much of a SASL session's lifetime a connection is used for. */
 const sessionShare = 0.8;
 
 interface Pooled {
   readonly connection: SourceConnection;
-  /** Monotonic. Infinite during a call; a throttled connection is muted until then. */
+  /**
+   * The monotonic time from which the connection is idle. It is Infinity during a call; a throttled connection is
+   * muted until then.
+   */
   idleFromMs: number;
   readonly expiresMs: number;
 }
@@ -28,18 +34,21 @@ interface RequestOptions<Api extends ApiSchema> extends CallOptions<Api> {
 }
 
 export class SourceBrokers {
-  /** From the latest metadata. */
+  /** The source brokers' addresses, from the latest metadata. */
   addresses: ReadonlyMap<NodeId, string> = new Map();
   /** The APIs of the broker that responded last. */
   apiKeys: Pick<ReadonlySet<number>, "has"> = new Set();
   readonly #ports: SourcePorts;
   readonly #access: SourceAccess;
   readonly #pool = new Set<Pooled>();
-  /** By address and API, since Kafka has separate quotas for fetches and for other requests. */
+  /**
+   * When each throttle ends, by address and API, since Kafka has separate quotas for fetches and for other
+   * requests.
+   */
   readonly #throttledUntilMs = new Map<string, number>();
   /** The interruptions of running calls. */
   readonly #running = new Set<AbortController>();
-  /** Selects the address that `callAny` tries first. */
+  /** The number of failed calls, which selects the address that `callAny` tries first. */
   #failures = 0;
   #isClosed = false;
 
@@ -164,7 +173,7 @@ export class SourceBrokers {
     }
   }
 
-  /** Also drops the connections that are of no more use. */
+  /** Takes an idle connection to a broker from the pool, and drops those that are of no more use. */
   #takeIdle(address: string, waitMs: number): Pooled | undefined {
     const nowMs = this.#ports.clock.monotonicMs();
     let found: Pooled | undefined;

@@ -9,7 +9,7 @@ import { ProtocolError } from "../wire/protocol-error.ts";
 import type { ApiSchema, Decoded, Draft } from "../wire/schema.ts";
 
 const clientId = "varve-mirror";
-/** Enough for the metadata of 140,000 partitions with three replicas. */
+/** The most elements in a source's response, enough for the metadata of 140,000 partitions with three replicas. */
 const elementsMax = 1_000_000;
 const responseBytesMax = 67_108_864;
 /** The first two bytes of a TLS alert. */
@@ -19,7 +19,7 @@ export type Reply<Api extends ApiSchema> = Decoded<Api["response"]>;
 
 export interface CallOptions<Api extends ApiSchema> {
   readonly signal: AbortSignal;
-  /** The most that the response may have. */
+  /** The largest response that is accepted. */
   readonly bytesMax?: number;
   /** Retains the record batches that outlive the call. They are views of the response's frame. */
   readonly retain?: (response: Reply<Api>) => void;
@@ -55,7 +55,10 @@ export class SourceConnection implements TcpEvents {
     this.#socket = socket;
   }
 
-  /** @throws {ClusterError} or the signal's reason. The connection must then be closed. */
+  /**
+   * Sends one request, and awaits its response.
+   * @throws {ClusterError} or the signal's reason. The connection must then be closed.
+   */
   async call<Api extends ApiSchema>(
     api: Api,
     request: Draft<Api["request"]>,

@@ -4,6 +4,7 @@ import type { Outcome } from "@varve/api";
 import { ClusterError, type ErrorCode, errorName } from "@varve/model";
 
 /**
+ * Builds the error for a source cluster's error code.
  * @param operation the ACL operation that the request needs, by Kafka's name.
  * @param resource such as `topic orders`.
  */

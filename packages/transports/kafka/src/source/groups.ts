@@ -50,7 +50,10 @@ async function readCoordinator(
   return outcomes;
 }
 
-/** @returns undefined for a group without offsets. */
+/**
+ * Converts a source group's committed offsets.
+ * @returns undefined for a group without offsets.
+ */
 function toGroup(
   groupId: string,
   { errorCode, topics }: Pick<Reply<typeof OffsetFetch>, "errorCode" | "topics">,

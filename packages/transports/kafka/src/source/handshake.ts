@@ -21,11 +21,14 @@ export interface SourcePorts {
 const responseBytesMax = 65_536;
 /** Metadata has topic ids from this version, which came with Kafka 2.8. */
 const topicIdsSince = 10;
-/** Later versions identify topics by id only. */
+/** The highest OffsetFetch version that is used, since later ones identify topics by id only. */
 const offsetFetchVersionMax = 9;
 const apis: readonly ApiSchema[] = Object.values(schemas);
 
-/** @returns the lifetime of the session, which is infinite unless the broker limits it (KIP-368). */
+/**
+ * Negotiates API versions and logs in.
+ * @returns the lifetime of the session, which is infinite unless the broker limits it (KIP-368).
+ */
 export async function handshake(
   connection: SourceConnection,
   ports: SourcePorts,

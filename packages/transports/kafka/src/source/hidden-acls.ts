@@ -4,13 +4,19 @@ import { DescribeConfigs, ShareFetch } from "../schemas/index.ts";
 import type { SourceBrokers } from "./brokers.ts";
 import { readMetadata, topicResourceType } from "./topics.ts";
 
-/** Kafka advertises this API whether or not it is enabled, and Varve lacks it. */
+/**
+ * The key of an API that tells Kafka from Varve: Kafka advertises it whether or not it is enabled, and Varve lacks
+ * it.
+ */
 const createDelegationTokenKey = 38;
 /** A topic setting that only Varve has, from the same feature level as key prefixes. */
 const varveKey = "retention.strict";
 const probedTopicsMax = 20;
 
-/** For a source that has ignored `includeKeyPrefixes`. In doubt, it is true. @throws {ClusterError} */
+/**
+ * Whether a source that has ignored `includeKeyPrefixes` may have ACLs with key prefixes. True in doubt.
+ * @throws {ClusterError}
+ */
 export async function mayHideKeyPrefixes(brokers: SourceBrokers, signal: AbortSignal): Promise<boolean> {
   if (brokers.apiKeys.has(createDelegationTokenKey) || !brokers.apiKeys.has(ShareFetch.key)) return false;
   const { topics } = await readMetadata(brokers, null, signal);

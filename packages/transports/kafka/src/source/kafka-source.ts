@@ -9,7 +9,10 @@ import { describeBounds, describeEpochEnds, fetchBatches } from "./partitions.ts
 import { RegistryReader } from "./registry-reader.ts";
 import { describeCluster, describeConfigs } from "./topics.ts";
 
-/** Connects on first use. Call `describe` before a call that names a leader. */
+/**
+ * Opens a Kafka cluster as a mirror's source. It connects on first use. Call `describe` before a call that names a
+ * leader.
+ */
 export function openKafkaSource(ports: SourcePorts, access: SourceAccess): MirrorSource {
   const brokers = new SourceBrokers(ports, access);
   const registry = new RegistryReader(ports, brokers);

@@ -19,9 +19,12 @@ import { failed, ok, omitted, sourceError } from "./errors.ts";
 
 const consumerReplicaId = -1;
 const [earliest, latest] = [-2, -1];
-/** A response exceeds `maxBytes` by its headers, or by a first batch that is larger. */
+/** How far a fetch response may exceed `maxBytes`, through its headers or a larger first batch. */
 const fetchExcessBytesMax = 67_108_864;
-/** A broker responds to a fetch over its quota with no partitions, and expects it again later. */
+/**
+ * How often a throttled fetch is tried. A broker responds to a fetch over its quota with no partitions, and
+ * expects it again later.
+ */
 const throttledFetchesMax = 3;
 
 export interface Leader {
@@ -139,7 +142,7 @@ export async function fetchBatches(
   }
 }
 
-/** The caller releases the response's records. */
+/** Sends one Fetch request to the source. The caller releases the response's records. */
 async function sendFetch(
   { brokers, nodeId, signal }: Leader,
   reads: readonly SourceRead[],
@@ -181,7 +184,8 @@ function recordsOf(responses: Reply<typeof Fetch>["responses"]): Uint8Array[] {
 }
 
 /**
- * Follows a request that names topics. An id is never reused, so a topic that still has it had it then.
+ * Reads topic ids after a request that named topics. An id is never reused, so a topic that still has it had it
+ * then.
  * @returns a check that fails a partition whose topic has another id now.
  */
 async function readTopicIds(
@@ -200,7 +204,10 @@ async function readTopicIds(
         });
 }
 
-/** @param convert returns false for an entry that is invalid. */
+/**
+ * Converts one entry of a response to an outcome.
+ * @param convert returns false for an entry that is invalid.
+ */
 function outcomeOf<Entry extends { readonly errorCode: number }, Value>(
   partition: SourcePartition,
   entry: Entry | undefined,

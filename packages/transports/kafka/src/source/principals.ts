@@ -11,7 +11,10 @@ export interface MappedPrincipals {
   readonly problems: readonly string[];
 }
 
-/** @param chosen the operator's map, which takes precedence over common names. */
+/**
+ * Maps a source's principals to Varve users.
+ * @param chosen the operator's map, which takes precedence over common names.
+ */
 export function mapPrincipals(principals: ReadonlySet<string>, chosen: PrincipalMap): MappedPrincipals {
   const targets = new Map(Array.from(principals, (one) => [one, chosen.get(one) ?? [byCommonName(one)]]));
   // A certificate logs in as its common name, whatever its rules are mapped to.

@@ -26,12 +26,12 @@ export class RegistryReader {
     this.#brokers = brokers;
   }
 
-  /** Continues where the last call stopped, even if that one failed. */
+  /** Reads the source's schemas. It continues where the last call stopped, even if that one failed. */
   read(signal: AbortSignal): Promise<SourceSchemas> {
     return this.#lock.run(() => this.#catchUp(signal).then(() => this.#state.describe()), signal);
   }
 
-  /** As of the last `read`. */
+  /** Whether the source has permanently deleted a schema version, as of the last `read`. */
   hasDeleted(version: ImportedVersion): boolean {
     return this.#state.hasDeleted(version);
   }

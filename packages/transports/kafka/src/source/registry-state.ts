@@ -10,11 +10,11 @@ import {
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
 
-/** The total size of the records whose schemas are held. */
+/** The limit on the total size of the records whose schemas are held. */
 const bytesMax = 268_435_456;
-/** The wire format has four bytes for an id. */
+/** The highest schema id, since the wire format has four bytes for one. */
 const idMax = 2_147_483_647;
-/** A subject in a context other than the default one. */
+/** Matches a subject in a context other than the default one. */
 const contextPrefix = /^:\.[^:]+:/;
 const decoder = new TextDecoder();
 
@@ -27,7 +27,7 @@ export class RegistryState {
   #bytes = 0;
   #highestId = 0;
 
-  /** Like the registry, it skips a record that it cannot parse. */
+  /** Applies one record of the registry's topic. Like the registry, it skips a record that it cannot parse. */
   apply(keyBytes: Uint8Array | null, valueBytes: Uint8Array | null): void {
     const { keytype, subject, version } = parseObject(keyBytes);
     if (typeof subject !== "string") return;
@@ -58,13 +58,16 @@ export class RegistryState {
     };
   }
 
-  /** Compaction removes a tombstone once the version is registered again, so another id also proves a deletion. */
+  /**
+   * Whether a version was deleted permanently. Compaction removes a tombstone once the version is registered
+   * again, so another id also proves a deletion.
+   */
   hasDeleted(version: ImportedVersion): boolean {
     const current = this.#versions.get(keyOf(version))?.schema;
     return current === undefined ? this.#deleted.has(keyOf(version)) : current.id !== version.id;
   }
 
-  /** By version, but each schema after those that it references. */
+  /** Lists the schemas by version, but each after those that it references. */
   #list(): VersionedSchema[] {
     const listed = new Set<VersionedSchema>();
     const entered = new Set<VersionedSchema>();

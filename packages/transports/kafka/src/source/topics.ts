@@ -23,7 +23,10 @@ const inheritedKeys: ReadonlySet<string> = new Set([
   "min.compaction.lag.ms",
 ]);
 
-/** Also refreshes the brokers' addresses. @param names null for all topics. */
+/**
+ * Reads the source's topic metadata, and refreshes the brokers' addresses.
+ * @param names null for all topics.
+ */
 export async function readMetadata(
   brokers: SourceBrokers,
   names: readonly string[] | null,
@@ -45,7 +48,10 @@ export async function describeCluster(brokers: SourceBrokers, signal: AbortSigna
   return { clusterId, topics: listed.map(toSourceTopic), nextProducerId: undefined };
 }
 
-/** @throws {ClusterError} if the topic has no id. */
+/**
+ * Converts a topic of a Metadata response.
+ * @throws {ClusterError} if it has no id.
+ */
 export function toSourceTopic({
   errorCode,
   name,

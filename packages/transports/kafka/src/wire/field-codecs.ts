@@ -12,7 +12,7 @@ export interface Codec<T = unknown> {
   readonly zero: T;
   read(reader: Reader): T;
   write(writer: Writer, value: T): void;
-  /** Set if a value can hold an array, and so be large. */
+  /** A codec that works in steps. Set if a value can hold an array, and so be large. */
   readonly stepped?: SteppedCodec<T>;
 }
 
@@ -27,7 +27,10 @@ export interface Encoding {
 }
 
 const stringBytesMax = 0x7fff;
-/** V8 hashes longer strings by length alone, so many of them would make a Map quadratic. */
+/**
+ * The longest string that V8 hashes by content. Longer ones are hashed by length alone, so many of them would make
+ * a Map quadratic.
+ */
 const hashedStringBytesMax = 16_000;
 /** Up to this length, a loop converts ASCII faster than a call into the runtime does. */
 const shortStringLengthMax = 64;
@@ -184,7 +187,7 @@ interface Content<T> {
 
 type ClassicLength = "int16" | "int32";
 
-/** A negative length means null. */
+/** Reads the length of a string, byte array or array. A negative length means null. */
 function readLength(reader: Reader, { isFlexible, isNullable }: Encoding, classicLength: ClassicLength): number | null {
   const length = isFlexible ? reader.unsignedVarint() - 1 : reader[classicLength]();
   if (length >= 0) return length;
@@ -197,7 +200,7 @@ function writeLength(writer: Writer, { isFlexible }: Encoding, classicLength: Cl
   else writer[classicLength](length);
 }
 
-/** In a version that has no null, null is written as empty. */
+/** Builds the codec of a value with a length prefix. In a version that has no null, null is written as empty. */
 function lengthPrefixed<T>(encoding: Encoding, classicLength: ClassicLength, content: Content<T>): Codec<T | null> {
   const writePrefix = (writer: Writer, length: number) => writeLength(writer, encoding, classicLength, length);
   return {

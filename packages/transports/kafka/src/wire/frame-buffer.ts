@@ -4,9 +4,15 @@
 import { isLeased, release, slabs } from "@varve/runtime";
 import { Reader } from "./reader.ts";
 
-/** From this size, a second read costs less than copying the frame's start. */
+/**
+ * The frame size from which the socket reads straight into the frame's buffer, since a second read then costs less
+ * than copying its start.
+ */
 const directFrameBytesMin = 65_536;
-/** The read after such a frame, which is likely to be followed by another. It must bring more than the size. */
+/**
+ * The size of the read after a large frame, which is likely to be followed by another. It must bring more than the
+ * size prefix.
+ */
 const leadBytes = 1_024;
 
 export class FrameBuffer {
@@ -24,7 +30,7 @@ export class FrameBuffer {
     return this.#chunks.length > 0 || this.#placed > 0;
   }
 
-  /** Includes the whole of a frame that is being assembled. */
+  /** The memory that the received bytes hold, including the whole of a frame that is being assembled. */
   get heldBytes(): number {
     return this.#chunks.reduce((bytes, chunk) => bytes + chunk.length, this.#partial?.length ?? 0);
   }
@@ -43,7 +49,7 @@ export class FrameBuffer {
     this.#wasLarge = false;
   }
 
-  /** See `TcpEvents.nextBuffer`. */
+  /** The buffer into which the socket should read next, if any. See `TcpEvents.nextBuffer`. */
   nextBuffer(): Uint8Array | undefined {
     if (this.hasBacklog) return undefined;
     if (this.#partial === undefined) return this.#wasLarge ? new Uint8Array(leadBytes) : undefined;

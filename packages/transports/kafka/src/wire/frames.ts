@@ -19,7 +19,7 @@ export interface RequestHeader {
   readonly clientId: string | null;
 }
 
-/** The client id keeps its classic encoding in flexible versions. */
+/** The codec of a request header's client id, which keeps its classic encoding in flexible versions. */
 const clientIdCodec = stringCodec({ isFlexible: false, isNullable: true });
 
 /** Reads the part of the header that is the same for every API and version. */
@@ -32,7 +32,7 @@ export function readRequestHeader(reader: Reader): RequestHeader {
   };
 }
 
-/** Continues after `readRequestHeader`. Like Kafka, it ignores trailing bytes. */
+/** Decodes a request's body, after `readRequestHeader`. Like Kafka, it ignores trailing bytes. */
 export function* readRequest<Api extends ApiSchema>(reader: Reader, api: Api, version: number): Steps<Request<Api>> {
   if (isFlexible(api, version)) skipTaggedFields(reader);
   const codec = messageCodec(api, "request", version);
@@ -77,7 +77,10 @@ export function encodeRequest<Api extends ApiSchema>(
   return endFrame(writer);
 }
 
-/** @param bytes a frame without its size. */
+/**
+ * Decodes a Kafka response.
+ * @param bytes a frame without its size.
+ */
 export function decodeResponse<Api extends ApiSchema>(
   api: Api,
   version: number,
@@ -98,7 +101,10 @@ export function encodeRawMessage(message: Uint8Array): readonly Uint8Array[] {
   return endFrame(writer);
 }
 
-/** A client must be able to read an ApiVersions response before it knows the broker's versions. */
+/**
+ * Whether a response's header has tagged fields. That of ApiVersions never has, since a client must read it before
+ * it knows the broker's versions.
+ */
 function hasFlexibleResponseHeader(api: ApiSchema, version: number): boolean {
   return api.key !== ApiVersions.key && isFlexible(api, version);
 }

@@ -4,7 +4,7 @@ import { ByteReader } from "@varve/model";
 import { elementsPerMessageMax } from "../limits.ts";
 import { ProtocolError } from "./protocol-error.ts";
 
-/** Every method throws `ProtocolError` on malformed input. */
+/** Reads Kafka's wire types. Every method throws `ProtocolError` on malformed input. */
 export class Reader extends ByteReader {
   elementsMax: number = elementsPerMessageMax;
   #elements = 0;

@@ -8,18 +8,18 @@ export interface Primitives {
   int16: number;
   uint16: number;
   int32: number;
-  /** Rounded outside the safe integer range; handlers check before they store one. */
+  /** An int64 as a number. It is rounded outside the safe integer range; handlers check before they store one. */
   int64: number;
   float64: number;
   string: string;
   uuid: TopicId;
-  /** A copy, so keeping it does not pin the frame. */
+  /** A byte array. Decoding copies it, so keeping it does not pin the frame. */
   bytes: Uint8Array;
   /** Record batches, never copied. Decoding yields one chunk: a view of the frame. */
   records: readonly Uint8Array[];
 }
 
-/** Fields in wire order. */
+/** The schema of a struct: its fields, in wire order. */
 export interface Struct {
   readonly [name: string]: keyof Primitives | Field;
 }
@@ -27,17 +27,17 @@ export interface Struct {
 export type FieldType = keyof Primitives | Struct;
 
 export type Field = ({ readonly type: FieldType } | { readonly arrayOf: FieldType }) & {
-  /** First and last version that has the field. */
+  /** The first version that has the field. */
   readonly since?: number;
   readonly until?: number;
   readonly nullable?: true | { readonly since: number };
-  /** Zero or empty if not given. */
+  /** The field's default value. Zero or empty if not given. */
   readonly default?: number | boolean | null;
-  /** Makes it a tagged field (KIP-482). */
+  /** The tag that makes this a tagged field (KIP-482). */
   readonly tag?: number;
 };
 
-/** Both bounds are inclusive. */
+/** A range of API versions. Both bounds are inclusive. */
 export interface VersionRange {
   readonly min: number;
   readonly max: number;
@@ -74,7 +74,7 @@ export type Draft<S> = { readonly [Name in keyof S]?: FieldValue<S[Name], true> 
 export type Request<Api extends ApiSchema> = Decoded<Api["request"]>;
 export type Response<Api extends ApiSchema> = Draft<Api["response"]>;
 
-/** Stands for "no id". */
+/** The all-zero UUID, which stands for "no id". */
 export const zeroUuid = "AAAAAAAAAAAAAAAAAAAAAA" as TopicId;
 
 export function isFlexible({ flexibleSince }: ApiSchema, version: number): boolean {

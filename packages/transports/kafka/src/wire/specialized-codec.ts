@@ -5,7 +5,10 @@
 import type { Codec } from "./field-codecs.ts";
 import { readTaggedFields, type StructLayout, type Values, writeTaggedFields } from "./struct-layout.ts";
 
-/** @returns undefined if the runtime forbids generated code, as under `--disallow-code-generation-from-strings`. */
+/**
+ * Generates code that reads and writes one struct layout.
+ * @returns undefined if the runtime forbids that, as under `--disallow-code-generation-from-strings`.
+ */
 export function specializedCodec(layout: StructLayout): Pick<Codec<Values>, "read" | "write"> | undefined {
   const scope = { ...layout, readTaggedFields, writeTaggedFields };
   const codecs = layout.fields.map((_, at) => `const codec${at} = fields[${at}].codec;`);

@@ -29,7 +29,7 @@ export function skipTaggedFields(reader: Reader): void {
   readTaggedFields(reader, noTaggedFields, {});
 }
 
-/** Unknown tags are skipped. Like Kafka, this ignores the declared size of a known tag. */
+/** Reads a struct's tagged fields, and skips unknown tags. Like Kafka, it ignores the declared size of a known tag. */
 export function readTaggedFields(reader: Reader, tagged: TaggedFields, values: Values): void {
   const count = reader.unsignedVarint();
   reader.charge(count);

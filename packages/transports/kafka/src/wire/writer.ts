@@ -18,7 +18,10 @@ export class Writer {
   #at = 0;
   #elementsLeft: number;
 
-  /** @param elementsMax the budget of array elements. The output is incomplete if they exceed it. */
+  /**
+   * Creates a writer for one message.
+   * @param elementsMax the budget of array elements. The output is incomplete if they exceed it.
+   */
   constructor(elementsMax: number = Number.POSITIVE_INFINITY) {
     this.#elementsLeft = elementsMax;
     spareBlock = noBlock;
@@ -61,7 +64,7 @@ export class Writer {
     this.int8(rest);
   }
 
-  /** `bytes` must not change until the chunks have been sent. */
+  /** Writes bytes without a length. They must not change until the chunks have been sent. */
   raw(bytes: Uint8Array): void {
     if (bytes.length < referencedBytesMin) {
       const at = this.#reserve(bytes.length);
@@ -72,7 +75,7 @@ export class Writer {
     this.#chunks.push(bytes);
   }
 
-  /** The writer must not be used afterwards. */
+  /** Returns the written chunks. The writer must not be used afterwards. */
   finish(): readonly Uint8Array[] {
     this.#endChunk();
     spareBlock = this.#block;

@@ -3,14 +3,17 @@
 import type { Allowance } from "@varve/runtime";
 
 export interface BodyOwner {
-  /** Its incomplete body is no longer counted, and must be dropped. */
+  /** Tells the connection that its incomplete body is no longer counted, and must be dropped. */
   evict(): void;
 }
 
 export class BodyMemory {
   readonly #bytes: Allowance;
   readonly #bodies = new Map<BodyOwner, number>();
-  /** Oldest first, so that slow senders cannot keep the memory from fast ones. */
+  /**
+   * The connections with an incomplete body. The oldest is evicted first, so that slow senders cannot keep the
+   * memory from fast ones.
+   */
   readonly #uploading = new Set<BodyOwner>();
 
   constructor(bytes: Allowance) {
@@ -29,7 +32,7 @@ export class BodyMemory {
     }
   }
 
-  /** The body is being handled, so closing its connection would free nothing. */
+  /** Exempts a complete body from eviction. It is being handled, so closing its connection would free nothing. */
   pin(owner: BodyOwner): void {
     this.#uploading.delete(owner);
   }

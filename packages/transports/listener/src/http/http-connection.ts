@@ -46,7 +46,7 @@ export class HttpConnection implements ConnectionHandler, BodyOwner {
   readonly #left = new AbortController();
   readonly #draining = new AbortController();
   #state: State = { kind: "idle" };
-  /** The client has yet to read earlier responses. */
+  /** Whether the client has yet to read earlier responses. */
   #isBehind = false;
   #release: (() => void) | undefined;
 
@@ -77,7 +77,10 @@ export class HttpConnection implements ConnectionHandler, BodyOwner {
     this.#resume();
   }
 
-  /** TCP does not tell a client that left from one that still reads, so it gets the response anyway. */
+  /**
+   * Handles the client's half-close. TCP does not tell a client that left from one that still reads, so it gets
+   * the response anyway.
+   */
   inputEnded(): void {
     this.#leave();
     if (this.#state.kind !== "handling") this.#connection.close();
@@ -104,7 +107,10 @@ export class HttpConnection implements ConnectionHandler, BodyOwner {
     this.#connection.close(message, "overloaded");
   }
 
-  /** @returns how many bytes it took. */
+  /**
+   * Parses the next part of a request.
+   * @returns how many bytes it took.
+   */
   #read(bytes: Uint8Array): number {
     const state = this.#state;
     if (state.kind === "body") return this.#readBody(state, bytes);
@@ -206,7 +212,7 @@ export class HttpConnection implements ConnectionHandler, BodyOwner {
     this.#release = undefined;
   }
 
-  /** Input does not restart it, so a byte now and then keeps nothing open. */
+  /** Sets the connection's deadline. Input does not restart it, so a byte now and then keeps nothing open. */
   #setDeadline(timeoutMs: number): void {
     this.#connection.setIdleTimeout(0, { isHandshake: true });
     this.#connection.setIdleTimeout(timeoutMs, { isHandshake: true });

@@ -9,7 +9,11 @@ import { RestError } from "./rest.ts";
 export class HttpLogins {
   readonly #latest = new WeakMap<Connection, { readonly header: string; readonly session: Session<unknown> }>();
 
-  /** @throws {RestError} 401 for a malformed header. @throws {ClusterError} as `Connection.login`. */
+  /**
+   * Logs a request in with its `authorization` header.
+   * @throws {RestError} 401 for a malformed header.
+   * @throws {ClusterError} as `Connection.login`.
+   */
   async sessionOf({ connection, headers }: HttpRequest): Promise<Session<unknown>> {
     const header = headers.get("authorization") ?? "";
     const latest = this.#latest.get(connection);

@@ -9,9 +9,12 @@ const token = /[\w!#$%&'*+.^`|~-]+/.source;
 const quoted = /"(?:[\t !#-[\]-~]|\\[\t -~])*"/.source;
 const blanks = /[\t ]*/.source;
 const extension = `${blanks}${token}(?:${blanks}=${blanks}(?:${token}|${quoted}))?`;
-/** Extensions are ignored but must be well formed: a proxy may read an unclosed quote past the line's end. */
+/**
+ * Matches a chunk's size line. Extensions are ignored but must be well formed: a proxy may read an unclosed quote
+ * past the line's end.
+ */
 const sizeLine = new RegExp(`^([\\da-f]{1,12})(?:;${extension}(?:${blanks};${extension})*)?$`, "i");
-/** Some parsers apply a trailer as they do a header. */
+/** Matches the fields that a trailer must not have, since some parsers apply a trailer as they do a header. */
 const framingField = /^(?:content-length|transfer-encoding|connection):/i;
 const empty = new Uint8Array(0);
 
@@ -19,13 +22,16 @@ export class RequestBody {
   readonly #bytesMax: number;
   readonly #isChunked: boolean;
   #next: "data" | "size" | "data-end" | "trailer" | "nothing";
-  /** Of the body, or of its current chunk. */
+  /** The bytes of the body, or of its current chunk, that have yet to arrive. */
   #missingBytes = 0;
   #trailerBytes = 0;
   #buffer: Uint8Array = empty;
   #length = 0;
 
-  /** @throws {RequestError} 413 */
+  /**
+   * Starts reading a request's body.
+   * @throws {RequestError} 413 if its declared size is too large.
+   */
   constructor(bodyBytes: RequestHead["bodyBytes"], bytesMax: number) {
     this.#bytesMax = bytesMax;
     this.#isChunked = bodyBytes === "chunked";
@@ -45,7 +51,11 @@ export class RequestBody {
     return this.#buffer.length;
   }
 
-  /** @returns how many of the bytes it took. @throws {RequestError} */
+  /**
+   * Reads the next part of the body.
+   * @returns how many of the bytes it took.
+   * @throws {RequestError}
+   */
   read(bytes: Uint8Array): number {
     let at = 0;
     while (at < bytes.length && !this.isComplete) {

@@ -4,7 +4,7 @@
 import { subjectOfBytes } from "@varve/model";
 import { httpFieldsMax, httpHeadBytesMax } from "./limits.ts";
 
-/** Ends the connection, since the start of the next request is unknown. */
+/** The error for a malformed HTTP request. It ends the connection, since the start of the next request is unknown. */
 export class RequestError extends Error {
   override readonly name = "RequestError";
   readonly status: number;
@@ -33,6 +33,7 @@ const hostField = /^[\w.:[\]%~-]*$/;
 const singleFields = new Set(["host", "content-length", "transfer-encoding", "authorization", "content-type"]);
 
 /**
+ * Finds the end of a request's head.
  * @param from skips bytes that an earlier call has searched.
  * @returns the index after the empty line that ends the head, or -1 if it has not arrived.
  * @throws {RequestError}
@@ -49,7 +50,11 @@ export function findHeadEnd(bytes: Uint8Array, from: number): number {
   throw new RequestError(431, `the request line and headers exceed ${httpHeadBytesMax} bytes`);
 }
 
-/** @param bytes end with the empty line. @throws {RequestError} */
+/**
+ * Parses a request's line and headers.
+ * @param bytes end with the empty line.
+ * @throws {RequestError}
+ */
 export function parseHead(bytes: Uint8Array): RequestHead {
   const [line = "", ...fields] = subjectOfBytes(bytes.subarray(0, -4)).split("\r\n");
   const [, method, target, version] = requestLine.exec(line) ?? [];
@@ -76,7 +81,10 @@ export function parseHead(bytes: Uint8Array): RequestHead {
   };
 }
 
-/** @throws {RequestError} also for a folded line, or white space before the colon. */
+/**
+ * Validates a header line.
+ * @throws {RequestError} also for a folded line, or white space before the colon.
+ */
 export function checkField(line: string): void {
   if (!fieldLine.test(line)) throw new RequestError(400, "a header field is malformed");
 }
@@ -116,7 +124,7 @@ function bodyBytesOf(headers: ReadonlyMap<string, string>, isModern: boolean): R
   return "chunked";
 }
 
-/** `String.trim` would also remove the byte 0xA0. */
+/** Trims HTTP white space. `String.trim` would also remove the byte 0xA0. */
 function trim(text: string): string {
   let start = 0;
   let end = text.length;

@@ -27,12 +27,18 @@ const reasons: Readonly<Record<number, string>> = {
 };
 const encoder = new TextEncoder();
 const keepAlive = `connection: keep-alive\r\nkeep-alive: timeout=${httpIdleMsMax / 1000}\r\n`;
-/** A line break in a value would let its source forge a response. */
+/**
+ * Matches the characters that a response header must not have. A line break in a value would let its source forge
+ * a response.
+ */
 const unsafeCharacters = /[^\t -~]/g;
 
 export const continueResponse: Uint8Array = encoder.encode("HTTP/1.1 100 Continue\r\n\r\n");
 
-/** @returns the head, and then the body if there is one to send. */
+/**
+ * Encodes an HTTP response.
+ * @returns the head, and then the body if there is one to send.
+ */
 export function encodeResponse(
   { status, headers = {}, body = "" }: HttpResponse,
   { isHead, keepsAlive }: { readonly isHead: boolean; readonly keepsAlive: boolean },

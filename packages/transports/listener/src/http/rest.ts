@@ -11,13 +11,16 @@ export class RestError extends Error {
 }
 
 export interface RestTarget {
-  /** Decoded one by one, so each may hold %2F. Empty ones are left out. */
+  /** The path's non-empty segments, decoded one by one so that each may hold %2F. */
   readonly segments: readonly string[];
-  /** A repeated parameter has its last value. */
+  /** The query's parameters. A repeated one has its last value. */
   readonly query: ReadonlyMap<string, string>;
 }
 
-/** @throws {RestError} 400 */
+/**
+ * Splits a request's target into path segments and query.
+ * @throws {RestError} 400
+ */
 export function parseTarget(target: string): RestTarget {
   const [path = "", ...rest] = target.split("?");
   const segments = path.split("/").filter(Boolean).map(percentDecoded);
@@ -40,7 +43,10 @@ function percentDecoded(text: string): string {
 export class RouteTable<Handler> {
   readonly #routes: readonly { method: string; pattern: readonly string[]; handler: Handler }[];
 
-  /** @param routes by method and path, as in `GET /subjects`. A `*` matches one segment, and the first match wins. */
+  /**
+   * Builds a table of routes.
+   * @param routes by method and path, as in `GET /subjects`. A `*` matches one segment, and the first match wins.
+   */
   constructor(routes: Readonly<Record<string, Handler>>) {
     this.#routes = Object.entries(routes).map(([key, handler]) => {
       const [method = "", path = ""] = key.split(" ");
@@ -48,7 +54,10 @@ export class RouteTable<Handler> {
     });
   }
 
-  /** HEAD finds the route of GET. @throws {RestError} 404, 405 */
+  /**
+   * Finds the handler of a request. HEAD finds the route of GET.
+   * @throws {RestError} 404, 405
+   */
   find(method: string, segments: readonly string[]): { handler: Handler; wildcards: string[] } {
     const matches = this.#routes.filter(
       ({ pattern }) =>

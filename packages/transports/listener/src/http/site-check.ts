@@ -9,6 +9,7 @@ import type { RequestHead } from "./request-head.ts";
 const privateHost = /^(?:\[.*\]|[\d.]+|[^.]*|.*\.(?:localhost|local|internal|svc))$/;
 
 /**
+ * Checks whether a request may come from another site's web page.
  * @param allowedHosts in lower case; undefined if the caller must log in, which a rebound page cannot.
  * @returns why the request is rejected, if it is.
  */

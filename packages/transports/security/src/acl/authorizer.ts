@@ -21,15 +21,15 @@ import { KeyRules } from "./key-rules.ts";
 import { type IndexedAcl, PatternIndex } from "./pattern-index.ts";
 
 export interface AuthorizerOptions {
-  /** User names. */
+  /** The names of the users who may do anything. */
   readonly superUsers: ReadonlySet<string>;
-  /** `allow.everyone.if.no.acl.found` */
+  /** Whether a resource without any ACL is open to all, as with Kafka's `allow.everyone.if.no.acl.found`. */
   readonly allowWithoutAcl: boolean;
 }
 
 export interface Requester {
   readonly user: string;
-  /** In the form of `canonicalIp`. */
+  /** The caller's IP address, in the form of `canonicalIp`. */
   readonly host: string;
 }
 
@@ -45,15 +45,15 @@ interface TypeIndex {
   readonly anyPrincipal: PatternIndex;
 }
 
-/** Allowing any of the listed operations also allows the key. Denying one implies nothing. */
+/** For each operation, the others whose allow ACLs also allow it. A deny implies nothing. */
 const impliedBy: { readonly [Operation in AclOperation]?: readonly AclOperation[] } = {
   describe: ["read", "write", "delete", "alter"],
   "describe-configs": ["alter-configs"],
 };
 
 /**
- * They hold many users' messages, so neither a prefix nor the lack of an ACL opens them. Otherwise the
- * prefix `amqp`, or a virtual host of that name, would reach other users' queues.
+ * The AMQP topics that hold many users' messages, which neither a prefix nor the lack of an ACL opens. Otherwise
+ * the prefix `amqp`, or a virtual host of that name, would reach other users' queues.
  */
 const commonTopics: readonly string[] = Object.values(amqpCommonTopics);
 
@@ -68,7 +68,7 @@ export class Authorizer {
     this.#options = options;
   }
 
-  /** Changes with every ACL that is added or removed. */
+  /** A counter that changes with every ACL that is added or removed. */
   get version(): number {
     return this.#version;
   }
@@ -94,7 +94,7 @@ export class Authorizer {
     return this.#options.superUsers.has(user);
   }
 
-  /** For the whole resource: a deny of any keys denies it, and an allow of some keys does not count. */
+  /** Decides access to a whole resource. A deny of any keys denies it, and an allow of some keys does not count. */
   decide({ user, host }: Requester, operation: AclOperation, { type, name }: AclResource): AccessDecision {
     if (this.isSuperUser(user)) return { allowed: true, reason: "super-user" };
     let allowing: Acl | undefined;
@@ -108,7 +108,7 @@ export class Authorizer {
     return allowing === undefined ? this.#withoutAcl(type, name) : { allowed: true, reason: "acl", acl: allowing };
   }
 
-  /** Names the deciding ACL. `keyRules` gives the same result faster. */
+  /** Decides access to one record key, and names the deciding ACL. `keyRules` gives the same result faster. */
   decideKey(requester: Requester, scope: KeyScope, key: Subject): AccessDecision {
     if (this.isSuperUser(requester.user)) return { allowed: true, reason: "super-user" };
     const matching = this.#prefixesOf(requester, scope).filter(({ prefix }) => key.startsWith(prefix));
@@ -117,7 +117,7 @@ export class Authorizer {
     return { allowed: acl.permission === "allow", reason: "acl", acl };
   }
 
-  /** Valid until `version` changes. */
+  /** Compiles the key prefixes that a requester may use in a topic. The result is valid until `version` changes. */
   keyRules(requester: Requester, scope: KeyScope): KeyRules {
     if (this.isSuperUser(requester.user) || this.#withoutAcl("topic", scope.topic).allowed) return KeyRules.all;
     const prefixes = { allow: [] as Subject[], deny: [] as Subject[] };
@@ -206,7 +206,10 @@ export class Authorizer {
     });
   }
 
-  /** `User:*` excludes anonymous clients, who in permissive mode must not inherit the rights of users. */
+  /**
+   * Returns the ACL indexes that apply to a user. `User:*` excludes anonymous clients, who in permissive mode must
+   * not inherit the rights of users.
+   */
   #indexesOf(user: string, type: AclResourceType): readonly PatternIndex[] {
     const { byPrincipal } = this.#types.get(type)!;
     const shared = user === anonymousUser ? undefined : byPrincipal.get(everyPrincipal);

@@ -38,7 +38,10 @@ const errorCodes: Readonly<Record<AclResourceType, ErrorCode>> = {
 const nodeRight: AccessDecision = { allowed: true, reason: "super-user" };
 const revoked: AccessDecision = { allowed: false, reason: "default-deny" };
 
-/** A list, newest first, since most sessions need one or two entries and a map would be larger. */
+/**
+ * A session's cached key rules for one topic. They form a list, newest first, since most sessions need one or two
+ * and a map would be larger.
+ */
 interface CachedRules extends KeyScope {
   readonly rules: KeyRules;
   next: CachedRules | undefined;
@@ -66,14 +69,14 @@ export class Caller implements Permissions, Requester {
     this.#mechanism = mechanism;
   }
 
-  /** No check can fail. */
+  /** Whether no permission check can fail for this caller. */
   get isUnrestricted(): boolean {
     const { mode, authorizer } = this.policy;
     if (mode !== "enforce") return true;
     return !this.#isRevoked && authorizer.isSuperUser(this.user) && !this.isNode;
   }
 
-  /** A node's gateway, which acts for all its clients. */
+  /** Whether the caller is a node's gateway, which acts for all its clients. */
   get isNode(): boolean {
     return isNodePrincipal(this.#connection.relayed);
   }
@@ -98,7 +101,10 @@ export class Caller implements Permissions, Requester {
     return this.isUnrestricted || this.#decide(operation, resource).allowed;
   }
 
-  /** @param label replaces the resource's name in the message. */
+  /**
+   * Returns and audits the denial of an operation, if any.
+   * @param label replaces the resource's name in the message.
+   */
   check(operation: AclOperation, resource: AclResource, label?: string): Failure | undefined {
     return this.#check(operation, resource, this.policy.mode === "enforce", label);
   }
@@ -109,12 +115,15 @@ export class Caller implements Permissions, Requester {
     return allowed || reason !== "acl" ? undefined : this.check(operation, resource);
   }
 
-  /** @throws {ClusterError} the failure of `check`. */
+  /**
+   * Requires an operation on a resource.
+   * @throws {ClusterError} the denial, which is audited.
+   */
   require(operation: AclOperation, resource: AclResource): void {
     throwIfFailed(this.check(operation, resource));
   }
 
-  /** As `require`, but also enforced in permissive mode, so that no client can plant a user or an ACL then. */
+  /** Requires an operation even in permissive mode, so that no client can plant a user or an ACL then. */
   requireStrictly(operation: AclOperation, resource: AclResource): void {
     throwIfFailed(this.#check(operation, resource, true, undefined));
   }

@@ -8,17 +8,23 @@ export class KeyRules {
   static readonly all: KeyRules = new KeyRules([""], none);
   static readonly none: KeyRules = new KeyRules(none, none);
 
-  /** Both are sorted, and no entry starts with another. No allowed prefix is denied as a whole. */
+  /**
+   * The allowed key prefixes. Like the denied ones, they are sorted, and none starts with another. None is denied
+   * as a whole.
+   */
   readonly #allowed: readonly Subject[];
   readonly #denied: readonly Subject[];
 
-  /** The empty prefix stands for the whole topic. */
+  /** Compiles allowed and denied key prefixes. The empty prefix stands for the whole topic. */
   constructor(allowed: readonly Subject[], denied: readonly Subject[]) {
     this.#denied = outermost(denied);
     this.#allowed = outermost(allowed.filter((prefix) => !covers(this.#denied, prefix)));
   }
 
-  /** @param key undefined needs the whole topic. */
+  /**
+   * Whether a record key is allowed.
+   * @param key undefined needs the whole topic.
+   */
   allowsKey(key: Subject | undefined): boolean {
     if (key === undefined) return this.allowsAllUnder("");
     return covers(this.#allowed, key) && !covers(this.#denied, key);
@@ -42,7 +48,10 @@ function outermost(prefixes: readonly Subject[]): readonly Subject[] {
   return kept.slice();
 }
 
-/** Among sorted prefixes that do not nest, only the last one up to `key` can be a prefix of it. */
+/**
+ * Whether one of the prefixes starts the key. They are sorted and do not nest, so only the last one up to `key`
+ * can.
+ */
 function covers(prefixes: readonly Subject[], key: Subject): boolean {
   if (prefixes.length === 1) return key.startsWith(prefixes[0]!);
   const at = countUpTo(prefixes, key);

@@ -4,7 +4,7 @@ import { type AclOperation, type AclResource, internalTopicNames, type ProtocolN
 import type { Principal } from "../gatekeeper.ts";
 
 const gatewayTopicOperations: readonly AclOperation[] = ["read", "write", "describe", "describe-configs", "create"];
-/** For the protocols whose queues own their topics. */
+/** The further operations that a gateway node may perform for the protocols whose queues own their topics. */
 const ownerOperations: { readonly [Protocol in Principal["protocol"]]?: readonly AclOperation[] } = {
   amqp: ["delete"],
   sqs: ["delete", "alter-configs"],
@@ -12,7 +12,7 @@ const ownerOperations: { readonly [Protocol in Principal["protocol"]]?: readonly
   pulsar: ["delete", "alter-configs"],
 };
 
-/** See `Principal.isGatewayNode`. */
+/** The principal as which a node acts for its gateway's clients. See `Principal.isGatewayNode`. */
 export function gatewayNodePrincipal(protocol: ProtocolName | "http" = "http"): Principal {
   return { user: "(gateway node)", mechanism: "certificate", host: "", protocol, isGatewayNode: true };
 }

@@ -4,14 +4,14 @@ import { type Acl, aclKey, canonicalIp, type KeyPrefixTemplate, parseKeyPrefix }
 
 export interface IndexedAcl {
   readonly acl: Acl;
-  /** Canonical; undefined for every host. */
+  /** The ACL's host in canonical form; undefined for every host. */
   readonly host: string | undefined;
-  /** Undefined for the whole resource. */
+  /** The key prefix that the ACL covers; undefined for the whole resource. */
   readonly keys: KeyPrefixTemplate | undefined;
 }
 
 export class PatternIndex {
-  /** By resource name or prefix, then by `aclKey`. */
+  /** The ACLs by resource name or prefix, and then by `aclKey`. */
   readonly #patterns = {
     literal: new Map<string, Map<string, IndexedAcl>>(),
     prefixed: new Map<string, Map<string, IndexedAcl>>(),
@@ -23,7 +23,7 @@ export class PatternIndex {
     return this.#patterns.literal.size + this.#patterns.prefixed.size === 0;
   }
 
-  /** The ACL must be absent. */
+  /** Adds an ACL, which must not be in the index yet. */
   add(acl: Acl): void {
     const patterns = this.#patterns[acl.patternType];
     const bucket = patterns.get(acl.resourceName) ?? new Map<string, IndexedAcl>();
@@ -32,7 +32,7 @@ export class PatternIndex {
     this.#countPrefix(acl, 1);
   }
 
-  /** The ACL must be present. */
+  /** Removes an ACL, which must be in the index. */
   remove(acl: Acl): void {
     const patterns = this.#patterns[acl.patternType];
     const bucket = patterns.get(acl.resourceName)!;

@@ -29,10 +29,13 @@ export function describeSettings({ set, unset }: Pick<ConfigChange, "set" | "uns
   return [...Array.from(set, ([key, value]) => `${key}=${value}`), ...unset.map((key) => `unset ${key}`)].join(", ");
 }
 
-/** Longer descriptions are shortened, since they hold text from the client. */
+/** The longest target in an audit record. Longer ones are shortened, since they hold text from the client. */
 const targetLengthMax = 1_000;
 
-/** A call that its client has cancelled may still take effect, like one that has timed out. It is no server error. */
+/**
+ * Converts an error to the failure to audit. A call that its client has cancelled is no server error: it may still
+ * take effect, like one that has timed out.
+ */
 export function auditedFailure(error: unknown): Failure {
   const isCancelled = error instanceof Error && error.name === "AbortError";
   return isCancelled ? { code: "REQUEST_TIMED_OUT", message: error.message } : toFailure(error);

@@ -18,10 +18,10 @@ import { guardSettings } from "./settings.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";
 
-/** Clients list groups and transactions through the leaders of these topics, so anyone may describe them. */
+/** The internal topics that anyone may describe, since clients list groups and transactions through their leaders. */
 const coordinatorTopics: readonly string[] = [offsetsTopicName, transactionTopicName];
 
-/** For the audit log, which must not take a name from the request. */
+/** The fixed audit names of the mirror actions, since the audit log must not take a name from the request. */
 const mirrorActionNames = new Map(["pause", "resume", "remove", "split"].map((kind) => [kind, `${kind}-mirror`]));
 
 export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess): BrokerApi {
@@ -40,12 +40,15 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     caller.require("alter", clusterResource);
     return auditOne(caller, action, target, change());
   };
-  /** For the many calls of one backup, restore or mirror. Its calls about the metadata are audited. */
+  /**
+   * Runs one of the many calls of a backup, restore or mirror, for an administrator only. Of those, the calls
+   * about the metadata are audited.
+   */
   const asAdministrator = async <Result>(call: () => Promise<Result>) => {
     caller.require("alter", clusterResource);
     return call();
   };
-  /** For the calls that read or write users and ACLs, which permissive mode protects too. */
+  /** Requires the permission to read or write users and ACLs, which applies in permissive mode too. */
   const requireSecurityAdmin = () => caller.requireStrictly("alter", clusterResource);
 
   const operations: Omit<BrokerApi, keyof ReturnType<typeof guardInspection>> = {

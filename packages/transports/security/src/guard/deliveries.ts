@@ -34,7 +34,10 @@ export function guardDeliveries(queues: Deliveries, caller: Caller, topics: Topi
     });
   }
 
-  /** A permission may have been revoked during the wait. Its jobs then go back to the queue. */
+  /**
+   * Checks the caller's permission again after a wait for jobs. If it was revoked meanwhile, the jobs go back to
+   * the queue.
+   */
   async function ifStillAllowed(calls: Calls, request: AcquireRequest, outcomes: Outcome<AcquiredJobs>[]): Acquired {
     const { groupId, memberId, partitions } = request;
     for (const [at, outcome] of outcomes.entries()) {
@@ -60,7 +63,10 @@ export function guardDeliveries(queues: Deliveries, caller: Caller, topics: Topi
     );
   }
 
-  /** A hold makes no further request that could be denied, so it would outlast a revoked permission. */
+  /**
+   * Checks the permission for a hold on jobs. A hold makes no further request that could be denied, so it would
+   * outlast a revoked permission.
+   */
   function checkHold({ onlyReturns, groupId, partitions }: HoldRequest): Failure | undefined {
     if (!onlyReturns)
       return { code: "CLUSTER_AUTHORIZATION_FAILED", message: "only a node or a super user may hold jobs" };

@@ -7,7 +7,7 @@ import type { Caller } from "../acl/caller.ts";
 import type { Session } from "../gatekeeper.ts";
 import { auditedFailure } from "./batches.ts";
 
-/** Acts with the session's permissions. */
+/** Returns the exchange API that acts with a session's permissions. */
 export type ExchangeApiFor = (session: Pick<Session<unknown>, "principal" | "permissions" | "quotasOf">) => ExchangeApi;
 
 export function guardExchanges(apiFor: ExchangeApiFor, caller: Caller): ExchangeApiFor {

@@ -49,7 +49,10 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     );
   }
 
-  /** Describing the cluster lists every group, but gives no right to the offsets that these figures come from. */
+  /**
+   * Hides a group's pipeline figures from a caller that may not see them. Describing the cluster lists every
+   * group, but gives no right to the offsets that they come from.
+   */
   function withVisiblePipeline<Group extends GroupSummary | GroupDescription>(group: Group): Group {
     const { groupId: name, pipeline } = group;
     if (pipeline === undefined) return group;
@@ -201,7 +204,7 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
   };
 }
 
-/** The coordinator words each change as "topic NAME …". */
+/** Extracts the topic from a change's text, which the coordinator words as "topic NAME …". */
 function topicOfChange(change: string): string {
   return change.split(" ")[1] ?? "";
 }

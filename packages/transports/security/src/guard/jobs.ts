@@ -17,7 +17,10 @@ export function guardJobs(jobs: JobApi, caller: Caller, topics: TopicAccess): Jo
     for (const topic of references) throwIfFailed(topics.check("read", topic));
   }
 
-  /** The job that ran in place of a duplicate may be in another topic. */
+  /**
+   * Removes what the caller may not see from a job's description. The job that ran in place of a duplicate may be
+   * in another topic.
+   */
   function redacted(job: JobDescription): JobDescription {
     const name = job.original?.topicName;
     return name === undefined || caller.allows("read", { type: "topic", name }) ? job : { ...job, original: undefined };

@@ -28,7 +28,10 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
     throwIfFailed(topics.check("read", id));
   }
 
-  /** The broker copies records to a dead-letter topic with its own authority, so its choice needs the same access. */
+  /**
+   * Requires the permissions for choosing a dead-letter topic. The broker copies records there with its own
+   * authority, so the caller needs the access that the copy would.
+   */
   async function requireCopier(groupId: string, deadLetterTopic: string, signal: AbortSignal): Promise<void> {
     caller.require("write", { type: "topic", name: deadLetterTopic });
     await requireReaderOfTopics(groupId, signal);

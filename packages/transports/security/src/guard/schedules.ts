@@ -11,7 +11,10 @@ export function guardSchedules(store: ScheduleStore, caller: Caller): ScheduleAp
   const schedules = store.apiFor({ user, host, managesAll: () => caller.allows("alter", clusterResource) });
   const requireWriter = (name: string) => caller.require("write", { type: "topic", name });
 
-  /** These calls write records, or let the schedule write them again. */
+  /**
+   * Requires the right to write a schedule's topic, for the calls that write records or let the schedule write
+   * them again.
+   */
   async function requireWriterOf(name: string, signal: AbortSignal): Promise<void> {
     if (!caller.isUnrestricted) requireWriter((await schedules.describeSchedule(name, 0, signal)).definition.topic);
   }

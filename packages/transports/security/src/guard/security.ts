@@ -93,7 +93,10 @@ function describeUserChange({ name, set, remove, addAccessKey, removeAccessKey }
   return `${name}: ${[...removed, ...set.map(({ mechanism }) => `set ${mechanism}`), ...keys].join(", ")}`;
 }
 
-/** Text that is no id may be a secret in the wrong place. */
+/**
+ * Describes an access key's change for the audit log. Text that is no key id is left out, since it may be a secret
+ * in the wrong place.
+ */
 function describeKeyChange(verb: string, id: string | undefined): string[] {
   return id === undefined ? [] : [`${verb} access key ${isAccessKeyId(id) ? id : "(malformed)"}`];
 }

@@ -24,10 +24,13 @@ import { guardSecurity } from "./security.ts";
 import { TopicAccess } from "./topic-access.ts";
 import { guardTransactions } from "./transactions.ts";
 
-/** Needs no guard: the registry checks and audits by itself, since only it knows the subjects that have an id. */
+/**
+ * Returns the schema registry's API for a session. It needs no guard: the registry checks and audits by itself,
+ * since only it knows the subjects that have an id.
+ */
 export type SchemaApiFor = (session: Session<unknown>) => SchemaServiceApi;
 
-/** Unchecked. */
+/** The broker's APIs without permission checks. */
 export interface BrokerServices {
   readonly api: BrokerApi;
   readonly groups: CoordinatorApi;

@@ -14,8 +14,9 @@ export class TopicAccess {
   }
 
   /**
-   * A name is checked whether or not the topic exists, and a failure never reveals the name behind
-   * an id. An unknown id fails, since the broker could learn of it before the request runs.
+   * Returns the denial of an operation on a topic, if any. A name is checked whether or not the topic exists, and
+   * a failure never reveals the name behind an id. An unknown id fails, since the broker could learn of it before
+   * the request runs.
    */
   check(operation: AclOperation, topic: TopicReference): Failure | undefined {
     if ("name" in topic) return this.#caller.check(operation, { type: "topic", name: topic.name });
@@ -35,7 +36,7 @@ export class TopicAccess {
     return this.#caller.allows("describe", { type: "topic", name });
   }
 
-  /** True for an unknown id, which reveals nothing. */
+  /** Whether the caller may see the topic with this id. True for an unknown id, which reveals nothing. */
   isIdVisible(topicId: TopicId): boolean {
     const name = this.nameOf(topicId);
     return name === undefined || this.isVisible(name);

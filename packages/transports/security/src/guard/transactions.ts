@@ -20,7 +20,10 @@ export function guardTransactions(
     if (groupId !== undefined) caller.require("read", { type: "group", name: groupId });
   }
 
-  /** An operator who may alter the cluster can find and abort any transaction. */
+  /**
+   * Requires an operation on a transactional id, unless the caller may alter the cluster. Such an operator can
+   * find and abort any transaction.
+   */
   function requireUnlessOperator(operation: AclOperation, transactionalId: string): void {
     if (!caller.isGranted("alter", clusterResource)) caller.require(operation, resourceOf(transactionalId));
   }

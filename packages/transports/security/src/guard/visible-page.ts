@@ -3,7 +3,8 @@
 type Page<Field extends string, Item> = Readonly<Record<Field, readonly Item[]>> & { readonly more: boolean };
 
 /**
- * Reads on until it has found a visible item, because a client continues after the last id of a page.
+ * Returns a page of the items that the caller may see. It reads on until it has found one, because a client
+ * continues after the last id of a page.
  * @param field the member of a page that holds its items.
  */
 export async function visiblePage<Field extends string, Item>(

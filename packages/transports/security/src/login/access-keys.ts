@@ -12,7 +12,10 @@ export interface NewAccessKey extends Omit<AccessKey, "createdAtMs"> {
 }
 
 const base32 = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-/** 64 characters, so that HMAC hashes the secret before it uses it. */
+/**
+ * The random bytes of an access key's secret. They make 64 characters, so that HMAC hashes the secret before it
+ * uses it.
+ */
 const secretBytes = 48;
 const scopeLayout = /^\d{8}\/[^/]{0,64}\/[^/]{1,64}\/aws4_request$/;
 const signatureLayout = /^[0-9a-f]{64}$/;
@@ -26,7 +29,7 @@ export function generateAccessKey(hashing: Hashing, entropy: Entropy): NewAccess
 export class SignatureChecker {
   readonly #hashing: Hashing;
   readonly #directory: UserDirectory;
-  /** For the scope of each key's last valid signature, which changes once a day. */
+  /** Each access key's cached signing key, for the scope of its last valid signature, which changes once a day. */
   readonly #signingKeys = new WeakMap<AccessKey, { readonly scope: string; readonly bytes: Uint8Array }>();
 
   constructor(hashing: Hashing, directory: UserDirectory) {
@@ -34,7 +37,10 @@ export class SignatureChecker {
     this.#directory = directory;
   }
 
-  /** Takes the same time wherever the signature differs. @returns the signer, or the error for the client. */
+  /**
+   * Verifies an AWS request signature, in the same time wherever it differs.
+   * @returns the signer, or the error for the client.
+   */
   check({ accessKeyId, scope, stringToSign, signature }: RequestSignature): Identity | ClusterError {
     const found = this.#directory.accessKey(accessKeyId);
     if (found === undefined) return failure("unknown-access-key", "the access key does not exist, or was deleted");

@@ -40,7 +40,10 @@ const nonceBytes = 24;
 
 export class Authenticator {
   readonly #options: AuthenticatorOptions;
-  /** Apart, so that a client with a stale token cannot block the passwords of its address. */
+  /**
+   * The throttles of failed logins. Passwords and tokens count apart, so that a client with a stale token cannot
+   * block the passwords of its address.
+   */
   readonly #throttles: { readonly passwords: FailureThrottle; readonly tokens: FailureThrottle };
   readonly #passwords: PasswordChecker;
   readonly #signatures: SignatureChecker;
@@ -60,7 +63,10 @@ export class Authenticator {
     );
   }
 
-  /** @throws {ClusterError} UNSUPPORTED_SASL_MECHANISM */
+  /**
+   * Starts a SASL exchange with the named mechanism.
+   * @throws {ClusterError} UNSUPPORTED_SASL_MECHANISM
+   */
   beginSasl(connection: ClientConnection, name: string): SaslStep {
     const mechanism = this.#require(connection, name);
     const attempt = this.#attempt(connection, mechanism);
@@ -79,7 +85,7 @@ export class Authenticator {
       });
   }
 
-  /** Basic stands for PLAIN, and Bearer for OAUTHBEARER. */
+  /** Verifies an HTTP `authorization` header. Basic stands for PLAIN, and Bearer for OAUTHBEARER. */
   async verifyHeader(connection: ClientConnection, authorization: string): Promise<Verified> {
     const [, scheme, value = ""] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? [];
     if (scheme === undefined) throw loginFailure("the authorization header must be Basic or Bearer");
@@ -94,7 +100,7 @@ export class Authenticator {
     });
   }
 
-  /** For a protocol whose login is a plain user name and password. */
+  /** Verifies a plain user name and password, for a protocol without SASL. */
   async verifyPassword(
     connection: ClientConnection,
     user: string,
@@ -111,7 +117,10 @@ export class Authenticator {
     });
   }
 
-  /** @param verify as in `Gate.tokenSession`. */
+  /**
+   * Verifies a JWT.
+   * @param verify replaces the node's JWT check, for another kind of token.
+   */
   async verifyJwt(connection: ClientConnection, token: string, verify?: VerifyToken): Promise<Identity> {
     const attempt = this.#attempt(connection, "OAUTHBEARER");
     return this.#audited(connection, "OAUTHBEARER", attempt, async () => {
@@ -123,7 +132,10 @@ export class Authenticator {
     });
   }
 
-  /** Failures are not throttled: a secret cannot be guessed, and a check is cheap. */
+  /**
+   * Verifies an AWS request signature. Failures are not throttled: a secret cannot be guessed, and a check is
+   * cheap.
+   */
   verifySignature(connection: ClientConnection, signature: RequestSignature): Identity | Promise<never> {
     const result = this.#signatures.check(signature);
     if (!(result instanceof ClusterError)) return result;
@@ -140,7 +152,7 @@ export class Authenticator {
     return secrets.filter(Boolean).join(" or ") || "a password, token or client certificate over TLS";
   }
 
-  /** As `#require`, for a client that knows nothing of SASL. */
+  /** Requires that a mechanism is offered on this connection, with an error for a client that knows nothing of SASL. */
   #requireOffered(connection: ClientConnection, mechanism: SaslMechanism, secret: string): void {
     if (this.mechanisms(connection).includes(mechanism)) return;
     const cause = this.mechanisms({ ...connection, isTls: true }).includes(mechanism)
@@ -194,7 +206,7 @@ export class Authenticator {
     return { identity, response: new Uint8Array(0) };
   }
 
-  /** RFC 4616. */
+  /** Verifies a SASL PLAIN message (RFC 4616). */
   #plain(attempt: Attempt, message: string): Promise<Verified> {
     const [actAs, user, password, extra] = message.split("\0", 4);
     if (!user || !password || extra !== undefined)
@@ -203,7 +215,7 @@ export class Authenticator {
     return this.#passwords.check(attempt, user, password);
   }
 
-  /** RFC 7628. Extensions are ignored. */
+  /** Verifies a SASL OAUTHBEARER message (RFC 7628). Extensions are ignored. */
   async #bearer(attempt: Attempt, message: string): Promise<Verified> {
     const [header = "", ...pairs] = message.split("\x01");
     const gs2 = /^[ny],(?:a=([^,]*))?,$/.exec(header);

@@ -16,7 +16,10 @@ export type Credentials =
  */
 export type SaslClient = AsyncGenerator<Uint8Array, void, Uint8Array>;
 
-/** @param nonce printable ASCII without a comma, random and never reused. */
+/**
+ * Runs the client's side of a SASL exchange.
+ * @param nonce printable ASCII without a comma, random and never reused.
+ */
 export async function* saslClient(hashing: Hashing, credentials: Credentials, nonce: string): SaslClient {
   if (credentials.mechanism === "OAUTHBEARER") {
     const extensions = Array.from(credentials.extensions ?? [], ([name, value]) => `${name}=${value}\x01`).join("");

@@ -10,7 +10,10 @@ export function toUtf8(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+/**
+ * Decodes a login message's UTF-8 text.
+ * @throws {ClusterError} SASL_AUTHENTICATION_FAILED
+ */
 export function fromUtf8(bytes: Uint8Array): string {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -23,7 +26,10 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
-/** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+/**
+ * Decodes base64 in a login message.
+ * @throws {ClusterError} SASL_AUTHENTICATION_FAILED
+ */
 export function fromBase64(text: string): Uint8Array {
   if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text))
     throw loginFailure("a login message is not valid base64");
@@ -35,7 +41,10 @@ export function toSaslName(name: string): string {
   return name.replaceAll("=", "=3D").replaceAll(",", "=2C");
 }
 
-/** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+/**
+ * Unescapes a user name from a GS2 header or a SCRAM message.
+ * @throws {ClusterError} SASL_AUTHENTICATION_FAILED
+ */
 export function fromSaslName(text: string): string {
   if (/=(?!2C|3D)/.test(text)) throw loginFailure("the user name has an unescaped =");
   return text.replaceAll("=2C", ",").replaceAll("=3D", "=");

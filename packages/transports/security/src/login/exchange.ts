@@ -8,13 +8,13 @@ export interface Identity {
   readonly mechanism: CallerDescription["mechanism"];
   /** The person who acts as `user` after an OpenID Connect login. */
   readonly person?: string | undefined;
-  /** Set for a stored user, whose removal ends the session. */
+  /** The id of a stored user, whose removal ends the session. Undefined for any other user. */
   readonly userId?: string | undefined;
   /** `UserDirectory.passwordVersion` at the login. The session and its tokens end when it changes. */
   readonly passwordVersion?: string | undefined;
   /** The key that signed the request. The session ends when it is deleted. */
   readonly accessKeyId?: string | undefined;
-  /** Unix time. */
+  /** When the login expires, in Unix milliseconds. */
   readonly expiresMs?: number | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface Attempt {
   readonly protocol: string;
   /** The client's IP address. */
   readonly host: string;
-  /** What a gateway's client has sent, which may stay in memory while it waits. */
+  /** How many bytes a gateway's client has sent, which may stay in memory while its login waits. */
   readonly receivedBytes: number;
   /** True once the result is of no use. */
   isAbandoned?: () => boolean;
@@ -57,7 +57,10 @@ export interface Attempt {
   throttled<Result>(subject: string, check: () => Promise<Result>): Promise<Result>;
 }
 
-/** Starts with the client's first message, yields challenges and is resumed with their responses. */
+/**
+ * The server's side of a SASL exchange. It starts with the client's first message, yields challenges and is
+ * resumed with their responses.
+ */
 export type ServerExchange = AsyncGenerator<
   Uint8Array,
   { readonly identity: Identity; readonly response: Uint8Array },

@@ -5,21 +5,21 @@ import type { Clock } from "@varve/runtime";
 import { addressFailures, userFailures } from "../limits.ts";
 import { TokenBucket } from "../token-bucket.ts";
 
-/** Above this, the bucket with the oldest failure is forgotten. */
+/** The most counters of failed logins. Above this, the one with the oldest failure is forgotten. */
 const bucketsMax = 10_000;
-/** The end of a subject tells it apart, also for JWTs, which share their start. */
+/** How many trailing characters of a user name or token identify it. The end is used because JWTs share their start. */
 const subjectLengthMax = 255;
 
 export class FailureThrottle {
   readonly #clock: Clock;
-  /** Ordered by last failure. */
+  /** The counters of failed logins, ordered by their last failure. */
   readonly #buckets = new Map<string, TokenBucket>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** See `Attempt.throttled`. Only a wrong secret counts as a failure. */
+  /** Runs the check of a secret, unless there have been too many failures. Only a wrong secret counts as one. */
   async run<Result>(host: string, subject: string, check: () => Promise<Result>): Promise<Result> {
     const limits = [
       { key: `${host} ${subject.slice(-subjectLengthMax)}`, ...userFailures },

@@ -9,7 +9,7 @@ export interface Queue<Item> {
 export class FairQueue<Item> implements Queue<Item> {
   readonly #laneOf: (item: Item) => string;
   readonly #newLane: () => Queue<Item>;
-  /** None is empty. The first is next. */
+  /** The waiting items of each source, in the order of their turns. None of these queues is empty. */
   readonly #lanes = new Map<string, Queue<Item>>();
   #length = 0;
 

@@ -6,14 +6,17 @@ import type { Identity, Verified } from "./exchange.ts";
 
 export class HeaderCache {
   readonly #verify: (authorization: string) => Promise<Verified>;
-  /** Verified or being verified, least recently used first. */
+  /** The authorization headers that are verified or being verified, least recently used first. */
   readonly #entries = new Map<string, Verified | Promise<Identity>>();
 
   constructor(verify: (authorization: string) => Promise<Verified>) {
     this.#verify = verify;
   }
 
-  /** Synchronous if an earlier verification still holds. A failure is not cached. */
+  /**
+   * Verifies an authorization header, synchronously if an earlier verification still holds. A failure is not
+   * cached.
+   */
   identityOf(authorization: string): Identity | Promise<Identity> {
     const known = this.#entries.get(authorization);
     const entry = known instanceof Promise || known?.isCurrent() ? known : this.#startVerifying(authorization);

@@ -17,7 +17,7 @@ interface Check {
   readonly reject: (error: unknown) => void;
 }
 
-/** Checks that need no derivation would otherwise all run in one turn of the event loop. */
+/** The most password checks per event loop turn. Those that need no key derivation would otherwise all run in one. */
 const checksPerTurn = 16;
 
 /** Hashes one password at a time, because fsync needs the same thread pool. */
@@ -47,7 +47,10 @@ export class PasswordChecker {
     this.#directory = directory;
   }
 
-  /** @throws {ClusterError} SASL_AUTHENTICATION_FAILED, THROTTLING_QUOTA_EXCEEDED */
+  /**
+   * Checks a user's password.
+   * @throws {ClusterError} SASL_AUTHENTICATION_FAILED, THROTTLING_QUOTA_EXCEEDED
+   */
   async check(attempt: Attempt, user: string, password: string): Promise<Verified> {
     attempt.user = user;
     const { protocol } = attempt;
@@ -102,7 +105,10 @@ export class PasswordChecker {
     return wrongPassword();
   }
 
-  /** A new wrong password always takes a derivation, so its timing reveals nothing about the user. */
+  /**
+   * Whether a password matches a stored credential. A new wrong password always takes a derivation, so its timing
+   * reveals nothing about the user.
+   */
   async #matches(stored: StoredCredential, password: string): Promise<boolean> {
     const hashing = this.#hashing;
     const digest = toBase64(hashing.hmac("sha256", stored.serverKey, toUtf8(password)));

@@ -39,7 +39,7 @@ export function credentialOfSaltedPassword(
   };
 }
 
-/** A credential with a new salt. */
+/** Derives a SCRAM credential from a password, with a new salt. */
 export async function deriveCredential(
   { hashing, entropy }: { readonly hashing: Hashing; readonly entropy: Entropy },
   mechanism: ScramMechanism,

@@ -6,12 +6,12 @@ import { sessionTokenMs } from "../limits.ts";
 import { fromBase64, fromUtf8, loginFailure, toBase64, toUtf8 } from "./encoding.ts";
 import type { Identity } from "./exchange.ts";
 
-/** No JWT starts like this. */
+/** The prefix of Varve's session tokens, with which no JWT starts. */
 export const sessionTokenPrefix = "varve.";
 
 interface Claims {
   readonly identity: Identity;
-  /** Monotonic time. */
+  /** The monotonic time at which the session token expires. */
   readonly validUntilMs: number;
 }
 
@@ -29,7 +29,10 @@ export class SessionTokens {
     return `${sessionTokenPrefix}${payload}.${this.#sign(payload)}`;
   }
 
-  /** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+  /**
+   * Verifies a session token, and returns its identity.
+   * @throws {ClusterError} SASL_AUTHENTICATION_FAILED
+   */
   verify(token: string): Identity {
     const { clock, hashing } = this.#ports;
     const [payload = "", signature = ""] = token.slice(sessionTokenPrefix.length).split(".", 2);

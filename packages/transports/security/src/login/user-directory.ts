@@ -16,7 +16,7 @@ import type { Identity } from "./exchange.ts";
 import { saltBytes } from "./scram-keys.ts";
 
 export interface StoredCredential extends ScramCredential {
-  /** Undefined for a decoy, which no password matches. */
+  /** The id of the credential's user. Undefined for an unknown user's decoy, which no password matches. */
   readonly userId: string | undefined;
 }
 
@@ -28,10 +28,13 @@ export function wrongPassword(): ClusterError {
 
 export class UserDirectory {
   users: Pick<ReadonlyMap<string, User>, "get"> = new Map();
-  /** Keys the salts of unknown users, which must not differ between brokers or restarts. */
+  /**
+   * The secret from which the salts of unknown users are derived, since they must not differ between brokers or
+   * restarts.
+   */
   clusterSecret = "";
   readonly #hashing: Hashing;
-  /** Cached, since sessions are reviewed often. */
+  /** The results of `passwordVersion`, cached since sessions are reviewed often. */
   readonly #versions = new WeakMap<ScramCredential, string>();
   /** User names, by access key id. */
   readonly #keyOwners = new Map<string, string>();
@@ -40,7 +43,10 @@ export class UserDirectory {
     this.#hashing = hashing;
   }
 
-  /** @param changed the names of the users that were added, changed or removed. */
+  /**
+   * Replaces the stored users.
+   * @param changed the names of the users that were added, changed or removed.
+   */
   update(users: UserDirectory["users"], changed: readonly string[]): void {
     for (const name of changed) for (const { id } of this.users.get(name)?.accessKeys ?? []) this.#keyOwners.delete(id);
     for (const name of changed) for (const { id } of users.get(name)?.accessKeys ?? []) this.#keyOwners.set(id, name);
@@ -54,7 +60,8 @@ export class UserDirectory {
   }
 
   /**
-   * An unknown user gets a decoy with a stable salt, so that the login fails where a wrong password would.
+   * Returns a user's stored credential. An unknown user gets a decoy with a stable salt, so that the login fails
+   * where a wrong password would.
    * @param mechanism undefined for any of the user's credentials.
    */
   credential(name: string, mechanism: ScramMechanism | undefined): StoredCredential {

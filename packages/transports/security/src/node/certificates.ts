@@ -4,7 +4,7 @@ import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } 
 import { isIP } from "node:net";
 import { nodeUri } from "@varve/model";
 
-/** PEM text. The key is unencrypted PKCS #8. */
+/** A certificate and its private key, as PEM text. The key is unencrypted PKCS #8. */
 export interface CertificatePair {
   readonly cert: string;
   readonly key: string;
@@ -16,7 +16,7 @@ export interface Validity {
 }
 
 export type CertificateRequest =
-  /** @param hosts the names and IP addresses by which clients reach the node. */
+  /** A request for a node's certificate. `hosts` are the names and IP addresses by which clients reach the node. */
   | {
       readonly kind: "node";
       readonly nodeId: number;
@@ -52,7 +52,7 @@ export async function createAuthority(name: string, validity: Validity): Promise
 }
 
 /**
- * A node's certificate serves both ends of a connection, a client's only the client's.
+ * Issues a certificate. A node's serves both ends of a connection, and a client's only the client's.
  * @throws {Error} if `authority` is not a CA with a matching P-256 key.
  */
 export async function issueCertificate(
@@ -112,7 +112,7 @@ function signingKeyOf({ cert, key }: CertificatePair): Promise<webcrypto.CryptoK
   ]);
 }
 
-/** Positive, and without a leading zero (RFC 5280, 4.1.2.2). */
+/** Generates a certificate's serial number, which is positive and has no leading zero (RFC 5280, 4.1.2.2). */
 function serialNumber(): string {
   return `01${randomBytes(15).toString("hex")}`;
 }

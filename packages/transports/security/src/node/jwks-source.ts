@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { requestIssuer } from "./issuer-request.ts";
 
 /**
- * Follows no redirect.
+ * Reads the key set (JWKS) at a URL, and follows no redirect.
  * @param ca PEM text of the CAs to trust instead of Node's.
  * @throws {Error} with the cause, for an operator.
  */

@@ -8,7 +8,7 @@ import { readJwks } from "./jwks-source.ts";
 import { SigningKeys, type SigningKeysOptions } from "./signing-keys.ts";
 
 export interface JwtOptions extends Omit<SigningKeysOptions, "load"> {
-  /** `https:`, `http:` or `file:`. */
+  /** The URL of the keys that sign JWTs, with the scheme `https:`, `http:` or `file:`. */
   readonly jwksUrl: string;
   /** Returns the PEM text of the CAs to trust for the URL, instead of Node's. Called for each request. */
   readonly readCa?: (() => Promise<string>) | undefined;
@@ -20,7 +20,7 @@ export interface JwtOptions extends Omit<SigningKeysOptions, "load"> {
   readonly userClaim: string;
 }
 
-/** Only public-key algorithms, so neither `none` nor an HMAC keyed with the public key passes. */
+/** The accepted JWT algorithms. All use public keys, so neither `none` nor an HMAC keyed with the public key passes. */
 const algorithms = [
   "RS256",
   "RS384",
@@ -34,11 +34,12 @@ const algorithms = [
   "EdDSA",
   "Ed25519",
 ];
-/** Source: Kafka's sasl.oauthbearer.clock.skew.seconds. */
+/** The clock skew that a JWT's times may have. Source: Kafka's sasl.oauthbearer.clock.skew.seconds. */
 const clockSkewSeconds = 30;
 
 /**
- * A URL is fetched in the background, so that a broker can start while its provider is down.
+ * Creates a JWT verifier. Keys at a URL are fetched in the background, so that a broker can start while its
+ * provider is down.
  * @throws {Error} if a file cannot be read as a JWKS.
  */
 export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
@@ -75,7 +76,7 @@ export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
   };
 }
 
-/** `createLocalJWKSet` checks the shape. */
+/** Parses a key set's JSON. `createLocalJWKSet` checks its shape. */
 function parseJson(text: string): JSONWebKeySet {
   try {
     return JSON.parse(text.trim()) as JSONWebKeySet;

@@ -14,7 +14,7 @@ export interface OidcOptions extends OidcProviderOptions {
   readonly scopes: readonly string[];
   readonly personClaim: string;
   readonly groupsClaim: string;
-  /** The first rule that names one of a person's groups gives the user. */
+  /** The rules that map a person's groups to a user. The first that names one of the groups applies. */
   readonly rules: readonly { readonly group: string; readonly user: string }[];
   readonly sessionMs: number;
 }
@@ -83,12 +83,15 @@ export class OidcClient implements OidcLogins {
   }
 }
 
-/** A derived nonce makes a stolen code useless without the verifier, even at a provider that ignores PKCE. */
+/**
+ * Derives a login's state or nonce from its verifier. That makes a stolen code useless without the verifier, even
+ * at a provider that ignores PKCE.
+ */
 function derive(verifier: string, purpose: "state" | "nonce"): string {
   return createHmac("sha256", verifier).update(purpose).digest("base64url");
 }
 
-/** A claim's own name may have dots, as a URL does, so it is tried before the nested path. */
+/** Reads a claim by name or nested path. A name may have dots, as a URL does, so it is tried first. */
 function claimOf(claims: Claims, name: string): unknown {
   return (
     claims[name] ?? name.split(".").reduce<unknown>((parent, key) => (parent as Claims | undefined)?.[key], claims)

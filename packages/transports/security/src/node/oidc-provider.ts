@@ -78,7 +78,10 @@ export class OidcProvider {
     return this.#metadata!;
   }
 
-  /** OpenID Connect Discovery 1.0, section 4. The library's own discovery relaxes the issuer check for some hosts. */
+  /**
+   * Fetches the provider's metadata (OpenID Connect Discovery 1.0, section 4). The library's own discovery relaxes
+   * the issuer check for some hosts.
+   */
   async #discover(): Promise<openid.ServerMetadata> {
     const { issuer } = this.#options;
     const url = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;

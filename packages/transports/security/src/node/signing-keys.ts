@@ -26,7 +26,10 @@ export class SigningKeys {
   #refreshing: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param initial without it, the first load starts now. */
+  /**
+   * Starts keeping the keys that sign JWTs current.
+   * @param initial without it, the first load starts now.
+   */
   constructor(options: SigningKeysOptions, initial: JWTVerifyGetKey | undefined) {
     const { metrics } = options;
     this.#options = options;
@@ -46,7 +49,7 @@ export class SigningKeys {
   }
 
   /**
-   * Waits for a refresh only if the token's key is not at hand.
+   * Finds the key that signed a token. Waits for a refresh only if the key is not at hand.
    * @throws {ClusterError} BROKER_NOT_AVAILABLE if that refresh fails; otherwise jose's errors.
    */
   readonly find: JWTVerifyGetKey = async (header, token) => {
@@ -67,7 +70,7 @@ export class SigningKeys {
     return Math.max(0, this.#loadedMs + jwksAgeMsMax - performance.now());
   }
 
-  /** Never rejects. Concurrent callers share one request. */
+  /** Loads the signing keys again. Never rejects. Concurrent callers share one request. */
   #refresh(): Promise<void> {
     this.#refreshing ??= this.#options.load().then(
       (keys) => this.#adopt(keys),

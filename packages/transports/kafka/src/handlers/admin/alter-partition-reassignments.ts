@@ -35,7 +35,10 @@ export const alterPartitionReassignments: Handler<typeof AlterPartitionReassignm
     }),
 };
 
-/** @param replicas null cancels. */
+/**
+ * Converts one partition of the request to a reassignment.
+ * @param replicas null cancels the reassignment.
+ */
 function toReassignment(
   { id, state }: FoundPartition,
   replicas: readonly number[] | null,

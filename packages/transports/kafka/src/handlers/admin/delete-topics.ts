@@ -30,7 +30,10 @@ function toReference({ name, topicId }: Request<typeof DeleteTopics>["topics"][n
   return name === null ? { topicId } : { name: boundedName(name) };
 }
 
-/** Kafka clients list these among the others, so a clean-up of every listed topic would take them along. */
+/**
+ * Rejects the deletion of a pipeline's state topic. Kafka clients list these among the others, so a clean-up of
+ * every listed topic would take them along.
+ */
 function rejectStateTopic(reference: TopicReference, { api }: RequestContext): TopicReference {
   const found = api.findTopic(reference);
   const topic = found && api.viewTopic(found.name);

@@ -21,7 +21,7 @@ import { callInBatches } from "./shared/batches.ts";
 import { denied, failed, itemErrors, missingTopic, ok } from "./shared/errors.ts";
 import { groupBy, mapSliced } from "./shared/items.ts";
 
-/** Each share group costs a call to its coordinator. */
+/** The resources that are described per step. Each share group costs a call to its coordinator. */
 const resourcesPerStep = 8;
 
 export const describeConfigs: Handler<typeof DescribeConfigs> = {

@@ -11,7 +11,7 @@ import { eachPartition, partitionsWhere, topicItems } from "./shared/each-partit
 import { denied, errorFields, itemErrors, ok } from "./shared/errors.ts";
 import { withTimeout } from "./shared/timeout.ts";
 
-/** Indexed by election type. */
+/** The kinds of leader election, indexed by Kafka's election type. */
 const kinds: readonly ElectionKind[] = ["preferred", "unclean"];
 
 export const electLeaders: Handler<typeof ElectLeaders> = {

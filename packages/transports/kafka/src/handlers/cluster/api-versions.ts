@@ -5,7 +5,10 @@ import { ApiVersions } from "../../schemas/index.ts";
 import type { Response } from "../../wire/schema.ts";
 import { errorNumber } from "../values.ts";
 
-/** 4.2-IV1, the release whose API versions this listener serves. Tools derive Kafka's version from it. */
+/**
+ * The `metadata.version` that the listener reports: 4.2-IV1, the release whose API versions it serves. Tools
+ * derive Kafka's version from it.
+ */
 const metadataVersion = 29;
 
 /**

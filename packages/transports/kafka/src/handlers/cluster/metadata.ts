@@ -13,7 +13,10 @@ import { authorizedOperations, topicDenial } from "../permissions.ts";
 import { attempt, endpointOf, errorNumber } from "../values.ts";
 import { advertisedController, listedTopics, partitionMetadata } from "./topic-metadata.ts";
 
-/** Leaders of existing topics must not stay hidden behind a controller that does not respond. */
+/**
+ * How long a Metadata request waits for topics to be auto-created. The leaders of existing topics must not stay
+ * hidden behind a controller that does not respond.
+ */
 const autoCreateWaitMs = 2_000;
 
 export const metadata: Handler<typeof Metadata> = {
@@ -79,7 +82,10 @@ async function describeInSteps(
   return outcomes;
 }
 
-/** The service shows internal topics to every user, for the SDK. Kafka clients use FindCoordinator instead. */
+/**
+ * Hides an internal topic from a Metadata response. The service shows them to every user for the SDK's sake, but
+ * Kafka clients use FindCoordinator instead.
+ */
 function hideInternalTopic(outcome: Outcome<TopicDescription>, context: RequestContext): Outcome<TopicDescription> {
   const failure =
     outcome.kind === "ok" &&
@@ -88,7 +94,10 @@ function hideInternalTopic(outcome: Outcome<TopicDescription>, context: RequestC
   return failure ? { kind: "failed", failure } : outcome;
 }
 
-/** Without duplicates, so a small request cannot multiply the size of its response. */
+/**
+ * The topics that a request names, without duplicates, so that a small request cannot multiply the size of its
+ * response.
+ */
 async function requestedTopics(
   { topics }: Request<typeof Metadata>,
   context: RequestContext,
@@ -103,7 +112,10 @@ async function requestedTopics(
   return [...references.values()];
 }
 
-/** @returns the error to report for each topic, should it still be missing. */
+/**
+ * Auto-creates missing topics.
+ * @returns the error to report for each topic, should it still be missing.
+ */
 async function createMissing(
   references: readonly TopicReference[],
   { api, permissions, clock, signal }: RequestContext,

@@ -9,12 +9,18 @@ import { errorNumber } from "../values.ts";
 
 type PartitionMetadata = Decoded<typeof Metadata.response>["topics"][number]["partitions"][number];
 
-/** Clients send admin requests to this node, so it must be a live broker. Any broker forwards them. */
+/**
+ * The node to report as controller. Clients send admin requests there, so it must be a live broker; any broker
+ * forwards them.
+ */
 export function advertisedController({ controllerId, brokers }: ClusterDescription): NodeId {
   return (brokers.find(({ id }) => id === controllerId) ?? brokers[0])?.id ?? -1;
 }
 
-/** @param reachable the unfenced brokers that have this listener. */
+/**
+ * Describes a partition for a Metadata response.
+ * @param reachable the unfenced brokers that have this listener.
+ */
 export function partitionMetadata(
   { partition, leader, leaderEpoch, replicas, inSyncReplicas }: PartitionDescription,
   reachable: ReadonlySet<NodeId>,

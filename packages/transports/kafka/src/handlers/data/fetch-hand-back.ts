@@ -6,7 +6,10 @@ import { type Offset, partitionKey } from "@varve/model";
 import type { ConnectionAddresses, RequestContext } from "../../handler.ts";
 import { failedRedirectMsMax, preferredReplicaMsMax } from "../../limits.ts";
 
-/** Clients with later Fetch versions return to the leader after an error. */
+/**
+ * The highest Fetch version of the clients that stay with a preferred replica after an error. Later ones return to
+ * the leader.
+ */
 export const oldClientVersionMax = 13;
 const unknownOffset = -1 as Offset;
 const noRecords = { highWatermark: unknownOffset, logStart: unknownOffset, chunks: [], byteLength: 0 } as const;

@@ -10,7 +10,10 @@ type Ranks = ReadonlyMap<string, number>;
 
 const skippedByConnection = new WeakMap<ConnectionAddresses, Ranks>();
 
-/** @returns the results in the order of `entries`. */
+/**
+ * Reads a fetch's partitions, starting with the one that has waited longest.
+ * @returns the results in the order of `entries`.
+ */
 export async function readFairly(
   connection: ConnectionAddresses,
   entries: readonly FetchEntry[],

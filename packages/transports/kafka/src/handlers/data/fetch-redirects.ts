@@ -10,7 +10,7 @@ type Redirect =
   | { readonly kind: "sent"; readonly from: Offset; readonly leaderEpoch: number | undefined; readonly untilMs: number }
   | { readonly kind: "failed"; readonly untilMs: number };
 
-/** By partition key. */
+/** Each connection's recent redirects to a follower, by partition key. */
 const redirectsByConnection = new WeakMap<ConnectionAddresses, Map<string, Redirect>>();
 
 /** Has the leader serve a partition for a while if the client comes back from a redirect without progress. */

@@ -8,21 +8,25 @@ import type { Fetch } from "../../schemas/index.ts";
 import { runInTurns } from "../../steps.ts";
 import type { Request } from "../../wire/schema.ts";
 
-/** The session epochs of a full fetch. Both close the session that the request names. */
+/** The session epoch of a full fetch that opens a session. It also closes the session that the request names. */
 const openingEpoch = 0;
 const sessionlessEpoch = -1;
 
 export interface FetchScope {
-  /** With a session: await it before any other call. */
+  /** Resolves once the fetch session has the request's changes. If it is set, await it before any other call. */
   readonly updated?: Promise<void>;
   topics(): Iterable<FetchedTopic>;
-  /** Call once the response is built. @returns its session id, or 0 for none. */
+  /**
+   * Ends the fetch, once its response is built.
+   * @returns its session id, or 0 for none.
+   */
   end(): number;
 }
 
 /**
+ * Opens or resumes a request's fetch session, if it has one.
  * @param mayOpen false if the response will list no partitions.
- * @returns the error code if the request's session cannot be used.
+ * @returns the error code if the session cannot be used.
  */
 export function beginFetch(
   request: Request<typeof Fetch>,

@@ -58,7 +58,10 @@ export const fetch: Handler<typeof Fetch> = {
   },
 };
 
-/** @returns a function that gives the next partition's result. */
+/**
+ * Reads the partitions of a fetch.
+ * @returns a function that gives the next partition's result.
+ */
 async function readTopics(
   request: Request<typeof Fetch>,
   topics: Iterable<FetchedTopic>,
@@ -96,7 +99,10 @@ async function readTopics(
   });
 }
 
-/** @returns undefined if the session's client already knows everything in the result. */
+/**
+ * Builds one partition's part of a Fetch response.
+ * @returns undefined if the session's client already knows all of it.
+ */
 function partitionResponse(partition: FetchedPartition, result: FetchResult, version: number) {
   const partitionIndex = partition.partition;
   if (result.kind === "failed") {

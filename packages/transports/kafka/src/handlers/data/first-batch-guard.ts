@@ -10,7 +10,10 @@ import { errorTable } from "@varve/model";
 import { baseSequenceOf, batchHeaderBytes, producerEpochOf, producerIdOf } from "@varve/record";
 import type { Clock } from "@varve/runtime";
 
-/** A client that has not retried for this long has given up, or the log has forgotten it since. */
+/**
+ * How long a rejected first batch is remembered. A client that has not retried for this long has given up, or the
+ * log has forgotten it since.
+ */
 const rejectionMs = 60_000;
 const entriesMax = 20_000;
 
@@ -18,7 +21,10 @@ export function isFirstBatch(batch: Uint8Array): boolean {
   return isIdempotent(batch) && baseSequenceOf(batch, 0) === 0;
 }
 
-/** One per broker, since a client may reconnect. Partitions are named as in the request. */
+/**
+ * Remembers the producers whose first batch was rejected, so that their later batches cannot overtake it. There is
+ * one per broker, since a client may reconnect. Partitions are named as in the request.
+ */
 export class FirstBatchGuard {
   readonly #clock: Clock;
   /** When each first batch was last rejected, oldest first. */
@@ -40,7 +46,7 @@ export class FirstBatchGuard {
     if (this.#rejectedMs.size > entriesMax) this.#rejectedMs.delete(this.#rejectedMs.keys().next().value!);
   }
 
-  /** See `ProduceEntry.awaitsFirstBatch`. */
+  /** Whether this batch's producer has yet to repeat its rejected first batch. See `ProduceEntry.awaitsFirstBatch`. */
   awaitsFirstBatch(partition: string, batch: Uint8Array): boolean {
     if (!isIdempotent(batch) || isFirstBatch(batch)) return false;
     for (const [key, atMs] of this.#rejectedMs) {

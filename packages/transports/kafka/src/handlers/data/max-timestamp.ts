@@ -15,7 +15,10 @@ export function lacksMaxTimestamp(batch: Uint8Array): boolean {
   return batch.length >= batchHeaderBytes && maxTimestampOf(batch, 0) < baseTimestampOf(batch, 0);
 }
 
-/** Updates the batch in place. @returns why its records cannot be read. */
+/**
+ * Sets a batch's max timestamp from its records, in place.
+ * @returns why they cannot be read, if so.
+ */
 export function* fillMaxTimestamp(batch: Uint8Array, compression: Compression): Steps<Failure | undefined> {
   let maxTimestamp = -1;
   const failure =

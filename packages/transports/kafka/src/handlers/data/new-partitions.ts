@@ -17,7 +17,10 @@ const pollMs = 10;
 const backoffMs = 30_000;
 const nextWaitMs = new WeakMap<ConnectionAddresses, number>();
 
-/** @returns undefined if there is nothing to wait for, so that the usual path stays synchronous. */
+/**
+ * Waits briefly for partitions that this broker does not know yet.
+ * @returns undefined if there is nothing to wait for, so that the usual path stays synchronous.
+ */
 export function awaitNewPartitions(topics: Topics, context: RequestContext): Promise<void> | undefined {
   // The wait is a courtesy, so a huge request gets it only for its first topics and partitions.
   const pending: Topics[number][] = [];
@@ -30,7 +33,10 @@ export function awaitNewPartitions(topics: Topics, context: RequestContext): Pro
   return poll(pending, context);
 }
 
-/** Ignores the signal: an acks=0 producer may have closed the connection already. */
+/**
+ * Polls the metadata for new partitions. It ignores the signal, since an acks=0 producer may have closed the
+ * connection already.
+ */
 async function poll(topics: Topics, context: RequestContext): Promise<void> {
   const { clock, connection } = context;
   const deadlineMs = clock.monotonicMs() + waitMsMax;

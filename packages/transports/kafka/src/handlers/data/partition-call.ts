@@ -26,7 +26,10 @@ export class PartitionCall<Entry extends { readonly id: PartitionId }> {
   readonly #slots: (number | Failure)[] = [];
   #lastChecked: { readonly topic: TopicReference; readonly denial: Failure | undefined } | undefined;
 
-  /** @param operation the permission that the call needs on each topic. */
+  /**
+   * Starts collecting a call's partitions.
+   * @param operation the permission that the call needs on each topic.
+   */
   constructor(context: RequestContext, operation: AclOperation) {
     this.#context = context;
     this.#operation = operation;
@@ -75,7 +78,10 @@ export class PartitionCall<Entry extends { readonly id: PartitionId }> {
     };
   }
 
-  /** The broker handles a call in one step, so made-up partitions must not make it large. */
+  /**
+   * Returns the failure for a partition that does not exist. The broker handles a call in one step, so made-up
+   * partitions must not make it large.
+   */
   #absenceOf({ topicId, partition }: PartitionId): Failure | undefined {
     const topic = this.#context.api.findTopic({ topicId });
     if (topic === undefined) return unknownId;

@@ -11,8 +11,8 @@ const expectedByAll: readonly ErrorCode[] = [
 ];
 
 /**
- * Other transient errors become NOT_LEADER_OR_FOLLOWER, on which every client refreshes its
- * metadata and retries.
+ * Maps a partition's error to the code for a Kafka client. Unexpected transient errors become
+ * NOT_LEADER_OR_FOLLOWER, on which every client refreshes its metadata and retries.
  * @param expected further retriable errors that this API version may return.
  */
 export function partitionError(code: ErrorCode, expected: readonly ErrorCode[] = []): number {

@@ -23,7 +23,10 @@ export const deleteGroups: Handler<typeof DeleteGroups> = {
   },
 };
 
-/** The request has no group type, since Kafka has one namespace. If both types exist, neither is deleted. */
+/**
+ * Deletes the consumer group or share group with this id. The request has no group type, since Kafka has one
+ * namespace. If both exist, neither is deleted.
+ */
 async function deleteGroup(groupId: string, context: RequestContext): Promise<Outcome<unknown>> {
   const { groups, queues, signal } = context;
   const denial = earlyDenial(context, "delete", { type: "group", name: groupId });

@@ -6,7 +6,10 @@ import { distinctInSteps } from "../../steps.ts";
 
 const concurrency = 8;
 
-/** Results are in request order. A repeated id is served once, so it cannot multiply the response. */
+/**
+ * Serves each group of a request, with results in request order. A repeated id is served once, so it cannot
+ * multiply the response.
+ */
 export async function eachGroup<Result>(
   groupIds: Iterable<string>,
   { clock }: RequestContext,

@@ -30,7 +30,7 @@ export function errorOf(
   };
 }
 
-/** As `errorOf`, for a request that describes a group. */
+/** Maps an outcome to the error fields of a response that describes a group. */
 export function describeErrorOf(groupId: string, outcome: Outcome<unknown>): ReturnType<typeof errorOf> {
   const error = errorOf(outcome);
   return failedWith(outcome, "GROUP_ID_NOT_FOUND") ? { ...error, errorMessage: groupNotFoundText(groupId) } : error;

@@ -16,7 +16,7 @@ export function shareStateName(memberCount: number): string {
   return memberCount === 0 ? "Empty" : "Stable";
 }
 
-/** The host has a leading slash, as in Kafka. */
+/** A member's client id and host. The host has a leading slash, as in Kafka. */
 export function clientOf({ clientId, connection }: RequestContext): ClientIdentity {
   return { clientId, clientHost: `/${hostOf(connection.remoteAddress) ?? ""}` };
 }

@@ -48,7 +48,7 @@ async function shareGroups({ queues, signal }: RequestContext): Promise<readonly
   }));
 }
 
-/** Ignores case. An empty filter matches everything. */
+/** Compiles a ListGroups filter, which ignores case. An empty filter matches everything. */
 async function matcher(filter: readonly string[], { clock }: RequestContext): Promise<(name: string) => boolean> {
   const names = new Set<string>();
   await forEachInSteps(clock, filter, (name) => names.add(name.trim().toLowerCase()));

@@ -31,7 +31,10 @@ export const offsetFetch: Handler<typeof OffsetFetch> = {
   },
 };
 
-/** @param wanted null for all offsets of the group. */
+/**
+ * Fetches one group's committed offsets.
+ * @param wanted null for all its offsets.
+ */
 async function fetchGroup(
   groupId: string,
   wanted: readonly WantedTopic[] | null,

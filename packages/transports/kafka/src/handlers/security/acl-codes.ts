@@ -35,7 +35,7 @@ const patternTypeCodes: Codes<Acl["patternType"]> = { literal: 3, prefixed: 4 };
 const filterPatternCodes: Codes<Acl["patternType"] | "match"> = { match: 2, ...patternTypeCodes };
 export const permissionCodes: Codes<Acl["permission"]> = { deny: 2, allow: 3 };
 export const anyCode = 1;
-/** Kafka has these for delegation tokens and two-phase commit. No stored ACL does. */
+/** Kafka's resource types for delegation tokens and two-phase commit, which no stored ACL has. */
 const unsupportedResourceTypes: readonly number[] = [6, 7];
 const unsupportedOperations: readonly number[] = [13, 14, 15];
 
@@ -63,7 +63,10 @@ export function toWireAcl({
   };
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Converts one creation of a CreateAcls request to an ACL.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function toAcl(creation: Request<typeof CreateAcls>["creations"][number]): Acl {
   const acl = {
     principal: creation.principal,
@@ -80,7 +83,7 @@ export function toAcl(creation: Request<typeof CreateAcls>["creations"][number])
 }
 
 /**
- * Only the code ANY and a null string leave a field open.
+ * Converts Kafka's ACL filter, in which only the code ANY and a null string leave a field open.
  * @returns undefined if no ACL can match.
  * @throws {ClusterError} INVALID_REQUEST for an unknown code.
  */

@@ -27,7 +27,10 @@ export async function readSecurity<Value>(
   return attempt(() => withTimeout(context, adminTimeoutMsMax, ({ signal }) => read(signal)));
 }
 
-/** @returns one outcome per item. */
+/**
+ * Applies a request's changes of users, ACLs or quotas.
+ * @returns one outcome per item.
+ */
 export async function changeSecurity<Item, Entry, Value>(
   context: RequestContext,
   items: readonly Item[],

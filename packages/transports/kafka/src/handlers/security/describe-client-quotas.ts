@@ -26,7 +26,10 @@ export const describeClientQuotas: Handler<typeof DescribeClientQuotas> = {
   },
 };
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Compiles the filter of a DescribeClientQuotas request.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 function matcher({
   components,
   strict,

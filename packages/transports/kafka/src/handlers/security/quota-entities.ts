@@ -7,7 +7,10 @@ export interface Component {
   readonly entityName: string | null;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Converts Kafka's entity components to the user and client id of a quota.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function toEntity(components: readonly Component[]): QuotaEntity {
   function nameOf(type: string, defaultName: string): string | undefined {
     const name = components.find(({ entityType }) => entityType === type)?.entityName;

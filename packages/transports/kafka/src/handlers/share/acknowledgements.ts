@@ -14,7 +14,7 @@ type Batch = Acknowledging["topics"][number]["partitions"][number]["acknowledgem
 
 export interface AcknowledgedPartition {
   readonly id: PartitionId;
-  /** The first one, if any. Other ranges of the partition may have been applied. */
+  /** The partition's first failure, if any. Its other ranges may have been applied. */
   failure: Failure | undefined;
 }
 
@@ -26,7 +26,10 @@ const actions: ReadonlyMap<number, JobAction> = new Map([
   [types.renew, { kind: "renew" }],
 ]);
 
-/** @returns the partitions that have acknowledgements, by partition key. */
+/**
+ * Applies a share request's acknowledgements.
+ * @returns the partitions that have any, by partition key.
+ */
 export async function acknowledge(
   { topics, isRenewAck }: Acknowledging,
   { groupId, memberId }: ShareMember,
@@ -75,7 +78,10 @@ function problemOf(batches: readonly Batch[], mayRenew: boolean): string | undef
   return undefined;
 }
 
-/** One range per run of equal types. Gaps need no action, because only records are acquired. */
+/**
+ * Converts Kafka's acknowledgement types to ranges, one per run of equal types. Gaps need no action, because only
+ * records are acquired.
+ */
 function appendRanges(
   ranges: Acknowledgement[],
   id: PartitionId,

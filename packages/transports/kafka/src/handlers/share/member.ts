@@ -7,7 +7,10 @@ import { earlyDenial } from "../permissions.ts";
 
 const memberIdLengthMax = 255;
 
-/** @throws {ClusterError} GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, INVALID_REQUEST */
+/**
+ * Validates and authorizes a request's share group and member id.
+ * @throws {ClusterError} GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, INVALID_REQUEST
+ */
 export function memberOf(
   request: { readonly groupId: string | null; readonly memberId: string | null },
   context: RequestContext,

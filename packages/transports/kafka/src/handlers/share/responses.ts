@@ -5,7 +5,7 @@ import { errorTextLengthMax } from "../../limits.ts";
 import type { ErrorFields } from "../admin/shared/errors.ts";
 import { partitionError } from "../data/partition-errors.ts";
 
-/** The field's default would name broker 0 as the leader. */
+/** The `currentLeader` field that names no leader. The field's default would name broker 0. */
 const currentLeader = { leaderId: -1, leaderEpoch: -1 };
 
 /** Maps the failures of one response, whose messages share `errorTextLengthMax`. */

@@ -21,7 +21,7 @@ interface AcquiredPartition {
   readonly outcome: Outcome<AcquiredJobs>;
 }
 
-/** The Java client repeats a failed fetch without a backoff of its own. */
+/** How long the response to a failed share fetch is delayed, since the Java client repeats it without a backoff. */
 const errorBackoffMs = 100;
 
 export const shareFetch: Handler<typeof ShareFetch> = {
@@ -91,7 +91,10 @@ function enterSession(request: Request<typeof ShareFetch>, context: RequestConte
   return session;
 }
 
-/** @returns the partitions that have jobs or an error, by partition key. */
+/**
+ * Acquires jobs for a share fetch.
+ * @returns the partitions that have jobs or an error, by partition key.
+ */
 async function acquire(
   request: Request<typeof ShareFetch>,
   { groupId, memberId, partitions }: ShareSession,

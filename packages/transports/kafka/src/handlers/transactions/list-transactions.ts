@@ -6,7 +6,7 @@ import { distinctInSteps } from "../../steps.ts";
 import { errorCodeOf } from "../groups/errors.ts";
 import { attempt } from "../values.ts";
 
-/** Kafka's states. Varve never reports the last two. */
+/** Kafka's transaction states. Varve never reports the last two. */
 const knownStates: ReadonlySet<string> = new Set([
   "Empty",
   "Ongoing",

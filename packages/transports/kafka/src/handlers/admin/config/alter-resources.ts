@@ -14,7 +14,7 @@ import { checkSettingCount, parseSettings, type Setting, topicProperties } from 
 import { aclResourceOf, type Resource, resourceKey, resourceTypes, unsupportedResource } from "./resources.ts";
 
 export interface AlterRequest {
-  /** A setting without an operation is set. */
+  /** The resources to change, with their settings. A setting without an operation is set. */
   readonly resources: readonly (Resource & { readonly configs: readonly (Setting | Operation)[] })[];
   readonly validateOnly: boolean;
 }

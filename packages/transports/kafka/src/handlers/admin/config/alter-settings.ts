@@ -23,7 +23,7 @@ export interface ResourceChange {
   readonly replacesAll: boolean;
 }
 
-/** As in Kafka, a bad or read-only setting is INVALID_REQUEST. */
+/** Changes a broker's settings. As in Kafka, a bad or read-only setting is INVALID_REQUEST. */
 export async function alterBroker(
   { api }: RequestContext,
   { resourceName, configs, validateOnly, replacesAll }: ResourceChange,
@@ -48,7 +48,7 @@ export async function alterBroker(
   await api.alterSettings({ resource, set, unset, validateOnly }, signal);
 }
 
-/** The root logger's level is the broker's `log.level`. */
+/** Changes a broker logger's level. The root logger's level is the broker's `log.level`. */
 export async function alterLogger(
   { api }: RequestContext,
   { resourceName, configs, validateOnly, replacesAll }: ResourceChange,
@@ -65,7 +65,10 @@ export async function alterLogger(
   );
 }
 
-/** The metadata holds the settings of consumer groups, and the queue coordinator those of share groups. */
+/**
+ * Changes a group's settings. The metadata holds those of consumer groups, and the queue coordinator those of
+ * share groups.
+ */
 export async function alterGroup(
   { api, queues }: RequestContext,
   { resourceName, configs, validateOnly, replacesAll }: ResourceChange,
@@ -93,7 +96,10 @@ export async function alterGroup(
   if (forConsumers.length > 0) await api.alterSettings(change, signal);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG for an operation other than set and delete. */
+/**
+ * Converts config operations to plain writes.
+ * @throws {ClusterError} INVALID_CONFIG for an operation other than set and delete.
+ */
 function plainWrites(configs: readonly Operation[]): readonly (readonly [key: string, value: string])[] {
   const written = configs.filter((operation) => !isDeletion(operation));
   const edited = written.find(({ configOperation }) => configOperation !== operations.set);

@@ -13,7 +13,7 @@ import { describedPartitionsMax, fetchBytesMax, requestBytesMax } from "../../..
 import { type ConfigEntry, configSources, defaultEntry, layered, overridden } from "./entries.ts";
 import { inertSynonyms } from "./synonyms.ts";
 
-/** Of the settings that need a restart, only these are shown to clients. */
+/** The settings that need a restart and are still shown to Kafka clients. */
 const sameKeys: readonly ServerConfigKey[] = [
   "broker.heartbeat.interval.ms",
   "broker.rack",
@@ -69,7 +69,10 @@ export function clusterEntries(dynamic: readonly SettingDescription[]): readonly
   return dynamic.filter(({ source }) => source === "cluster").map(dynamicEntry);
 }
 
-/** @param dynamic this broker's settings that can change at run time. The others are read-only. */
+/**
+ * Lists a broker's settings for DescribeConfigs.
+ * @param dynamic those that can change at run time. The others are read-only.
+ */
 export function brokerEntries(api: InspectionApi, dynamic: readonly SettingDescription[]): readonly ConfigEntry[] {
   const { settings } = api;
   const advertised = api

@@ -20,7 +20,10 @@ configSources satisfies Record<SettingSource, number>;
 
 const configTypes = { boolean: 1, text: 2, choice: 2, int: 3, long: 5, ratio: 6, list: 7 } as const;
 
-/** @param synonym the name under which the default is listed; undefined lists none. */
+/**
+ * Describes a setting at its default value.
+ * @param synonym the name under which the default is listed; undefined lists none.
+ */
 export function defaultEntry(name: string, property: Property, synonym: string | undefined): ConfigEntry {
   const value = kafkaText(property.default);
   return {
@@ -35,7 +38,10 @@ export function defaultEntry(name: string, property: Property, synonym: string |
   };
 }
 
-/** @param name the setting that holds the override. */
+/**
+ * Describes a setting whose value is overridden.
+ * @param name the setting that holds the override.
+ */
 export function overridden(
   entry: ConfigEntry,
   override: unknown,
@@ -53,7 +59,10 @@ export function layered(entry: ConfigEntry, layers: readonly SettingLayer[], nam
     .reduceRight((below, { value, source }) => overridden(below, value, configSources[source], name), entry);
 }
 
-/** Kafka writes "unlimited" as Long.MAX_VALUE, and tools compare what they read with what they set. */
+/**
+ * Formats a setting's value as Kafka does. Kafka writes "unlimited" as Long.MAX_VALUE, and tools compare what they
+ * read with what they set.
+ */
 function kafkaText(value: unknown): string {
   const text = printValue(value);
   return text === String(Number.MAX_SAFE_INTEGER) ? "9223372036854775807" : text;

@@ -15,7 +15,10 @@ const levels: ReadonlyMap<string, ServerConfig["log.level"]> = new Map([
   ["FATAL", "error"],
 ]);
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Converts a Kafka logger level to Varve's `log.level`.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function levelOfLogger(text: string): ServerConfig["log.level"] {
   const level = levels.get(text.toUpperCase());
   if (level === undefined)

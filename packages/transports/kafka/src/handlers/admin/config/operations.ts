@@ -17,7 +17,7 @@ export function isListEdit({ configOperation }: Operation): boolean {
   return configOperation === operations.append || configOperation === operations.subtract;
 }
 
-/** A key that `table` lacks cannot be set, so deleting it does nothing. */
+/** The keys that a request deletes. A key that `table` lacks cannot be set, so deleting it does nothing. */
 export function deletedKeys(configs: readonly Operation[], table: object): readonly string[] {
   return configs
     .filter((operation) => isDeletion(operation) && Object.hasOwn(table, operation.name))

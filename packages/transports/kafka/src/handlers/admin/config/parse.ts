@@ -10,19 +10,22 @@ export interface Setting {
 
 export const topicProperties: ReadonlyMap<string, Property> = new Map(Object.entries(topicConfigTable));
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Rejects a request with too many settings for one resource.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function checkSettingCount({ length }: readonly Setting[]): void {
   if (length > configEntriesMax)
     throw new ClusterError("INVALID_REQUEST", `${length} settings for one resource, the limit is ${configEntriesMax}`);
 }
 
-/** As in Kafka, values are trimmed and booleans ignore case. */
+/** Normalizes a setting's text. As in Kafka, values are trimmed and booleans ignore case. */
 export function normalized(property: Property | undefined, value: string): string {
   return (property?.type === "boolean" ? value.toLowerCase() : value).trim();
 }
 
 /**
- * @returns the values in their stored form.
+ * Validates settings, and returns the values in their stored form.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function parseSettings(settings: readonly Setting[]): ReadonlyMap<string, string> {

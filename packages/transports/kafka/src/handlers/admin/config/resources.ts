@@ -21,7 +21,7 @@ export function aclResourceOf({ resourceType, resourceName: name }: Resource): A
   return resourceType === resourceTypes.group ? { type: "group", name } : clusterResource;
 }
 
-/** A broker resource without a name is Kafka's cluster-wide default. */
+/** Maps a Kafka broker resource to the scope of a setting. One without a name is Kafka's cluster-wide default. */
 export function settingResourceOf(brokerName: string): SettingResource {
   return { type: brokerName === "" ? "cluster" : "broker", name: brokerName };
 }

@@ -2,7 +2,10 @@
 
 import { defaultKeyOfTopicKey } from "@varve/model";
 
-/** For the topic settings without a cluster-wide default. Varve reports these, but they cannot be set. */
+/**
+ * Kafka's broker-level synonyms of the topic settings that have no cluster-wide default. Varve reports these, but
+ * they cannot be set.
+ */
 export const inertSynonyms: ReadonlyMap<string, string> = new Map([
   ["compression.gzip.level", "compression.gzip.level"],
   ["compression.lz4.level", "compression.lz4.level"],

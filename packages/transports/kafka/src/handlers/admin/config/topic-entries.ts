@@ -5,7 +5,10 @@ import { isManagedTopicKey, type TopicConfigKey, topicConfigTable } from "@varve
 import { type ConfigEntry, configSources, defaultEntry, layered, overridden } from "./entries.ts";
 import { brokerSynonyms } from "./synonyms.ts";
 
-/** Listed only if set, so that tools do not copy them to a Kafka 4 cluster. */
+/**
+ * The topic settings that Kafka 4 has removed. They are listed only if set, so that tools do not copy them to such
+ * a cluster.
+ */
 const removedFromKafka: ReadonlySet<string> = new Set([
   "message.format.version",
   "message.downconversion.enable",
@@ -36,7 +39,10 @@ export function topicEntries(
     });
 }
 
-/** Without the replicas that a reassignment is adding, which do not count towards the min ISR. */
+/**
+ * A topic's replication factor, without the replicas that a reassignment is adding, which do not count towards the
+ * min ISR.
+ */
 export function replicationFactorOf({ partitions }: TopicView): number {
   const first = partitions.get(0);
   return first === undefined ? 1 : first.replicas.length - (first.addingReplicas?.length ?? 0);

@@ -14,7 +14,10 @@ export function replicaListProblem(replicas: readonly number[]): string | undefi
   return replicas.some((id) => id < 0) ? "a broker id is negative" : undefined;
 }
 
-/** @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT */
+/**
+ * Validates a request's manual replica assignments.
+ * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT
+ */
 export function toAssignments(partitions: readonly { readonly brokerIds: readonly number[] }[]): ReplicaAssignments {
   let replicaCount = 0;
   return partitions.map(({ brokerIds }) => {

@@ -11,7 +11,10 @@ const batchBytesMax = 262_144;
 const concurrency = 8;
 
 export interface BatchCall<Entry, Value> {
-  /** Never called without entries. If it throws a `ClusterError`, all of them fail. */
+  /**
+   * Runs the operation for a batch of entries, which is never empty. If it throws a `ClusterError`, all of them
+   * fail.
+   */
   call(entries: readonly Entry[], signal: AbortSignal): Promise<readonly Outcome<Value>[]>;
   /** Estimates the variable part of an entry's encoded size. */
   bytesOf?(entry: Entry): number;
@@ -28,7 +31,10 @@ export function singly<Entry, Value>(
   };
 }
 
-/** @returns one outcome per entry. Entries that have already failed keep their error. */
+/**
+ * Runs an operation on entries in batches.
+ * @returns one outcome per entry. Entries that have already failed keep their error.
+ */
 export async function callInBatches<Entry, Value>(
   { clock, signal }: RequestContext,
   entries: readonly Outcome<Entry>[],

@@ -12,7 +12,7 @@ import { withTimeout } from "./timeout.ts";
 export interface TopicChange<Item, Entry, Value> extends BatchCall<Entry, Value> {
   readonly timeoutMs: number;
   keyOf(item: Item): string;
-  /** Reported in place of any validation error. */
+  /** Returns an item's authorization failure, if any, which is reported in place of any validation error. */
   denialOf?(item: Item): Failure | undefined;
   /** Validates an item. A `ClusterError` fails only that item. */
   toEntry(item: Item): Entry;
@@ -27,7 +27,10 @@ export interface ChangeResult<Item, Value> {
 const repeated = failed("INVALID_REQUEST", "the request names this resource more than once");
 const tooMany = failed("POLICY_VIOLATION", `one request may change at most ${changedTopicsMax} topics`);
 
-/** @returns one result per distinct key. As in Kafka, a repeated key fails. */
+/**
+ * Applies an admin request's change to each of its topics.
+ * @returns one result per distinct key. As in Kafka, a repeated key fails.
+ */
 export async function changeTopics<Item, Entry, Value>(
   context: RequestContext,
   items: readonly Item[],

@@ -25,7 +25,10 @@ export interface FoundPartition {
 }
 
 export interface PartitionOperation<Item, Entry, Value> extends BatchCall<Entry, Value> {
-  /** Reported for all partitions of the topic, whether or not it exists. */
+  /**
+   * Returns a topic's authorization failure, if any, which is reported for all its partitions whether or not it
+   * exists.
+   */
   denialOf(topicName: string): Failure | undefined;
   /** Validates an item whose partition exists. */
   toEntry(found: FoundPartition, item: Item): Outcome<Entry>;
@@ -70,7 +73,10 @@ export async function partitionsWhere(
   return topics.filter(({ partitions }) => partitions.length > 0);
 }
 
-/** @returns one outcome per distinct partition. */
+/**
+ * Runs an admin operation on each partition of a request.
+ * @returns one outcome per distinct partition.
+ */
 export async function eachPartition<Item extends Indexed, Entry, Value>(
   context: RequestContext,
   requested: readonly TopicItems<Item>[],

@@ -13,10 +13,10 @@ export interface ErrorFields {
   readonly errorMessage: string | null;
 }
 
-/** Messages may quote the request. */
+/** The longest error message in a response. Messages may quote the request, and so need a limit. */
 const messageLengthMax = 1_000;
 
-/** Clients expect these codes when a broker cannot reach the controller. */
+/** Maps error codes to those that Kafka clients expect when a broker cannot reach the controller. */
 const replacements: Readonly<Partial<Record<ErrorCode, ErrorCode>>> = {
   NETWORK_EXCEPTION: "REQUEST_TIMED_OUT",
   BROKER_NOT_AVAILABLE: "NOT_CONTROLLER",

@@ -4,11 +4,14 @@ import { type Clock, TimeSlicer } from "@varve/runtime";
 import { adminNamesMax } from "../../../limits.ts";
 import { ProtocolError } from "../../../wire/protocol-error.ts";
 
-/** Longer than any valid name. V8 hashes very long strings by length, which makes a Map quadratic. */
+/**
+ * The longest key by which a request's items are grouped, which exceeds any valid name. V8 hashes very long
+ * strings by length, which makes a Map quadratic.
+ */
 const keyLengthMax = 512;
 
 /**
- * Made-up names must not inflate a response.
+ * Rejects a request with too many names, since made-up names must not inflate a response.
  * @throws {ProtocolError}
  */
 export function checkNameCount(count: number, what: string): void {
