@@ -33,11 +33,6 @@ export function isMissingTable(error: unknown): boolean {
   return serverErrorOf(error)?.code === "42P01";
 }
 
-/** Whether a database error says that a NOT NULL column was given no value. */
-export function isNullViolation(error: unknown): boolean {
-  return serverErrorOf(error)?.code === "23502";
-}
-
 /** Finds PostgreSQL's own error in `error`, also if a library has wrapped it. */
 function serverErrorOf(error: unknown): ServerError | undefined {
   let next = error as ServerError | undefined;

@@ -8,7 +8,7 @@ import { type Database, RequestTimeout } from "../database/database.ts";
 import type { Connection } from "../database/pool.ts";
 import { type Blame, blameOf } from "../database/sql-errors.ts";
 import { withoutSizeLimit } from "../outbox/writer.ts";
-import { FailureStreak } from "./failure-streak.ts";
+import type { DeadLetterPacer } from "./dead-letter-pacer.ts";
 import type { SinkHandler, SinkSettings } from "./options.ts";
 import { nameOf, type Position, type Positions } from "./positions.ts";
 
@@ -18,8 +18,6 @@ export interface Cursor {
   stored: Position | undefined;
   /** Whether a transaction is in progress, so that the database may be ahead of `stored`. */
   isWriting: boolean;
-  /** The run of consecutive records that the handler has failed. Set until the handler applies a record. */
-  streak?: FailureStreak | undefined;
 }
 
 export interface WriterContext {
@@ -29,6 +27,8 @@ export interface WriterContext {
   readonly positions: Positions;
   /** The most records for one transaction. It falls below the option while transactions time out. */
   readonly batchSize: { current: number };
+  /** The backoffs between dead letters. They outlast a stay in the group, so a rebalance does not reset them. */
+  readonly pacer: DeadLetterPacer;
   /** Ends the waits between attempts. A transaction in progress finishes. */
   readonly signal: AbortSignal;
   report(error: unknown): void;
@@ -37,12 +37,10 @@ export interface WriterContext {
 /** The waits before a record's second and third attempt. */
 const backoffsMs = [200, 400];
 const conflictsMax = 10;
-/** The time limit for trying out the records after a failed one, which delays the other partitions. */
-const trialMsMax = 1_000;
 
 /**
- * Thrown to pause a partition, because a record's failure may hit every record. The partition must be read again
- * from the stored position.
+ * Thrown to pause a partition whose next record fails during the backoff between dead letters. The partition must
+ * be read again from the stored position.
  */
 export class Held extends Error {}
 /** Wraps an error of the application's function, or of the commit, at which deferred constraints are checked. */
@@ -106,13 +104,14 @@ export class BatchWriter {
    * @returns false if the records must be applied in smaller parts.
    */
   async #applyWhole(records: readonly object[], end: number): Promise<boolean> {
-    const { handler, settings, batchSize, signal, report } = this.#context;
+    const { handler, settings, batchSize, pacer, signal, report } = this.#context;
+    const partition = nameOf(this.#batch);
     for (let attempt = 0; ; attempt++) {
       signal.throwIfAborted();
       const startMs = performance.now();
       try {
         await this.#commit(end, (db) => handler([...records] as never, db));
-        this.#cursor.streak = undefined;
+        pacer.noteApplied(partition);
         if (2 * records.length > batchSize.current && performance.now() - startMs < settings.timeoutMs / 4)
           batchSize.current = Math.min(settings.batchSize, 2 * batchSize.current);
         return true;
@@ -124,47 +123,25 @@ export class BatchWriter {
         }
         if (!(error instanceof Rejected)) throw error;
         if (records.length > 1) return false;
-        const isHeld = this.#cursor.streak?.judgedOffset === this.#records[end - 1]!.offset;
-        if (isHeld || attempt === backoffsMs.length) {
-          if (settings.deadLetter !== undefined) await this.#checkBlame(end - 1, error.cause);
-          return this.#giveUp(end - 1, error.cause).then(() => true);
+        this.#holdDuringBackoff(end - 1, error.cause);
+        if (attempt === backoffsMs.length) {
+          await this.#giveUp(end - 1, error.cause);
+          pacer.noteDeadLetter(partition, performance.now());
+          return true;
         }
         await sleep(backoffsMs[attempt]!, signal);
       }
     }
   }
 
-  /**
-   * Decides whether a record that keeps failing may go to deadLetter, by trying the records after it.
-   * @throws {Held} unless the handler's failure is the fault of this record.
-   */
-  async #checkBlame(at: number, cause: unknown): Promise<void> {
-    const { database, handler, settings } = this.#context;
-    const { offset } = this.#records[at]!;
-    this.#cursor.streak ??= new FailureStreak();
-    const { streak } = this.#cursor;
-    streak.failed(offset);
-    if (streak.needsTrial(offset, this.#records.at(-1)!.offset)) {
-      const untilMs = performance.now() + Math.min(trialMsMax, settings.timeoutMs / 4);
-      await database.transaction((db) =>
-        streak.tryLater(db, this.#validFrom(at + 1), (record) => handler([record] as never, db), untilMs),
-      );
-    }
-    if (streak.isToBlame(offset, cause)) return;
-    const problem = `${nameOf(this.#batch)} waits at offset ${offset}, since its failure may hit every record`;
-    const remedy = "Correct the table or the handler. The record goes to deadLetter once a later one passes";
+  /** @throws {Held} if the failed record at index `at` must not go to deadLetter yet. */
+  #holdDuringBackoff(at: number, cause: unknown): void {
+    const partition = nameOf(this.#batch);
+    const backoffMs = this.#context.pacer.runningBackoffMs(partition, performance.now());
+    if (backoffMs === undefined) return;
+    const problem = `${partition} waits at offset ${this.#records[at]!.offset}, since its records fail in a row`;
+    const remedy = `Correct the table or the handler, or the record goes to deadLetter within ${backoffMs / 1_000} s`;
     throw new Held(`${problem}: ${messageOf(cause)}. ${remedy}`, { cause });
-  }
-
-  async *#validFrom(at: number): AsyncIterable<{ readonly offset: number }> {
-    const topic = this.#context.settings.topics.get(this.#batch.topic);
-    for (const record of this.#records.slice(at)) {
-      try {
-        yield topic === undefined ? record : await topic.decode(record);
-      } catch (error) {
-        if (!(error instanceof InvalidRecordError)) throw error;
-      }
-    }
   }
 
   async #giveUp(at: number, cause: unknown): Promise<void> {

@@ -129,7 +129,7 @@ class Member {
     }
   }
 
-  /** Reads a partition again after a while, with the records that have arrived since. The others go on. */
+  /** Pauses a partition for `holdMs`, and then reads it again from its stored position. The others go on. */
   async #hold(partition: TopicPartition, cursor: Cursor): Promise<void> {
     const consumer = this.#consumer;
     consumer.pause(partition);

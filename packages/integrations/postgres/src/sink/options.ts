@@ -22,7 +22,7 @@ export interface SinkOptions<T extends Topics = Topics, Db = Connection> extends
   /**
    * Takes a record that fails its topic's schema, or that the handler has failed three times by itself. What it
    * writes through `db` commits with the record's offset. Without it, such a record ends the sink.
-   * A failure that may hit every record holds its partition instead, until a later record passes.
+   * While the handler fails record after record, their dead letters are from 1 s to 5 minutes apart.
    */
   readonly deadLetter?: ((record: ConsumerRecord, error: unknown, db: Db) => unknown) | undefined;
 }

@@ -5,6 +5,7 @@ import { type Attempt, runInBackground } from "../base/background.ts";
 import { checkFunction } from "../base/options.ts";
 import { Database } from "../database/database.ts";
 import type { ConnectionOf, Pool } from "../database/pool.ts";
+import { DeadLetterPacer } from "./dead-letter-pacer.ts";
 import { runMember } from "./member.ts";
 import { type SinkHandler, type SinkOptions, sinkOptionNames, sinkSettings, type Topics } from "./options.ts";
 import { SinkError } from "./position-checks.ts";
@@ -34,11 +35,12 @@ export function sink<const T extends Topics, P extends Pool>(
   checkFunction(label, "the handler", handler);
   const database = new Database(label, pool);
   const batchSize = { current: settings.batchSize };
+  const pacer = new DeadLetterPacer();
   const attempt = (given: Attempt) => {
     const limited = new Database(label, pool, settings.timeoutMs, given);
     const positions = new Positions(limited, settings.tables, settings.id);
     const { closing: signal, markReady, report } = given;
-    const member = { varve, settings, database: limited, positions, batchSize, signal, markReady, report };
+    const member = { varve, settings, database: limited, positions, batchSize, pacer, signal, markReady, report };
     return runMember({ ...member, handler: handler as SinkHandler });
   };
   return runInBackground({ name: label, varve, attempt, isFatal, isPoolEnded: () => database.isEnded }, options);

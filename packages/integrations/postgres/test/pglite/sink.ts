@@ -3,6 +3,7 @@
 import { HandlerError } from "@varve/client";
 import { resumeSink, rewindSink, SinkError, sink } from "@varve/postgres";
 import { describe, expect, test } from "vitest";
+import { DeadLetterPacer } from "../../src/sink/dead-letter-pacer.ts";
 import { openShop, patiently, range, stop, timeout } from "../shop.ts";
 import { cluster, pool, read, varve } from "./services.ts";
 
@@ -41,38 +42,50 @@ describe("a sink", { timeout }, () => {
     ]);
   });
 
-  test.for([
-    { change: "ADD region text NOT NULL", undo: "DROP region", count: 1 },
-    { change: "ADD region text NOT NULL", undo: "DROP region", count: 20 },
-    { change: "ADD CONSTRAINT never CHECK (n < 0)", undo: "DROP CONSTRAINT never", count: 3 },
-  ])("holds $count records while every one fails, after $change", async ({ change, undo, count }) => {
+  test("gets past bad records that fill their fetches, and past a bad last record", async () => {
     const shop = await openShop(varve, pool);
-    await shop.query(`ALTER TABLE ${shop.copies} ${change}`);
-    await shop.produce(range(0, count));
-    shop.sink({ deadLetter: () => expect.unreachable() });
-    await shop.untilError(/waits at offset 0, since its failure may hit every record: .* violates/);
-    await shop.query(`ALTER TABLE ${shop.copies} ${undo}`);
-    await shop.untilCopied(range(0, count));
-  });
-
-  test("holds only the partition of the third failure in a row, until a later record passes", async () => {
-    const shop = await openShop(varve, pool, { partitions: 2 });
-    const produce = (n: number, partition = 0) => varve.send(shop.orders, { partition, value: { n } });
+    await shop.query(`ALTER TABLE ${shop.copies} ALTER n SET NOT NULL`);
+    const key = "k".repeat(600_000);
+    for (const n of [-1, -1, -1, 3, -1]) await varve.send(shop.orders, { key, value: { n } });
     const deadLetter = ({ offset }, _, db) => shop.copy([{ value: { n: 100 + offset } }], db);
     shop.sink({ deadLetter }, async (records, db) => {
-      await shop.copy(records, db);
-      if (records.some(({ value }) => value.n < 0)) throw new TypeError("a bug");
+      for (const { value } of records)
+        await db.query(`INSERT INTO ${shop.copies} (n) VALUES (nullif($1, -1))`, [value.n]);
     });
-    for (const letters of [[100], [100, 101]]) {
-      await produce(-1);
-      await shop.untilCopied(letters);
+    await shop.untilCopied([100, 101, 102, 3, 104]);
+  });
+
+  test("paces dead letters while every record fails, lets other partitions go on, and heals with the table", async () => {
+    const shop = await openShop(varve, pool, { partitions: 2 });
+    await shop.query(`ALTER TABLE ${shop.copies} ADD CONSTRAINT negative CHECK (n < 0)`);
+    await varve.send(
+      shop.orders,
+      range(0, 50).map((n) => ({ partition: 0, value: { n } })),
+    );
+    const letters: number[] = [];
+    shop.sink({ deadLetter: ({ offset }) => letters.push(offset) });
+    await shop.untilError(/-0 waits at offset \d, .* violates check constraint/);
+    await varve.send(shop.orders, { partition: 1, value: { n: -1 } });
+    await shop.untilCopied([-1]);
+    await shop.query(`ALTER TABLE ${shop.copies} DROP CONSTRAINT negative`);
+    await expect.poll(shop.copied, patiently).toContain(49);
+    // Ten dead letters in a row take longer than this test may run.
+    expect(letters.length).toBeLessThan(10);
+    expect([...letters, ...(await shop.copied()).slice(1)]).toEqual(range(0, 50));
+  });
+
+  test("doubles the backoff between dead letters up to five minutes, and resets it when a record is applied", () => {
+    const pacer = new DeadLetterPacer();
+    const seconds: number[] = [];
+    for (let second = 0; second < 1_200; second++) {
+      if (pacer.runningBackoffMs("orders-0", second * 1_000) !== undefined) continue;
+      pacer.noteDeadLetter("orders-0", second * 1_000);
+      seconds.push(second);
     }
-    await produce(-1);
-    await shop.untilError(/-0 waits at offset 2/);
-    await produce(1, 1);
-    await shop.untilCopied([100, 101, 1]);
-    await produce(2);
-    await shop.untilCopied([100, 101, 1, 102, 2]);
+    expect(seconds).toEqual([0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 811, 1_111]);
+    expect(pacer.runningBackoffMs("orders-1", 1_200_000)).toBeUndefined();
+    pacer.noteApplied("orders-0");
+    expect(pacer.runningBackoffMs("orders-0", 1_200_000)).toBeUndefined();
   });
 
   test("passes a dead letter above recordBytesMax to the outbox, which sets it aside if its topic is too small", async () => {
