@@ -1,5 +1,6 @@
 // Drops the sent rows that are no longer needed.
 
+import type { TopicPartition } from "@varve/client";
 import { findTopic } from "../base/log-entry.ts";
 import { sleep } from "../base/signals.ts";
 import { readState } from "./relay-store.ts";
@@ -26,35 +27,44 @@ export async function dropSentRowsForever(term: Term, keepSentMs: number): Promi
 
 /**
  * Deletes the last sent row, which is otherwise kept to detect lost records, of each partition that no longer
- * exists.
+ * exists, or has been recreated and so ends before that row's offset.
  */
 export async function forgetDeletedPartitions(term: Term): Promise<void> {
   const { varve, database, tables, markers, signal } = term;
   // A broker may not know of a young topic yet.
   const isOld = "attributes IS NULL AND sent_at < now() - interval '1 hour'";
-  const sql = `SELECT json_build_object('topic', topic, 'highest', max(partition))::text AS json
+  const sql = `SELECT json_build_object('topic', topic,
+      'receipts', json_agg(json_build_object('partition', partition, 'offset', log_offset)))::text AS json
     FROM ${tables.sent} WHERE ${isOld} GROUP BY topic`;
-  const counts = new Map<string, number>();
-  for (const { topic, highest } of await database.queryJson<{ topic: string; highest: number }>(sql, [], signal)) {
-    // A topic that the relay may no longer describe keeps its receipts.
-    const count = await findTopic(varve, topic, signal).then(
-      (found) => found?.partitionCount ?? 0,
-      () => Number.POSITIVE_INFINITY,
-    );
-    if (count <= highest) counts.set(topic, count);
+  type Row = { topic: string; receipts: { partition: number; offset: number }[] };
+  const gone: TopicPartition[] = [];
+  for (const { topic, receipts } of await database.queryJson<Row>(sql, [], signal)) {
+    // A topic that the relay cannot look up keeps its receipts.
+    const ends = await endOffsets(term, topic).catch(() => undefined);
+    if (ends === undefined) continue;
+    for (const { partition, offset } of receipts) if (offset >= (ends[partition] ?? 0)) gone.push({ topic, partition });
   }
-  if (counts.size === 0) return;
+  if (gone.length === 0) return;
   // A restore or a promotion can lose a whole topic, and the next takeover needs the receipts to notice that.
   // This check comes last, so that it also covers a cluster that was replaced during the look-ups.
   const state = await readState(database, tables, signal);
   if (!(await hasAnchor(term, state, (await findTopic(varve, markers.topic, signal))?.topicId))) return;
   if ((await varve.admin.describeCluster({ signal })).clusterId !== state.clusterId) return;
   await database.query(
-    `DELETE FROM ${tables.sent} USING unnest($1::text[], $2::integer[]) AS gone(name, count)
-     WHERE ${isOld} AND topic = gone.name AND partition >= gone.count`,
-    [[...counts.keys()], [...counts.values()]],
+    `DELETE FROM ${tables.sent} USING unnest($1::text[], $2::integer[]) AS gone(name, number)
+     WHERE ${isOld} AND topic = gone.name AND partition = gone.number`,
+    [gone.map(({ topic }) => topic), gone.map(({ partition }) => partition)],
     signal,
   );
+}
+
+/** Looks up a topic's high watermarks, indexed by partition. The list is empty if the topic does not exist. */
+async function endOffsets({ varve, signal }: Term, topic: string): Promise<number[]> {
+  const length = (await findTopic(varve, topic, signal))?.partitionCount ?? 0;
+  if (length === 0) return [];
+  const partitions = Array.from({ length }, (_, partition) => partition);
+  const ends = await varve.admin.listOffsets(topic, "latest", { partitions, signal });
+  return ends.map(({ offset }) => offset ?? Number.POSITIVE_INFINITY);
 }
 
 /**

@@ -229,24 +229,24 @@ describe("an outbox", { timeout }, () => {
     await expect.poll(kept, patiently).toEqual([0, 1].map((partition) => ({ partition, key: null, value: null })));
   });
 
-  test("forgets the bare receipts of deleted partitions", async () => {
+  test("forgets the bare receipts of deleted and recreated partitions", async () => {
     const shop = await openShop(varve, pool, { keepSentMs: 0 });
     const sent = `"${shop.schema}".varve_${shop.name}_sent`;
-    const [deleted, shrunk] = [`${shop.name}.deleted`, `${shop.name}.shrunk`];
-    for (const name of [deleted, shrunk]) await varve.admin.createTopic({ name, partitions: 2 });
+    const [deleted, recreated] = [`${shop.name}.deleted`, `${shop.name}.recreated`];
+    for (const name of [deleted, recreated]) await varve.admin.createTopic({ name, partitions: 2 });
     const records = [0, 1].map((partition) => ({ partition, value: "" }));
-    for (const name of [deleted, shrunk]) await shop.transaction((db) => shop.outbox.in(db).send(name, records));
+    for (const name of [deleted, recreated]) await shop.transaction((db) => shop.outbox.in(db).send(name, records));
     await shop.order([0]);
     const first = shop.relay();
     await shop.untilSent();
     await stop(first);
     await shop.query(`UPDATE ${sent} SET sent_at = now() - interval '2 hours'`);
-    for (const name of [deleted, shrunk]) await varve.admin.deleteTopic(name);
-    await varve.admin.createTopic({ name: shrunk, partitions: 1 });
+    for (const name of [deleted, recreated]) await varve.admin.deleteTopic(name);
+    await varve.admin.createTopic({ name: recreated, partitions: 1 });
     shop.relay();
     await expect
       .poll(() => shop.query(`SELECT topic, partition FROM ${sent} ORDER BY topic`), patiently)
-      .toEqual([shop.orders.name, shrunk].map((topic) => ({ topic, partition: 0 })));
+      .toEqual([{ topic: shop.orders.name, partition: 0 }]);
     expect(shop.errors).toEqual([]);
   });
 
