@@ -34,25 +34,26 @@ export class Shutdown {
 
   /**
    * Stops the workers and waits for them, unless no handler is running and no broker responds.
-   * @throws the error of a worker that has failed.
+   * Logs the error of each worker that fails, also after the wait has ended.
    */
   async stopWorkers(runs: readonly Run[]): Promise<void> {
     for (const run of runs) run.close();
-    const errors: unknown[] = [];
-    const ended = Promise.all(runs.map((run) => run.catch((error: unknown) => errors.push(error))));
+    const log = new Logger("Varve");
+    const ended = Promise.all(runs.map((run) => run.catch((error: unknown) => log.error(error))));
     if (!(await this.#endsBeforeOutage(ended))) {
       this.#hasLeftWorkers = true;
       void ended.then(() => {
         this.#hasLeftWorkers = false;
       });
-      new Logger("Varve").warn("no broker responds; the last finished records and jobs may be delivered again");
+      log.warn("no broker responds; the last finished records and jobs may be delivered again");
     }
-    if (errors.length > 0) throw errors[0];
   }
 
   /**
    * Closes the client. That waits for its workers too, so if `stopWorkers` gave up on them and the cluster is
-   * still down, the wait is aborted.
+   * still down, the wait is aborted. Without such workers, accepted sends get their whole delivery timeout, since
+   * nothing would deliver them again.
+   * @throws if a record could not be flushed. Nest logs the error of a hook, and goes on.
    */
   async closeClient(): Promise<void> {
     const givenUp = new AbortController();

@@ -46,7 +46,7 @@ function createWorkers(
           if (workers === true || listed.includes(name))
             runs.push(start(varve, Object.hasOwn(workerOptions, name) ? workerOptions[name] : undefined));
       } catch (error) {
-        await stop().catch(() => {});
+        await stop();
         throw error;
       }
     },

@@ -1,12 +1,13 @@
 // The module in real Nest applications. Node runs no decorator syntax, so the tests call the decorators.
 
-import { Global, Inject, Injectable, Module, Scope } from "@nestjs/common";
+import { Global, Inject, Injectable, Logger, Module, Scope } from "@nestjs/common";
 import { NestFactory, REQUEST } from "@nestjs/core";
-import { defineQueue, topic, Varve } from "@varve/client";
+import { ClusterError, defineQueue, topic, Varve } from "@varve/client";
 import { InjectQueue, OnJob, OnRecord, VarveHealth, VarveModule } from "@varve/nestjs";
 import { startCluster } from "@varve/testing";
-import { afterAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
+import { Shutdown } from "../src/shutdown.ts";
 
 const cluster = await startCluster({ brokers: 1, ports: true });
 const varve = await cluster.connect();
@@ -209,6 +210,19 @@ test("while the cluster is down, a shutdown waits for the handlers, but not for 
   expect(events).toEqual(["started", "started", "done", "done", "destroyed"]);
   expect(app.get(Varve).isClosed).toBe(true);
 }, 60_000);
+
+test("a shutdown logs the error of every worker, also of one that fails after it has stopped waiting", async () => {
+  const logged = vi.spyOn(Logger.prototype, "error").mockImplementation(() => {});
+  onTestFinished(() => logged.mockRestore());
+  const describeCluster = () => Promise.reject(new ClusterError("NETWORK_EXCEPTION", "no broker responds"));
+  const workers = [Promise.withResolvers(), Promise.withResolvers()];
+  const runs = workers.map(({ promise }) => Object.assign(promise, { close() {} }));
+  const [early, late] = [new Error("early"), new Error("late")];
+  workers[0].reject(early);
+  await new Shutdown({ admin: { describeCluster } }).stopWorkers(runs);
+  workers[1].reject(late);
+  await expect.poll(() => logged.mock.calls, patiently).toEqual([[early], [late]]);
+});
 
 const conflicts = defineQueue("conflicts", { jobs });
 test.for([
