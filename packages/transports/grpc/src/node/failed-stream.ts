@@ -2,7 +2,7 @@
 
 import type { OutgoingStream, StreamEvents } from "@varve/runtime";
 
-/** Fails with UNAVAILABLE on the next tick. */
+/** Returns a stream that fails with UNAVAILABLE on the next tick. */
 export function failedStream(message: string, events: StreamEvents): OutgoingStream {
   process.nextTick(() => events.closed({ status: "UNAVAILABLE", message }));
   return { write: () => true, pause() {}, resume() {}, end() {}, cancel() {} };

@@ -4,11 +4,14 @@
 import type { Socket } from "node:net";
 import { tcpSocketOf, writeQueueBytes } from "@varve/runtime/node";
 
-/** Silence is counted in checks, not in time, so that a stall of this process blames no peer. */
+/**
+ * The number of checks without input after which a peer counts as dead. Silence is counted in checks, not in time,
+ * so that a stall of this process blames no peer.
+ */
 const quietChecksMax = 20;
 
 export interface Watched {
-  /** Undefined once the connection is closed, which ends the watch. */
+  /** Returns the connection's socket, or undefined once it is closed, which ends the watch. */
   socket(): Socket | undefined;
   /** Whether pings are being sent, so that a live peer cannot be silent. */
   isPinged(): boolean;

@@ -4,7 +4,7 @@
 /** The window of a new connection or stream. Source: RFC 9113, 6.9.2. */
 export const initialWindowBytes = 65_535;
 
-/** Source: RFC 9113, 7. */
+/** HTTP/2's error codes. Source: RFC 9113, 7. */
 export const errorCodes = {
   none: 0,
   protocol: 1,
@@ -18,36 +18,36 @@ export const errorCodes = {
   enhanceYourCalm: 11,
 } as const;
 
-/** By lower-case name. */
+/** HTTP/2 headers, by lower-case name. */
 export type Headers = Record<string, string | undefined>;
 
-/** No event fires from inside a call to the stream. */
+/** The callbacks of an HTTP/2 stream. None fires from inside a call to the stream. */
 export interface Http2StreamEvents {
   /** The response's headers or trailers. */
   headers?(headers: Headers): void;
-  /** The chunk is borrowed. */
+  /** Receives the stream's next bytes. The chunk is borrowed. */
   data(chunk: Uint8Array): void;
   /** Where the next bytes belong. A later chunk may be the start of this buffer, which saves a copy. */
   nextBuffer?(): Uint8Array | undefined;
   /** The peer has half-closed the stream. */
   ended(): void;
-  /** The last event. */
+  /** Called once the stream has closed, as its last event. */
   closed(): void;
 }
 
 export interface Http2Stream {
   readonly isClosed: boolean;
-  /** Call it in the turn in which the stream was created. */
+  /** Starts delivering the stream's events. Call it in the turn in which the stream was created. */
   start(events: Http2StreamEvents): void;
   /**
-   * Takes over a reference to each chunk. None may be empty.
-   * @param sent called when the socket has taken the chunks. It may not be called after a reset.
+   * Writes chunks, none of which may be empty, and takes over a reference to each.
+   * @param sent called when the socket has taken them. It may not be called after a reset.
    */
   write(chunks: Uint8Array[], sent: () => void): void;
   /** Stops granting credit. What the peer may already send can still arrive. */
   pause(): void;
   resume(): void;
-  /** Drops unsent data. It does nothing on a closed stream. */
+  /** Resets the stream, and drops its unsent data. Does nothing on a closed stream. */
   reset(code: number): void;
 }
 
@@ -69,7 +69,7 @@ export interface ServerSessionOptions {
   onReset(): void;
 }
 
-/** The calls do nothing once the socket has closed. */
+/** The server's side of an HTTP/2 connection. Its methods do nothing once the socket has closed. */
 export interface ServerSession {
   /** Whether a GOAWAY was sent or received, or the socket has closed. */
   readonly isClosing: boolean;

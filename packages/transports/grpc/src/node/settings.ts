@@ -17,27 +17,33 @@ export const connectMsMaxDefault = 5_000;
 /** Receive window per stream of a control connection's client, and so the memory that an unread stream can hold. */
 export const controlWindowBytes = 1_048_576;
 /**
- * The same on both ends of a data connection. It holds several of the largest batches, so the sender
- * keeps sending while the receiver is busy.
+ * The receive window per stream on both ends of a data connection. It holds several of the largest batches, so the
+ * sender keeps sending while the receiver is busy.
  */
 export const dataWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 
-/** The fields of a header block. node:http2 has the same limit. */
+/** The most fields of a header block. node:http2 has the same limit. */
 export const headerFieldsMax = 128;
-/** The CONTINUATION frames of a header block. */
+/** The most CONTINUATION frames of a header block. */
 export const continuationsMax = 8;
-/** The settings in one SETTINGS frame. */
+/** The most settings in one SETTINGS frame. */
 export const settingsPerFrameMax = 32;
-/** Unsent acks and resets that the peer has caused. More are a flood. */
+/** The most unsent acks and resets that the peer may cause. More are a flood. */
 export const repliesMax = 1_000;
-/** Frames that do no work, per connection. Each stream earns `perStream` more, and each frame with data earns one. */
+/**
+ * A connection's budget of frames that do no work. Each stream earns `perStream` more, and each frame with data
+ * earns one.
+ */
 export const wastedFrames = { atFirst: 1_000, perStream: 4, savedMax: 10_000 } as const;
 
 /** Streams that a connection may reset. Above this it gets a GOAWAY, and its open streams continue. */
 export const streamResets = { burst: 10_000, perSecond: 1_000 } as const;
-/** The same before a login. It stays below nghttp2's default burst by more than the streams that can be open. */
+/**
+ * The streams that a connection may reset before a login. It stays below nghttp2's default burst by more than the
+ * streams that can be open.
+ */
 export const unauthenticatedStreamResets = { burst: 700, perSecond: 30 } as const;
 /** The size that a compressed message may reach before its connection has logged in. */
 export const unauthenticatedInflatedBytesMax = 512;
@@ -47,5 +53,5 @@ export const explainMsMax = 1_000;
 /** A finished stream is reset if its peer reads no whole message for this long. */
 export const flushStallMsMaxDefault = 60_000;
 
-/** A status message after percent-encoding. Many gRPC clients accept only 8 KiB of trailers. */
+/** The longest status message after percent-encoding. Many gRPC clients accept only 8 KiB of trailers. */
 export const statusMessageCharactersMax = 4_096;

@@ -22,7 +22,10 @@ export function toTrailers({ status, message, error, reason, details, isTlsFailu
   return trailers;
 }
 
-/** @returns undefined if the headers hold no status. */
+/**
+ * Reads the gRPC status from trailers.
+ * @returns undefined if they hold none.
+ */
 export function fromTrailers(trailers: Headers): StreamStatus | undefined {
   const { "grpc-status": code, "grpc-message": text = "" } = trailers;
   if (code === undefined) return undefined;
@@ -57,7 +60,10 @@ export function tlsFailure({ message, reason }: TlsFailure): StreamStatus {
   };
 }
 
-/** @param cause an error message of Node or grpc-js, which quotes Node's errors only as text. */
+/**
+ * Builds the status for a failed connection.
+ * @param cause an error message of Node or grpc-js, which quotes Node's errors only as text.
+ */
 export function connectionFailure(cause: string): StreamStatus {
   const status = { status: "UNAVAILABLE", message: `the connection failed: ${cause}` } as const;
   return /HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error/.test(cause)

@@ -12,7 +12,10 @@ export class UnsentBytes {
   #isFull = false;
   #waitsSinceMs = 0;
 
-  /** @param onWritable called when the buffer has drained after `add` returned false. */
+  /**
+   * Creates the counter of a stream's unsent bytes.
+   * @param onWritable called when the buffer has drained after `add` returned false.
+   */
   constructor(onWritable: () => void) {
     this.#onWritable = onWritable;
   }
@@ -22,7 +25,10 @@ export class UnsentBytes {
     return this.#lengths.size === 0 ? undefined : this.#waitsSinceMs;
   }
 
-  /** @returns false if the writer should pause. */
+  /**
+   * Counts a message that was written.
+   * @returns false if the writer should pause.
+   */
   add(byteLength: number): boolean {
     if (this.#lengths.size === 0) this.#waitsSinceMs = performance.now();
     this.#lengths.push(byteLength);

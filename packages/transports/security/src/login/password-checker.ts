@@ -88,7 +88,10 @@ export class PasswordChecker {
     return isCurrent() ? { identity, isCurrent } : this.#verify(attempt, user, password);
   }
 
-  /** Changes with the user's credential. Undefined unless the client is a gateway's. */
+  /**
+   * A hash that recognizes a repeated attempt, and changes with the user's credential. Undefined unless the client
+   * is a gateway's.
+   */
   #fingerprintOf({ protocol, host }: Attempt, user: string, password: string): string | undefined {
     if (!isProtocolName(protocol)) return undefined;
     const text = JSON.stringify([host, user, this.#directory.passwordVersion(user, undefined), password]);

@@ -7,7 +7,7 @@ import { clientPreface, int31Max, payloadBytesMax, settingIds } from "./frames.t
 import { FramedSession } from "./session.ts";
 import { FramedStream } from "./stream.ts";
 
-/** Assumed until the server's settings arrive. Source: RFC 9113, 6.5.2. */
+/** The limit on concurrent streams that is assumed until the server's settings arrive. Source: RFC 9113, 6.5.2. */
 const streamsMaxAtFirst = 100;
 
 export class FramedClientSession extends FramedSession {
@@ -17,6 +17,7 @@ export class FramedClientSession extends FramedSession {
   #onSettings: (() => void) | undefined;
 
   /**
+   * Starts a client's HTTP/2 session.
    * @param socket may still be connecting.
    * @param onSettings called when the server has first spoken.
    */
@@ -35,7 +36,7 @@ export class FramedClientSession extends FramedSession {
     this.renewCredit();
   }
 
-  /** Requires that the session is not closing. */
+  /** Opens a stream with these request headers. The session must not be closing. */
   request(headers: Headers): FramedStream {
     const stream = new FramedStream(this);
     this.#waiting.set(stream, headers);

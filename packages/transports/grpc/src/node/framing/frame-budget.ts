@@ -5,7 +5,10 @@ import { errorCodes } from "../session.ts";
 import { wastedFrames } from "../settings.ts";
 import { ProtocolError } from "./frames.ts";
 
-/** Work refills the budget, so that a proxy's occasional spare frame never ends a long connection. */
+/**
+ * Limits a peer's frames that do no work. Work refills the budget, so that a proxy's occasional spare frame never
+ * ends a long connection.
+ */
 export class FrameBudget {
   #frames: number = wastedFrames.atFirst;
 

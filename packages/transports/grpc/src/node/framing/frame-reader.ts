@@ -15,11 +15,14 @@ import {
 } from "./frames.ts";
 import { HeaderDecoder, headerBytesMax } from "./hpack.ts";
 
-/** Payloads are borrowed. Each call may throw `ProtocolError`. */
+/** The callbacks for incoming HTTP/2 frames. Payloads are borrowed. Each call may throw `ProtocolError`. */
 export interface FrameEvents {
   /** A DATA frame begins. @param length with its padding. */
   dataStarted(streamId: number, length: number): void;
-  /** @param length the bytes that count for flow control, which include padding. */
+  /**
+   * Receives a part of a DATA frame.
+   * @param length the bytes that count for flow control, which include padding.
+   */
   data(chunk: Uint8Array, length: number): void;
   dataEnded(isEndOfStream: boolean): void;
   headers(streamId: number, headers: Headers, isEndOfStream: boolean): void;
@@ -46,7 +49,7 @@ export class FrameReader {
   #leftBytes = 0;
   /** The trailing padding of a DATA frame. */
   #paddingBytes = 0;
-  /** The payload of any other frame, if it spans chunks. */
+  /** The payload so far of a frame other than DATA that spans chunks. */
   #payload = empty;
   /** A header block that CONTINUATION frames will complete. */
   #block: { readonly streamId: number; readonly isEnd: boolean; bytes: Uint8Array; length: number } | undefined;
@@ -62,7 +65,10 @@ export class FrameReader {
     return isPlainData ? this.#leftBytes : 0;
   }
 
-  /** Borrows the chunk. @throws {ProtocolError}, after which the reader is unusable. */
+  /**
+   * Parses the next bytes of input, which it only borrows.
+   * @throws {ProtocolError} after which the reader is unusable.
+   */
   read(chunk: Uint8Array): void {
     for (let at = 0; at < chunk.length; ) {
       if (this.#headerFilled < frameHeaderBytes) {
@@ -106,7 +112,10 @@ export class FrameReader {
     this.#events.dataStarted(streamId, length);
   }
 
-  /** @param offset of the part in the payload. */
+  /**
+   * Handles a part of a DATA frame's payload.
+   * @param offset of the part in the payload.
+   */
   #readData(part: Uint8Array, offset: number): void {
     if (part.length > 0)
       this.#events.data(this.#flags & frameFlags.padded ? this.#unpad(part, offset) : part, part.length);
@@ -148,7 +157,7 @@ export class FrameReader {
     else this.#block = { streamId: this.#streamId, isEnd, bytes: new Uint8Array(fragment), length: fragment.length };
   }
 
-  /** Source: RFC 7540, 5.3.1. */
+  /** Rejects a stream that depends on itself. Source: RFC 7540, 5.3.1. */
   #checkDependency(payload: Uint8Array, at: number): void {
     if ((readInt32(payload, at) & int31Max) === this.#streamId) throw malformed("a stream depends on itself");
   }
@@ -170,7 +179,7 @@ export class FrameReader {
   }
 }
 
-/** Unknown types pass, and are skipped. */
+/** Validates a frame's header. Unknown types pass, and are skipped. */
 function checkFrame(type: number, flags: number, streamId: number, length: number): void {
   if (type > frameTypes.continuation) return;
   if (type === frameTypes.pushPromise) throw malformed("the peer has pushed a stream");

@@ -7,7 +7,7 @@ import type { Headers } from "../session.ts";
 import { frameFlags, frameHeaderBytes, frameTypes, payloadBytesDefault, writeFrameHeader } from "./frames.ts";
 import { encodeHeaders } from "./hpack.ts";
 
-/** A longer payload is not worth a copy. */
+/** The longest payload that is copied. A longer one is written by reference. */
 const copiedBytesMax = 2_048;
 const bufferBytesMin = 256;
 const empty: Uint8Array = new Uint8Array(0);
@@ -25,14 +25,14 @@ export class FrameWriter {
     this.bytes(payload);
   }
 
-  /** `length` bytes of payload must follow. */
+  /** Writes a frame's header. `length` bytes of payload must follow. */
   header(type: number, flags: number, streamId: number, length: number): void {
     this.#reserve(frameHeaderBytes + (length <= copiedBytesMax ? length : 0));
     writeFrameHeader(this.#buffer, this.#end, length, type, flags, streamId);
     this.#end += frameHeaderBytes;
   }
 
-  /** The bytes must stay valid until the result of `take` has been written. */
+  /** Writes payload bytes, which must stay valid until the result of `take` has been written. */
   bytes(bytes: Uint8Array): void {
     if (bytes.length > copiedBytesMax || isMapped(bytes)) {
       this.#seal();

@@ -33,7 +33,7 @@ export const settingIds = {
   streamsMax: 3,
   initialWindow: 4,
   payloadBytesMax: 5,
-  /** Varve's marker. Other servers ignore it, as they must every unknown setting. */
+  /** The setting that marks Varve's own HTTP/2 framing. Other servers ignore it, as they must every unknown setting. */
   ownFraming: 0xf5a1,
 } as const;
 

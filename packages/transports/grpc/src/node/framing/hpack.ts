@@ -7,7 +7,7 @@ import { headerFieldsMax } from "../settings.ts";
 import { malformed, ProtocolError } from "./frames.ts";
 import { decodeHuffman } from "./huffman.ts";
 
-/** A header block, both as sent and as decoded. Node has the same limit. */
+/** The largest header block, both as sent and as decoded. Node has the same limit. */
 export const headerBytesMax = 65_536;
 /** The default of SETTINGS_HEADER_TABLE_SIZE. */
 const tableBytesMax = 4_096;
@@ -15,14 +15,17 @@ const tableBytesMax = 4_096;
 const entryOverheadBytes = 32;
 /** Sets the peer's copy of this end's table to size 0, which satisfies any limit that the peer has set. */
 const emptyTable = 0x20;
-/** A block may set the smallest table size since the last block, and then the final one. Source: 4.2. */
+/**
+ * The most table size updates in a header block: the smallest size since the last block, and then the final one.
+ * Source: RFC 7541, 4.2.
+ */
 const sizeUpdatesMax = 2;
 /** A pseudo-header, or a token in lower case. Source: RFC 9113, 8.2.1 and 8.3. */
 const validName = /^(?::(?:authority|method|path|scheme|status)|[a-z\d!#$%&'*+.^_`|~-]+)$/;
 
 type Field = readonly [name: string, value: string];
 
-/** Source: appendix A. */
+/** HPACK's static table. Source: RFC 7541, appendix A. */
 const staticTable: readonly Field[] = `:authority|:method=GET|:method=POST|:path=/|:path=/index.html|:scheme=http
 :scheme=https|:status=200|:status=204|:status=206|:status=304|:status=400|:status=404|:status=500|accept-charset
 accept-encoding=gzip, deflate|accept-language|accept-ranges|accept|access-control-allow-origin|age|allow|authorization
@@ -36,7 +39,7 @@ refresh|retry-after|server|set-cookie|strict-transport-security|transfer-encodin
     return [name, value];
   });
 
-/** Pseudo-headers must come first in `headers`. Values are sent as Latin-1. */
+/** Encodes a header block. Pseudo-headers must come first in `headers`. Values are sent as Latin-1. */
 export function encodeHeaders(headers: Headers): Uint8Array {
   let text = String.fromCharCode(emptyTable);
   for (const name in headers) {
@@ -47,7 +50,7 @@ export function encodeHeaders(headers: Headers): Uint8Array {
   return Buffer.from(text, "latin1");
 }
 
-/** An integer with a prefix of 7 bits. */
+/** Encodes a string's length as an HPACK integer with a prefix of 7 bits. */
 function lengthOf({ length }: string): string {
   if (length < 127) return String.fromCharCode(length);
   let text = "\x7f";
@@ -58,12 +61,15 @@ function lengthOf({ length }: string): string {
 
 /** Reads the header blocks of one connection, which must be given all of them in order. */
 export class HeaderDecoder {
-  /** Newest first. */
+  /** HPACK's dynamic table, with the newest field first. */
   readonly #table: Field[] = [];
   #tableBytes = 0;
   #tableBytesMax = tableBytesMax;
 
-  /** Of a repeated name, the first value counts. @throws {ProtocolError} */
+  /**
+   * Decodes a header block. Of a repeated name, the first value counts.
+   * @throws {ProtocolError}
+   */
   decode(bytes: Uint8Array): Headers {
     const block = new BlockReader(bytes);
     const headers: Headers = Object.create(null);

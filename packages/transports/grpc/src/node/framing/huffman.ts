@@ -39,7 +39,11 @@ const candidatesByLength = Array.from({ length: codeBitsMax + 1 }, (_, bits) =>
 );
 const countsByLength = Uint8Array.from(candidatesByLength, ({ length }) => length);
 
-/** @returns the bytes as Latin-1. @throws {ProtocolError} */
+/**
+ * Decodes a Huffman-coded HPACK string.
+ * @returns the bytes as Latin-1.
+ * @throws {ProtocolError}
+ */
 export function decodeHuffman(bytes: Uint8Array): string {
   const decoded = Buffer.allocUnsafe(Math.floor((8 * bytes.length) / codeBitsMin));
   let length = 0;

@@ -10,11 +10,11 @@ import { FrameWriter } from "./frame-writer.ts";
 import { payloadBytesDefault } from "./frames.ts";
 import type { FramedStream, Output } from "./stream.ts";
 
-/** A stream's data in one write. Control frames and other streams wait behind it. */
+/** The most bytes of one stream's data in one write. Control frames and other streams wait behind it. */
 const shareBytesMax = 2_097_152;
 
 export class ConnectionOutput {
-  /** Call `schedule` after adding frames. */
+  /** The frames for the next write. Call `schedule` after adding any. */
   readonly frames: FrameWriter = new FrameWriter();
   /** The peer's SETTINGS_MAX_FRAME_SIZE. */
   payloadBytesMax: number = payloadBytesDefault;

@@ -6,7 +6,10 @@ import { malformed } from "./frames.ts";
 const required = [":method", ":scheme", ":path"];
 const forbidden = [":status", "connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"];
 
-/** @throws {ProtocolError} */
+/**
+ * Validates the headers of an HTTP/2 request.
+ * @throws {ProtocolError}
+ */
 export function checkRequestHeaders(headers: Headers): void {
   for (const name of required) if (!headers[name]) throw malformed(`a request lacks ${name}`);
   for (const name of forbidden) if (name in headers) throw malformed(`a request has the header ${name}`);

@@ -18,7 +18,10 @@ export class FramedServerSession extends FramedSession implements ServerSession 
   #streamsMax: number;
   #lastAcceptedId = 0;
 
-  /** @param socket its next byte follows the client's preface. */
+  /**
+   * Starts a server's HTTP/2 session.
+   * @param socket its next byte follows the client's preface.
+   */
   constructor(socket: Socket, options: ServerSessionOptions) {
     super(socket);
     this.#options = options;

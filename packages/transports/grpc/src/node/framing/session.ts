@@ -25,7 +25,10 @@ import {
 import { ConnectionOutput } from "./output.ts";
 import type { FramedStream, StreamHost } from "./stream.ts";
 
-/** A shorter rest of a frame is copied, since the same read can then take the next frames too. */
+/**
+ * The least rest of a frame that is read straight into its message. A shorter one is copied, since the same read
+ * can then take the next frames too.
+ */
 const directBytesMin = 32_768;
 const pingPayload = new Uint8Array(8);
 
@@ -39,7 +42,7 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
   protected readonly output: ConnectionOutput;
   /** The highest id that the client has used. */
   protected lastStreamId = 0;
-  /** Credit is returned up to this size. 0 stops that. */
+  /** The size up to which the connection's receive window is refilled. 0 stops the refills. */
   protected connectionWindowBytes: number = initialWindowBytes;
   /** The window that the peer gives a new stream. */
   protected peerWindowBytes: number = initialWindowBytes;
@@ -204,13 +207,20 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
     if (this.creditBytes < this.connectionWindowBytes) this.grantCredit(this.connectionWindowBytes - this.creditBytes);
   }
 
-  /** @returns undefined if the stream is closed. @throws {ProtocolError} if it was never opened. */
+  /**
+   * Looks up a stream by id.
+   * @returns undefined if it is closed.
+   * @throws {ProtocolError} if it was never opened.
+   */
   protected find(streamId: number): FramedStream | undefined {
     if (streamId > this.lastStreamId || streamId % 2 === 0) throw malformed(`stream ${streamId} was never opened`);
     return this.streams.get(streamId);
   }
 
-  /** Call before sending a frame that the peer has caused. @throws {ProtocolError} */
+  /**
+   * Counts a frame that the peer has caused; call it before sending one.
+   * @throws {ProtocolError} for a flood.
+   */
   protected countReply(): void {
     if (++this.output.replyCount > repliesMax)
       throw new ProtocolError(errorCodes.enhanceYourCalm, "the peer asks for replies faster than it reads them");
@@ -227,7 +237,7 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
     }
   }
 
-  /** The frames so far get one attempt to leave. */
+  /** Drops the connection after an error. The frames so far get one attempt to leave. */
   #drop(error: Error): void {
     this.error ??= error;
     this.#isGoingAway = true;

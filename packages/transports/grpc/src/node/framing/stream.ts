@@ -18,7 +18,7 @@ export interface StreamHost {
   remove(stream: FramedStream): void;
 }
 
-/** Output in its order. `sent` follows the write of its last byte. */
+/** One piece of a stream's queued output. `sent` is called after its last byte is written. */
 export type Output =
   | { readonly kind: "data"; readonly chunks: Uint8Array[]; readonly length: number; readonly sent: () => void }
   | { readonly kind: "headers"; readonly headers: Headers }
@@ -26,7 +26,7 @@ export type Output =
 
 export class FramedStream implements ServerStream {
   readonly acceptsMappings = true;
-  /** 0 while a client's stream waits for the server to allow another. */
+  /** The HTTP/2 stream id. It is 0 while a client's stream waits for the server to allow another. */
   id = 0;
   /** What the peer's window allows. A change of its settings can make it negative. */
   sendCreditBytes = 0;
@@ -42,7 +42,7 @@ export class FramedStream implements ServerStream {
   #chunk = 0;
   #offset = 0;
   #hasOutputEnded = false;
-  /** Received, and not yet returned as credit. */
+  /** The bytes that were received, and not yet returned as credit. */
   #owedBytes = 0;
   #isPaused = false;
 
@@ -62,7 +62,7 @@ export class FramedStream implements ServerStream {
     this.#enqueue({ kind: "data", chunks, length: byteLengthOf(chunks), sent });
   }
 
-  /** A client passes no headers. */
+  /** Half-closes the stream, with trailers on a server. A client passes no headers. */
   finish(headers?: Headers, sent?: () => void): void {
     this.#host.inputDropped(this);
     this.#enqueue({ kind: "end", headers, sent });
@@ -95,14 +95,20 @@ export class FramedStream implements ServerStream {
     process.nextTick(() => this.#events?.closed());
   }
 
-  /** @throws {ProtocolError} unless the peer may send a DATA frame of this length. */
+  /**
+   * Checks that the peer may send a DATA frame of this length.
+   * @throws {ProtocolError}
+   */
   checkData(length: number): void {
     if (this.hasInputEnded) throw new ProtocolError(errorCodes.streamClosed, "data follows the end of its stream");
     if (this.#owedBytes + length > this.#host.streamWindowBytes)
       throw new ProtocolError(errorCodes.flowControl, "the peer has exceeded a stream's window");
   }
 
-  /** @param length with padding. */
+  /**
+   * Receives a part of a DATA frame.
+   * @param length with padding.
+   */
   receiveData(chunk: Uint8Array, length: number): void {
     if (this.isClosed) return;
     this.#owedBytes += length;

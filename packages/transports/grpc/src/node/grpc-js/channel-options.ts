@@ -5,20 +5,20 @@ import type { ChannelOptions } from "@grpc/grpc-js";
 import type { ConnectOptions } from "@varve/runtime";
 import { sessionMegabytesMax, silenceMsMaxDefault } from "../settings.ts";
 
-/** Only a backstop: liveness.ts decides when a peer is dead. */
+/** How long grpc-js waits for a ping's ack. It is only a backstop: liveness.ts decides when a peer is dead. */
 const pingAckMsMax = 600_000;
 /** Reconnect backoff. Kept short, because streams fail immediately during the backoff. */
 const reconnectMs = 50;
 const reconnectMsMax = 500;
 /**
- * Even without retries, grpc-js retains a call's messages until the server responds, which on a Raft
- * stream is never. Each small message pins a block of Node's buffer pool.
+ * The most bytes of a call's messages that grpc-js may retain. Even without retries it keeps them until the server
+ * responds, which on a Raft stream is never, and each small message pins a block of Node's buffer pool.
  */
 const retainedBytesMax = 1_024;
 
 /**
- * @param receiveWindowBytes applies to the connection and each stream; grpc-js has one option for
- * both.
+ * Builds the options of a grpc-js channel.
+ * @param receiveWindowBytes applies to the connection and each stream; grpc-js has one option for both.
  */
 export function channelOptions(options: ConnectOptions, receiveWindowBytes: number): ChannelOptions {
   const { silenceMsMax = silenceMsMaxDefault } = options;

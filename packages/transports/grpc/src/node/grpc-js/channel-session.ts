@@ -11,7 +11,10 @@ interface ChannelInternals {
   readonly internalChannel?: { readonly subchannelPool?: { readonly pool?: Record<string, readonly PoolEntry[]> } };
 }
 
-/** Undefined while the channel connects, and after a GOAWAY. The channel must have its own subchannel pool. */
+/**
+ * Returns a grpc-js channel's HTTP/2 session. Undefined while it connects, and after a GOAWAY. The channel must
+ * have its own subchannel pool.
+ */
 export function sessionOf(channel: ChannelInterface): ClientHttp2Session | undefined {
   const entries = Object.values((channel as ChannelInternals).internalChannel?.subchannelPool?.pool ?? {}).flat();
   return entries

@@ -3,7 +3,7 @@
 import type { StreamStatus } from "@varve/runtime";
 import { connectionFailure } from "../trailers.ts";
 
-/** Keeps any other text unchanged. */
+/** Rewords the failure texts of grpc-js that it recognizes, and keeps any other unchanged. */
 export function describeGrpcFailure(details: string): Pick<StreamStatus, "message" | "reason"> {
   const unresolved = /^Name resolution failed for target dns:(.*):\d+$/.exec(details);
   if (unresolved !== null) return connectionFailure(`cannot resolve the host name ${unresolved[1]}`);

@@ -12,7 +12,7 @@ class CachingResolver implements experimental.Resolver {
   readonly #address: string;
   readonly #listener: experimental.ResolverListener;
   #lastLookupMs = Number.NEGATIVE_INFINITY;
-  /** Set from the request for a lookup until its result. */
+  /** The timer of a DNS lookup. Set from the request for the lookup until its result. */
   #timer: NodeJS.Timeout | undefined;
 
   constructor({ path }: experimental.GrpcUri, listener: experimental.ResolverListener) {
@@ -29,7 +29,7 @@ class CachingResolver implements experimental.Resolver {
     this.#timer ??= setTimeout(() => void this.#resolve(), delayMs).unref();
   }
 
-  /** grpc-js also calls this when a channel goes idle, and may use the resolver again. */
+  /** Stops the resolver's work. grpc-js also calls this when a channel goes idle, and may use the resolver again. */
   destroy(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

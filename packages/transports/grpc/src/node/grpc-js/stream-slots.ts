@@ -4,15 +4,16 @@ import type { ClientHttp2Session } from "node:http2";
 import type { OutgoingStream, StreamEvents } from "@varve/runtime";
 import { WaitingStream } from "../http2/waiting-stream.ts";
 
-/** The limit until the server's settings arrive, as RFC 9113 recommends. */
+/** The limit on concurrent streams until the server's settings arrive, as RFC 9113 recommends. */
 const streamsMaxAtFirst = 100;
 /** Up to this many streams open without a look at the limit, which costs a search for the session. */
 const uncheckedStreamsMax = 4;
 
 /**
- * A node:http2 server frees a stream that the client has closed only after the read that closed it. If the
- * same read opens the next stream, the server counts one too many, and resets it with ENHANCE_YOUR_CALM.
- * nghttp2's own queue sends exactly that, so calls wait here, until a ping shows that the read is over.
+ * Keeps a client within the server's limit on concurrent streams. A node:http2 server frees a stream that the
+ * client has closed only after the read that closed it. If the same read opens the next stream, the server counts
+ * one too many, and resets it with ENHANCE_YOUR_CALM. nghttp2's own queue sends exactly that, so calls wait here,
+ * until a ping shows that the read is over.
  */
 export class StreamSlots {
   readonly #session: () => ClientHttp2Session | undefined;
@@ -54,7 +55,10 @@ export class StreamSlots {
     return stream;
   }
 
-  /** @param isClosedByClient whether the client has sent the stream's last frame, as when it cancels. */
+  /**
+   * Frees a closed stream's slot.
+   * @param isClosedByClient whether the client has sent the stream's last frame, as when it cancels.
+   */
   release(isClosedByClient: boolean): void {
     this.#open -= 1;
     if (isClosedByClient) this.#unconfirmed += 1;

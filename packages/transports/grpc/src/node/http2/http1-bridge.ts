@@ -11,7 +11,10 @@ export interface Http1BridgeOptions extends Pick<TcpSocket, "localAddress" | "re
   readonly onClosed: () => void;
 }
 
-/** The bridge frames the body itself, so no header of the client can make it read as a second request. */
+/**
+ * Matches the request headers that are not passed on. The bridge frames the body itself, so no header of the
+ * client can make it read as a second request.
+ */
 const droppedRequestHeaders = /^(?::.*|host|connection|content-length|transfer-encoding|expect)$/;
 const droppedResponseHeaders = /^(?:connection|keep-alive)$/;
 const headEnd = "\r\n\r\n";
@@ -116,7 +119,7 @@ export class Http1Bridge implements TcpSocket {
     return !this.#isEnding && !this.#stream.isClosed;
   }
 
-  /** Copies the parts, which may be borrowed. */
+  /** Queues parts of the request for the HTTP/1.1 server. It copies them, since they may be borrowed. */
   #receive(...parts: readonly Uint8Array[]): void {
     if (this.#isOpen) this.#input.push(Buffer.concat(parts));
     this.#deliver();
@@ -140,7 +143,10 @@ export class Http1Bridge implements TcpSocket {
   }
 }
 
-/** Both framings have rejected names and values with line breaks. */
+/**
+ * Builds an HTTP/1.1 request head from HTTP/2 headers. Names and values with line breaks were rejected earlier, by
+ * either framing.
+ */
 function requestHead(headers: Headers): Uint8Array {
   const lines = [
     `${headers[":method"]} ${headers[":path"]} HTTP/1.1`,

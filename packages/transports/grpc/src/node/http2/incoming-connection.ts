@@ -47,8 +47,8 @@ export interface IncomingConnectionOptions extends ListenOptions, ListenerSettin
 
 const disconnected: StreamStatus = { status: "UNAVAILABLE", message: "the server closed the connection" };
 /**
- * REST requests do not log their connection in, and until a login node:http2 can grant only 1 GiB of credit.
- * After this many bytes of them, the connection ends between two requests.
+ * The bytes of REST requests after which a connection ends, between two requests. They do not log it in, and until
+ * a login node:http2 can grant only 1 GiB of credit.
  */
 const bridgedBytesMax = 268_435_456;
 
@@ -57,14 +57,17 @@ export class Http2IncomingConnection implements IncomingConnection {
   readonly isTls: boolean;
   readonly certificate: PeerCertificate | undefined;
   readonly #socket: Socket;
-  /** Undefined until the client has sent something. */
+  /** The HTTP/2 session. Undefined until the client has sent something. */
   #session: ServerSession | undefined;
   readonly #options: IncomingConnectionOptions;
   readonly #streams = new Set<Http2IncomingStream>();
   readonly #resets = new ResetBudget();
   readonly #idleTimer: NodeJS.Timeout;
   readonly #owner: ConnectionOwner | undefined;
-  /** Set until the owner reports a login, if the listener limits unauthenticated input. */
+  /**
+   * The limit on input before a login. Set until the owner reports one, if the listener limits unauthenticated
+   * input.
+   */
   #loginWindow: LoginWindow | undefined;
   /** The requests in progress that went to `onHttp1`. */
   #bridgedRequests = 0;
@@ -112,7 +115,10 @@ export class Http2IncomingConnection implements IncomingConnection {
     return this.#streams.size + this.#bridgedRequests === 0;
   }
 
-  /** Streams without a login do not protect the socket, or health watches could keep all users out. */
+  /**
+   * Reports whether the connection is idle. Streams without a login do not count, or health watches could keep all
+   * users out.
+   */
   #reportIdleness(): void {
     const hasCalls = this.#streams.size > 0 && this.#loginWindow === undefined;
     setSocketIdle(this.#socket, !hasCalls && this.#bridgedRequests === 0);
@@ -129,7 +135,7 @@ export class Http2IncomingConnection implements IncomingConnection {
     this.#owner?.closed();
   };
 
-  /** The client's first bytes choose the framing. */
+  /** Chooses the HTTP/2 implementation from the client's first bytes. */
   readonly #onFirstBytes = (): void => {
     const socket = this.#socket;
     const first: Buffer | null = socket.read();
@@ -247,7 +253,10 @@ export class Http2IncomingConnection implements IncomingConnection {
     this.#owner?.exceededResetLimit?.(limit);
   }
 
-  /** A method of its own, so that the closure does not retain the headers. */
+  /**
+   * Returns the callback for a closed stream. It is a method of its own, so that the closure does not retain the
+   * headers.
+   */
   #forgetter(releaseHeaders: () => void): (stream: Http2IncomingStream) => void {
     return (stream) => {
       releaseHeaders();
@@ -276,7 +285,7 @@ export class Http2IncomingConnection implements IncomingConnection {
     return undefined;
   };
 
-  /** HTTP/2's default window limits uploads to 64 KiB per round trip. */
+  /** Enlarges the receive windows, since HTTP/2's default limits uploads to 64 KiB per round trip. */
   #widen(): void {
     const { receiveWindowBytes, onWidened } = this.#options;
     this.#session!.widen(receiveWindowBytes, receiveWindowBytes * streamsPerConnectionWindow, onWidened);
@@ -289,7 +298,7 @@ function isHttp1(first: Buffer): boolean {
   return /^[A-Z]+$/.test(start) && !"PRI".startsWith(start);
 }
 
-/** Both types have a `message`, but only a status has a string there. */
+/** Whether a result is a status. Both types have a `message`, but only a status has a string there. */
 function isStatus(result: StreamEvents | StreamStatus): result is StreamStatus {
   return typeof result.message === "string";
 }

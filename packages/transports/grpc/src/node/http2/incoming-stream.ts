@@ -13,7 +13,10 @@ export interface IncomingStreamOptions {
   readonly messageBytesMax: number;
   readonly partialMessages: PartialMessages;
   readonly pausedInput: PausedInput;
-  /** See `MessageReader`. Each call also lets the connection notice a login. */
+  /**
+   * Returns the limit on a message before the login, and then undefined. Each call also lets the connection notice
+   * a login.
+   */
   readonly unauthenticatedBytesMax: (() => number | undefined) | undefined;
   /** How long the peer may read nothing after `finish` before a reset. */
   readonly flushStallMsMax: number;
@@ -29,9 +32,9 @@ const responseHeaders = {
 const cancelledStatus: StreamStatus = { status: "CANCELLED", message: "the caller cancelled or disconnected" };
 const reserveFactor = 64;
 const timeoutUnitsMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
-/** `setTimeout` takes an int32. */
+/** The longest timer, since `setTimeout` takes an int32. */
 const timerMsMax = 2_147_483_647;
-/** Source: W3C Trace Context, version 00. */
+/** The length of a `traceparent` header. Source: W3C Trace Context, version 00. */
 const traceparentLength = 55;
 
 export class Http2IncomingStream implements IncomingStream, PausedStream {
@@ -50,7 +53,7 @@ export class Http2IncomingStream implements IncomingStream, PausedStream {
   #events: StreamEvents | undefined;
   /** The caller's deadline while the stream is open, then the stall check. */
   #timer: NodeJS.Timeout | undefined;
-  /** Set once the stream is finishing or closed. */
+  /** The stream's final status. Set once it is finishing or closed. */
   #status: StreamStatus | undefined;
   #hasResponded = false;
 
@@ -105,7 +108,7 @@ export class Http2IncomingStream implements IncomingStream, PausedStream {
     return this.#isOpen ? this.#reader.unauthenticatedBytes : 0;
   }
 
-  /** Must be called, or the stream finished, before the constructor's caller returns. */
+  /** Starts delivering the stream's events. Call it, or finish the stream, before the constructor's caller returns. */
   start(events: StreamEvents): void {
     this.#events = events;
   }
@@ -171,8 +174,8 @@ export class Http2IncomingStream implements IncomingStream, PausedStream {
   }
 
   /**
-   * The status queues behind unsent data, which a peer that never reads would pin until it
-   * disconnects. A peer that ignores the status and never half-closes is reset too.
+   * Resets a finished stream whose peer has stalled. The status queues behind unsent data, which a peer that never
+   * reads would pin until it disconnects. A peer that ignores the status and never half-closes is reset too.
    */
   #resetIfStalled(finishedMs: number): void {
     const leftMs = (this.#writer.waitsSinceMs ?? finishedMs) + this.#flushStallMsMax - performance.now();
@@ -181,7 +184,10 @@ export class Http2IncomingStream implements IncomingStream, PausedStream {
   }
 }
 
-/** @returns Infinity if the header is missing or malformed. */
+/**
+ * Parses a `grpc-timeout` header into milliseconds.
+ * @returns Infinity if it is missing or malformed.
+ */
 function parseTimeout(header: string | undefined): number {
   const match = header === undefined ? null : /^(\d{1,8})([HMSmun])$/.exec(header);
   return match === null ? Number.POSITIVE_INFINITY : Number(match[1]) * timeoutUnitsMs[match[2]!]!;

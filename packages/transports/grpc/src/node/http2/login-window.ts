@@ -21,10 +21,13 @@ export class LoginWindow {
   #headerBytes = 0;
   /** The distinct `authorization` values of open streams. A client repeats one, which is stored once. */
   readonly #authorizations = new Map<string, { readonly value: string; streams: number }>();
-  /** Each sends a delayed rejection. */
+  /** The functions that send the delayed rejections of streams. */
   readonly #rejections = new Set<() => void>();
 
-  /** @param heldBytes the input of the streams that are still open. */
+  /**
+   * Limits a connection's input until it has logged in.
+   * @param heldBytes the input of the streams that are still open.
+   */
   constructor(session: ServerSession, bytesMax: number, heldBytes: () => number) {
     this.#heldBytes = heldBytes;
     this.#session = session;
@@ -78,7 +81,10 @@ export class LoginWindow {
     for (const reject of this.#rejections) reject();
   }
 
-  /** A method of its own, so that the closures do not retain the headers. @returns a function that rejects now. */
+  /**
+   * Delays a stream's rejection. It is a method of its own, so that the closures do not retain the headers.
+   * @returns a function that rejects now.
+   */
   #rejectLater(stream: ServerStream): () => void {
     const reject = () => {
       clearTimeout(timer);
@@ -90,7 +96,10 @@ export class LoginWindow {
     return reject;
   }
 
-  /** A method of its own, so that the closure does not retain the headers. */
+  /**
+   * Returns the function that frees a stream's headers. It is a method of its own, so that the closure does not
+   * retain them.
+   */
   #releaser(shared: { readonly value: string; streams: number }, ownBytes: number): () => void {
     return () => {
       this.#headerBytes -= ownBytes;

@@ -19,11 +19,11 @@ export interface MessageReaderOptions {
    * `LoginWindow` bounds the input, and the reader holds nothing but a copy of what has arrived.
    */
   readonly unauthenticatedBytesMax?: (() => number | undefined) | undefined;
-  /** Set on a listener. */
+  /** The limit on all partly received messages. Set only on a listener. */
   readonly partialMessages?: PartialMessages;
   /** The peer's `grpc-encoding`. */
   readonly encoding?: string | undefined;
-  /** See `StreamEvents.borrowsMessages`. */
+  /** Whether the receiver only borrows messages. See `StreamEvents.borrowsMessages`. */
   isBorrowing(): boolean;
   message(bytes: Uint8Array): void;
   /** The stream has ended and every whole message is delivered. */
@@ -103,7 +103,7 @@ export class MessageReader {
     return this.#options.unauthenticatedBytesMax?.();
   }
 
-  /** See `Http2StreamEvents.data`. */
+  /** Parses the stream's next bytes. The chunk is borrowed. */
   receive(chunk: Uint8Array): void {
     // Also for discarded input, whose credit the connection then renews.
     const hasLoggedIn = this.#loginLimit === undefined;
@@ -168,7 +168,10 @@ export class MessageReader {
     this.#options.ended(this.#prefixBytesRead > 0);
   }
 
-  /** @returns whether the prefix is complete and valid. */
+  /**
+   * Reads a message's length prefix.
+   * @returns whether it is complete and valid.
+   */
   #readPrefix(): boolean {
     for (; this.#prefixBytesRead < prefixBytes; this.#prefixBytesRead += 1) {
       if (this.#at === this.#chunk.length) return false;
@@ -224,7 +227,7 @@ export class MessageReader {
     release(message);
   }
 
-  /** Varve never compresses a message, but stock clients may. */
+  /** Decompresses a message. Varve never compresses one, but stock clients may. */
   #inflate(message: Uint8Array): void {
     const { encoding = "identity", messageBytesMax } = this.#options;
     if (encoding !== "gzip" && encoding !== "deflate") {
@@ -247,7 +250,10 @@ export class MessageReader {
     void import("node:zlib").then(({ unzip }) => unzip(message, { maxOutputLength: messageBytesMax }, deliver));
   }
 
-  /** Synchronous, so that a connection cannot queue zlib jobs and their buffers. */
+  /**
+   * Decompresses a message before the login. It is synchronous, so that a connection cannot queue zlib jobs and
+   * their buffers.
+   */
   #inflateBeforeLogin(message: Uint8Array): void {
     let inflated: Uint8Array;
     try {
@@ -273,7 +279,7 @@ function inflateFailure(error: NodeJS.ErrnoException, bytesMax: number): StreamS
     : { status: "INTERNAL", message: `cannot decompress a message: ${error.message}` };
 }
 
-/** Receivers get a plain Uint8Array, because `Buffer.slice` does not copy. */
+/** Returns a plain Uint8Array view for receivers, because `Buffer.slice` does not copy. */
 function plainView(buffer: Uint8Array): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }

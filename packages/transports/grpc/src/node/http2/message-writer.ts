@@ -15,20 +15,23 @@ import {
 import type { Http2Stream } from "../session.ts";
 import { UnsentBytes } from "../unsent-bytes.ts";
 
-/** A flags byte, then the length as a big-endian uint32. */
+/** The size of a gRPC message's prefix: a flags byte, then the length as a big-endian uint32. */
 export const prefixBytes = 5;
 
 export class MessageWriter {
   readonly #stream: Http2Stream;
   readonly #unsent: UnsentBytes;
 
-  /** @param onWritable called when the buffer has drained after a write returned false. */
+  /**
+   * Creates the writer of a stream's messages.
+   * @param onWritable called when the buffer has drained after a write returned false.
+   */
   constructor(stream: Http2Stream, onWritable: () => void) {
     this.#stream = stream;
     this.#unsent = new UnsentBytes(onWritable);
   }
 
-  /** See `UnsentBytes`. */
+  /** The monotonic time since which the unsent messages have made no progress; undefined if there are none. */
   get waitsSinceMs(): number | undefined {
     return this.#unsent.waitsSinceMs;
   }
@@ -38,7 +41,7 @@ export class MessageWriter {
   }
 
   /**
-   * Retains the leased parts of a large message until the socket has read them.
+   * Writes a message, and retains the leased parts of a large one until the socket has read them.
    * @param isStable whether the other parts never change. If they may, they are copied.
    * @returns false on backpressure.
    */

@@ -16,13 +16,16 @@ export interface OutgoingStreamOptions {
 }
 
 export const cancelledStatus: StreamStatus = { status: "CANCELLED", message: "the call was cancelled" };
-/** Other resets map to INTERNAL. Source: grpc/doc/PROTOCOL-HTTP2.md. */
+/** The gRPC status for each HTTP/2 reset code. Other resets map to INTERNAL. Source: grpc/doc/PROTOCOL-HTTP2.md. */
 const resetStatuses: Readonly<Record<number, StatusName>> = {
   [errorCodes.refusedStream]: "UNAVAILABLE",
   [errorCodes.cancel]: "CANCELLED",
   [errorCodes.enhanceYourCalm]: "RESOURCE_EXHAUSTED",
 };
-/** A proxy's other statuses map to UNAVAILABLE, and are retried. Source: grpc/doc/http-grpc-status-mapping.md. */
+/**
+ * The gRPC status for a proxy's HTTP status. Others map to UNAVAILABLE, and are retried. Source:
+ * grpc/doc/http-grpc-status-mapping.md.
+ */
 const httpStatuses: Readonly<Record<number, StatusName>> = {
   401: "UNAUTHENTICATED",
   403: "PERMISSION_DENIED",

@@ -9,14 +9,17 @@ export interface PartialMessage {
 
 export class PartialMessages {
   readonly #bytes: Allowance;
-  /** The bytes that each holds, in the order in which the messages began. */
+  /** The bytes that each partly received message holds, in the order in which they began. */
   readonly #held = new Map<PartialMessage, number>();
 
   constructor(bytes: Allowance) {
     this.#bytes = bytes;
   }
 
-  /** Above the limit, evicts the messages that began first, which can include this one. */
+  /**
+   * Records a partial message's size. Above the limit, it evicts the messages that began first, which can include
+   * this one.
+   */
   update(message: PartialMessage, heldBytes: number): void {
     this.#bytes.held += heldBytes - (this.#held.get(message) ?? 0);
     this.#held.set(message, heldBytes);

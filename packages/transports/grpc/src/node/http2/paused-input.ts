@@ -9,7 +9,7 @@ export interface PausedStream {
   evict(): void;
 }
 
-/** node:http2 queues a paused stream's input without an event, so the total is polled. */
+/** How often the input of paused streams is measured. node:http2 queues it without an event, so it must be polled. */
 const checkIntervalMs = 100;
 
 export class PausedInput {

@@ -7,7 +7,7 @@
 import { TokenBucket } from "@varve/security";
 import { streamResets, unauthenticatedStreamResets } from "../settings.ts";
 
-/** Older versions cannot raise nghttp2's limit, and allow 1,000 resets plus 33 per second. */
+/** Node's version. Older ones cannot raise nghttp2's limit on resets, and allow 1,000 plus 33 per second. */
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 const canRaiseLimit = major > 22 || (major === 22 && minor >= 11);
 

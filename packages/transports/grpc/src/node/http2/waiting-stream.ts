@@ -20,13 +20,16 @@ export class WaitingStream implements OutgoingStream {
   #state: "open" | "half-closed" | "closed" = "open";
   #isPaused = false;
 
-  /** @param open opens the real stream, with the same `events`. */
+  /**
+   * Creates a stream that waits for its connection.
+   * @param open opens the real stream, with the same `events`.
+   */
   constructor(events: StreamEvents, open: () => OutgoingStream) {
     this.#events = events;
     this.#open = open;
   }
 
-  /** The connection is up. */
+  /** Opens the real stream, now that the connection is up. */
   start(): void {
     if (this.#state === "closed") return;
     const stream = this.#open();
@@ -38,7 +41,7 @@ export class WaitingStream implements OutgoingStream {
     else if (isWritable && this.#bytes >= unsentBytesMax) this.#events.room();
   }
 
-  /** The connection failed. */
+  /** Ends the stream with a status, because the connection has failed. */
   fail(status: StreamStatus): void {
     if (this.#state === "closed") return;
     this.#state = "closed";

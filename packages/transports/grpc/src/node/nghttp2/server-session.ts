@@ -7,7 +7,7 @@ import { type Headers, initialWindowBytes, type ServerSession, type ServerSessio
 import { sessionMegabytesMax, streamResets } from "../settings.ts";
 import { NodeServerStream } from "./server-stream.ts";
 
-/** Keeps the sum of all grants within a window's 31 bits. */
+/** The limit on granted credit, which keeps the sum of all grants within a window's 31 bits. */
 const grantedBytesMax = 2 ** 30;
 /** Keeps nghttp2's own limit out of the way of `ResetBudget`. */
 const resetLimit = { streamResetBurst: 2 * streamResets.burst, streamResetRate: 2 * streamResets.perSecond };
@@ -59,7 +59,7 @@ export class NodeServerSession implements ServerSession {
     this.#live?.ping(ignoreError);
   }
 
-  /** The update leaves with the next frame that the caller sends. */
+  /** Resumes normal flow control. The window update leaves with the next frame that the caller sends. */
   releaseCredit(): void {
     this.#grant(initialWindowBytes);
   }
