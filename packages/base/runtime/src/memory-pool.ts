@@ -113,7 +113,10 @@ export class MemoryShare {
     this.#account.hold(-bytes);
   }
 
-  /** Leaves an idle or closed client's share to the others. Held bytes still need `give`. */
+  /**
+   * Marks this client as idle or closed, so that its share of the pool goes to the others. Bytes that it holds
+   * must still be returned with `give`.
+   */
   rest(): void {
     this.#setActive(false);
   }

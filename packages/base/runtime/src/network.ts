@@ -46,8 +46,8 @@ export interface StreamStatus {
 /** The events of one end of a stream. They never fire from inside a call to the stream. */
 export interface StreamEvents {
   /**
-   * Lets the transport deliver leased bytes, which the receiver must retain or copy to use them
-   * after `message` has returned. Once true, it must stay true.
+   * Lets the transport deliver messages in pooled, reference-counted buffers, which the receiver must retain or
+   * copy to use them after `message` has returned. Once true, it must stay true.
    */
   readonly borrowsMessages?: boolean | undefined;
   /** Whether the stream awaits nothing until its next write, so that its connection need not be watched. */
@@ -131,7 +131,7 @@ export interface IncomingStream extends StreamEnd {
   readonly authorization: string | undefined;
   /** The request's `traceparent` header, if it has the length of one. */
   readonly traceparent?: string | undefined;
-  /** Whether the large parts of a written message may map a file. */
+  /** Whether the large parts of a message written to this stream may be views of a memory-mapped file. */
   readonly acceptsMappings?: boolean;
   /**
    * Sends the status after pending messages. If the client reads nothing for a minute, the stream

@@ -125,7 +125,7 @@ export class FileMapping {
     return this.#detaching;
   }
 
-  /** Why `part` cannot be taken from the file, if so. */
+  /** Returns the reason why `part` cannot be sent or copied from the mapped file; undefined if it can. */
   #obstacleTo(part: Uint8Array): Exclude<TransferResult, number> | undefined {
     if (this.#state !== "attached") return this.#state === "detached" ? "detached" : "failed";
     if (this.#detaching !== undefined) return "evicted";

@@ -18,7 +18,7 @@ export interface BufferHeap {
 
 export class BufferCollector {
   readonly #heap: BufferHeap;
-  /** The lowest reading since the last collection, which frees its buffers in the background. */
+  /** The fewest bytes seen in buffers since the last collection, which frees its buffers in the background. */
   #lowBytes = Number.POSITIVE_INFINITY;
   #lastBytes = 0;
   #pollMs = pollMsMax;
@@ -27,7 +27,10 @@ export class BufferCollector {
     this.#heap = heap;
   }
 
-  /** @returns the delay until the next call, which is short only while buffers are allocated fast. */
+  /**
+   * Runs a young garbage collection if buffers have grown by `deadBufferBytesMax`.
+   * @returns the milliseconds until the next call, which are few only while buffers are allocated fast.
+   */
   poll(): number {
     const bytes = this.#heap.bytes();
     const isBusy = Math.abs(bytes - this.#lastBytes) > deadBufferBytesMax / 8;
@@ -42,7 +45,10 @@ export class BufferCollector {
   }
 }
 
-/** Only an entry point may call this, never a library. It does not keep the process alive. */
+/**
+ * Starts a timer that frees dead buffers by forcing young garbage collections. Only an entry point may call this,
+ * never a library. It does not keep the process alive.
+ */
 export function startBufferCollector(): void {
   if (!maySetFlags("buffer-collector")) return;
   const v8 = process.getBuiltinModule("node:v8");

@@ -7,19 +7,28 @@
 
 import { maySetFlags, setFlag } from "./v8-flags.ts";
 
-/** A changed flag invalidates the compile cache, so it waits for the code that the first requests load. */
+/**
+ * How long heap tuning waits, so that the first requests load their code before a changed V8 flag invalidates the
+ * compile cache.
+ */
 const delayMs = 2_000;
 const pollMs = 500;
 /** The young generation may always grow to this capacity. */
 const youngBytesMin = 4_000_000;
 const youngCollectionsPerSecondMax = 16;
 
-/** @param capacityBytes what can be allocated between two young collections. */
+/**
+ * Whether V8's young generation may grow, which it may while it is small or is collected often.
+ * @param capacityBytes what can be allocated between two young collections.
+ */
 export function mayGrowYoung(capacityBytes: number, allocatedBytesPerSecond: number): boolean {
   return capacityBytes < youngBytesMin || allocatedBytesPerSecond > youngCollectionsPerSecondMax * capacityBytes;
 }
 
-/** Only an entry point may call this. It yields to Node's flags, and does not keep the process alive. */
+/**
+ * Sets V8's flags so that the heap grows with the load. Flags that Node was started with take precedence. Only an
+ * entry point may call this. It does not keep the process alive.
+ */
 export function tuneHeapGrowth(): void {
   if (!maySetFlags("heap-growth")) return;
   const v8 = process.getBuiltinModule("node:v8");

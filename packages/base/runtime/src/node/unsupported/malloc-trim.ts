@@ -5,19 +5,25 @@ import { residentBytes } from "../resident-size.ts";
 import { isDisabled } from "./switch.ts";
 import type { SystemCalls } from "./system-calls.ts";
 
-/** The part of `DataPath` that runs system calls, unless the node is on the portable path. */
+/** The part of `DataPath` that runs native system calls. It skips them if the node uses portable I/O. */
 interface NativePath {
   attempt(work: (calls: SystemCalls) => void): void;
 }
 
-/** Trimming takes a few milliseconds, and memory that is needed again is faulted in. */
+/**
+ * How often to check whether to trim the native heap. A trim takes a few milliseconds, and memory that is needed
+ * again is faulted in.
+ */
 const pollMs = 2_000;
-/** Growth of the resident size that is worth a trim. */
+/** The growth in resident memory at which free pages are returned to the kernel. */
 const growthBytesMin = 4_194_304;
 /** Memory that is freed after a load causes no growth, so a trim is repeated after this many polls. */
 const repeatPolls = 30;
 
-/** Only an entry point may call this. It does nothing on the portable path, and does not keep the process alive. */
+/**
+ * Starts a timer that returns freed native memory to the kernel, unless the node uses portable I/O. Only an entry
+ * point may call this. It does not keep the process alive.
+ */
 export function startMallocTrim(dataPath: NativePath, sample: () => number | undefined = residentBytes): void {
   if (isDisabled("malloc-trim")) return;
   let lowBytes = sample() ?? 0;

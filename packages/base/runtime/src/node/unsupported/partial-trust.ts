@@ -10,7 +10,12 @@ const clientAuthentication = "1.3.6.1.5.5.7.3.2";
 /** OpenSSL's X509_CERT_AUX in DER, which trusts the certificate before it for client authentication. */
 const trustForClients = "300c300a06082b06010505070302";
 
-/** Creates a server that accepts a client's chain if it ends at any certificate of `ca`, which is PEM text. */
+/**
+ * Creates a TLS server that lets a client's chain end at an intermediate CA, where the runtime allows it. With
+ * Node's private method, any certificate of `ca` can end a chain. Without that method, Node trusts the roots and
+ * those intermediate CAs that may vouch for clients, and Bun and Deno trust only the roots.
+ * @param ca the trusted certificates as PEM text, which `options` must hold too.
+ */
 export function serverWithPartialTrust(options: TlsOptions, ca: string): Server {
   const { createServer } = process.getBuiltinModule("node:tls");
   if (!isDisabled("partial-trust")) {

@@ -3,7 +3,10 @@
 
 import { maySetFlags, setFlag } from "./v8-flags.ts";
 
-/** Only an entry point may call this, after it has loaded its code: a changed flag invalidates the compile cache. */
+/**
+ * Stops V8 from allocating objects directly in the old generation. Only an entry point may call this, after it has
+ * loaded its code: a changed flag invalidates the compile cache.
+ */
 export function stopPretenuring(): void {
   if (maySetFlags("pretenuring")) setFlag("noPretenuring");
 }

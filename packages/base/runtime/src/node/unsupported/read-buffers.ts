@@ -9,12 +9,15 @@ import type { Http2Stream } from "node:http2";
 import { isNode } from "../engine.ts";
 import { isDisabled } from "./switch.ts";
 
-/** Node does not promise that a buffer serves only one read, so this is limited to the tested version. */
+/**
+ * Whether an HTTP/2 session's read buffers may be freed early. Node does not promise that a buffer serves only one
+ * read, so this is limited to the tested version.
+ */
 export function canFreeReadBuffers(): boolean {
   return isNode() && process.versions.node.startsWith("26.") && !isDisabled("read-buffers");
 }
 
-/** Smaller buffers are left to the garbage collector. */
+/** The smallest read buffer that is freed early. Smaller ones are left to the garbage collector. */
 const freedBytesMin = 8_192;
 
 /** An ArrayBuffer, with a method that Node 20 lacks. */
@@ -26,7 +29,10 @@ interface Detachable {
 export class ReadBuffers {
   #latest: Detachable | undefined;
 
-  /** Must be called for every stream of the session. Its "data" listeners then only borrow their chunks. */
+  /**
+   * Frees the session's previous read buffer whenever this stream gets data in a new one, so its "data" listeners
+   * only borrow their chunks. Must be called for every stream of the session.
+   */
   watch(stream: Http2Stream): void {
     if (!canFreeReadBuffers()) return;
     const push = stream.push.bind(stream);

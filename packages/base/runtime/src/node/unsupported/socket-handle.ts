@@ -10,7 +10,7 @@ interface Handle {
   useUserBuffer?(buffer: Uint8Array): void;
 }
 
-/** A closed socket has no handle. */
+/** Returns a socket's private native handle. A closed socket has none. */
 function handleOf(socket: Socket): Handle | null | undefined {
   return (socket as { _handle?: Handle | null })._handle;
 }
@@ -36,9 +36,10 @@ export function writeQueueBytes(socket: Socket): number | undefined {
 }
 
 /**
- * Does what the option `onread` does. Node takes that only in the constructor of a plaintext client's
- * socket, so this sets the private fields that the option would set.
- * @returns a function that sets the buffer of the next read; undefined if the caller must use "data" events.
+ * Makes a socket read into the caller's buffers, as Node's option `onread` does. Node takes that only in the
+ * constructor of a plaintext client's socket, so this sets the private fields that the option would set.
+ * @returns a function that starts such reads and sets the buffer of the next one; undefined if the caller must use
+ * "data" events.
  */
 export function directReads(
   socket: Socket,

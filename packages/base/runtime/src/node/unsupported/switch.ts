@@ -3,7 +3,10 @@
 
 import process from "node:process";
 
-/** `true` turns every use off. A list of names, separated by commas, turns only those off. */
+/**
+ * The environment variable that stops Varve from using Node's unsupported APIs. `true` turns every use off, and a
+ * comma-separated list of `internalNames` only those.
+ */
 export const internalsVariable = "VARVE_DISABLE_NODE_INTERNALS";
 
 export const internalNames = [
@@ -25,7 +28,10 @@ export const internalNames = [
 
 export type InternalName = (typeof internalNames)[number];
 
-/** The uses that a value of the variable turns off. A misspelt name turns all off, which is the safe side. */
+/**
+ * Lists the uses of Node's internals that a value of VARVE_DISABLE_NODE_INTERNALS turns off. A misspelt name turns
+ * all off, which is the safe side.
+ */
 export function disabledBy(value = ""): readonly string[] {
   if (value === "" || value === "false") return [];
   const names = value.split(",");
@@ -34,7 +40,10 @@ export function disabledBy(value = ""): readonly string[] {
 
 let disabled: readonly string[] | undefined;
 
-/** Whether the switch turns this use off. The variable is read once, so the result never changes. */
+/**
+ * Whether VARVE_DISABLE_NODE_INTERNALS turns off the named use of Node's internals. The variable is read once, so
+ * the result never changes.
+ */
 export function isDisabled(name: InternalName): boolean {
   disabled ??= disabledBy(process.env[internalsVariable]);
   return disabled.includes(name);

@@ -14,11 +14,17 @@ export interface SystemCalls {
   mapFile(reserved: ArrayBuffer, descriptor: number, position: number, length: number): void;
   /** Replaces the content of a reserved buffer with writable zeros, which cost no memory until written. */
   mapZeros(reserved: ArrayBuffer): void;
-  /** Covers the first `length` bytes of a file, which may be shorter. It costs only address space. */
+  /**
+   * Creates a probe that tells which of a file's first `length` bytes are in the page cache. The file may be
+   * shorter than that. The probe costs only address space.
+   */
   probe(descriptor: number, length: number): CacheProbe;
   /** Sends bytes that should share a packet with the next ones. @returns the bytes taken, 0 on any error. */
   sendMore(socket: number, bytes: Uint8Array): number;
-  /** @returns the bytes that the socket took, which is 0 at the end of the file; undefined if it is full. */
+  /**
+   * Sends a range of a file to a socket.
+   * @returns the bytes that the socket took, which is 0 at the end of the file; undefined if the socket is full.
+   */
   sendfile(socket: number, descriptor: number, position: number, length: number): number | undefined;
   /** Reads from the page cache, without waiting for the disk. @returns the bytes read, 0 on any error. */
   readCached(descriptor: number, into: Uint8Array, position: number): number;
@@ -45,7 +51,7 @@ export class SystemCallError extends Error {
   }
 }
 
-/** The most that one `readCached` returns. */
+/** The most bytes that one call of `readCached` reads. */
 export const cachedReadBytesMax = 16_384;
 
 const protection = { none: 0, read: 1, readWrite: 3 };
@@ -60,7 +66,7 @@ const eagain = 11;
 /** RWF_NOWAIT. */
 const readNoWait = 8;
 
-/** Why `loadSystemCalls` is certain to fail, if it is. This loads nothing. */
+/** Returns the reason why `loadSystemCalls` is certain to fail, or undefined if it may succeed. This loads nothing. */
 export function missingSystemCalls(): string | undefined {
   const { platform, arch, version } = process;
   if (isDisabled("system-calls")) return `${internalsVariable} turns the system calls off`;
@@ -72,8 +78,10 @@ export function missingSystemCalls(): string | undefined {
 let loaded: SystemCalls | undefined;
 
 /**
- * Takes a few milliseconds the first time. Each of the calls throws `SystemCallError` if it fails.
- * @throws if a call is missing or forbidden.
+ * Binds the Linux system calls, which takes a few milliseconds the first time. On failure, `sendMore` and
+ * `readCached` return 0 and `allocate` returns false; `reserve`, `mapFile`, `mapZeros`, `probe`, `isCached` and
+ * `sendfile` throw `SystemCallError`.
+ * @throws if a required call is missing or forbidden.
  */
 export function loadSystemCalls(): SystemCalls {
   loaded ??= bindSystemCalls();
@@ -173,7 +181,7 @@ function bindSystemCalls(): SystemCalls {
   return calls;
 }
 
-/** Older C libraries lack `preadv2`. */
+/** Implements `readCached` with `preadv2`. With an older C library that lacks it, the result always reads 0 bytes. */
 function bindReadCached(ffi: typeof import("node:ffi")): SystemCalls["readCached"] {
   try {
     const { preadv2 } = ffi.dlopen(null, {
@@ -206,7 +214,7 @@ function bindTrim(ffi: typeof import("node:ffi")): () => void {
   }
 }
 
-/** Node warns that the module is experimental, in plain text among the JSON lines of the log. */
+/** Loads node:ffi without Node's warning that it is experimental, which would be plain text in the JSON log. */
 function loadWithoutWarning(): typeof import("node:ffi") {
   const { emitWarning } = process;
   process.emitWarning = () => {};

@@ -13,18 +13,27 @@ import { isDisabled } from "./switch.ts";
 
 const mebibyte = 1_048_576;
 const pieceBytes = 8 * mebibyte;
-/** Young buffers at which V8 is made to collect, while few are alive. */
+/** The bytes of new buffers after which V8 is made to run a young collection, while the caller holds few buffers. */
 const earlyBytes = 8 * mebibyte;
-/** The same while more than that are alive, since a buffer that survives twice is promoted. */
+/**
+ * Replaces `earlyBytes` as the trigger of a young collection while the caller holds more than that, since a buffer
+ * that survives two collections is promoted.
+ */
 const lateBytes = 32 * mebibyte;
-/** Padding must be renewed between any two collections. */
+/**
+ * The consumed bytes after which the padding buffers are made young again, as they must be between any two
+ * collections.
+ */
 const renewAfterBytes = mebibyte / 2;
-/** Padding is taken or kept when this much is consumed within `busyMsMax`. */
+/**
+ * The padding buffers, which hasten young collections, are allocated or kept when this many bytes are consumed
+ * within `busyMsMax`.
+ */
 const periodBytes = 64 * mebibyte;
 const busyMsMax = 2_000;
 const idleMs = 10_000;
 
-/** An ArrayBuffer, from Node 22 on. */
+/** A padding buffer: an ArrayBuffer with `transfer`, which Node has from version 22 on. */
 interface Piece {
   transfer(length?: number): Piece;
 }
@@ -32,7 +41,10 @@ interface Piece {
 export class YoungPadding {
   readonly #limitBytes: number | undefined;
   readonly #pieces: Piece[] = [];
-  /** The other pieces are left to be promoted, and then do not count. */
+  /**
+   * How many of the padding buffers are kept young. The others are left to be promoted, and then do not count
+   * towards V8's limit on young buffers.
+   */
   #youngCount = 0;
   #idleTimer: NodeJS.Timeout | undefined;
   #unrenewedBytes = 0;
@@ -75,7 +87,7 @@ export class YoungPadding {
     }, idleMs).unref();
   }
 
-  /** `transfer` moves a piece's memory to a new, young object without copying it. */
+  /** Makes the padding buffers young again: `transfer` moves each one's memory to a new object without copying it. */
   #renew(): void {
     this.#unrenewedBytes = 0;
     // V8 subtracts a piece before it adds it again, which would lower the low point.
@@ -90,8 +102,9 @@ function newPiece(): Piece {
 }
 
 /**
- * Twice V8's default semi-space size, which flags do not change (`Heap::AllocateExternalBackingStore`).
- * Undefined where buffers cannot be transferred, or the limit is not known.
+ * Returns the bytes of young buffers at which V8 starts a young collection. That is twice its default semi-space
+ * size, which flags do not change (`Heap::AllocateExternalBackingStore`). Undefined where buffers cannot be
+ * transferred, the limit is not known, or padding is turned off.
  */
 function youngBufferBytesMax(nodeVersion: string): number | undefined {
   const major = Number.parseInt(nodeVersion, 10);
@@ -102,7 +115,10 @@ function youngBufferBytesMax(nodeVersion: string): number | undefined {
 
 let shared: YoungPadding | undefined;
 
-/** See `YoungPadding.consumed`. All clients of a thread use one padding, since they share its heap. */
+/**
+ * Reports bytes that will soon be garbage, so that V8 frees them in a young collection; see
+ * `YoungPadding.consumed`. All clients of a thread use one padding, since they share its heap.
+ */
 export function reportConsumed(bytes: number, aliveBytes: number): void {
   shared ??= new YoungPadding();
   shared.consumed(bytes, aliveBytes);
