@@ -103,19 +103,25 @@ export const featureLevels = {
   /** The feature level that adds Pub/Sub's schemas and IAM policies in the catalog. */
   pubsubSchemas: 6,
   /**
-   * The feature level that adds revoked locks, early accepts and the places of dead letters in a queue's state,
-   * and the calls that use them.
+   * The feature level that adds three things to a queue's state, with the calls that use them: revoked locks,
+   * early accepts of jobs, and where dead letters are stored.
    */
   jobHandovers: 6,
   /** From this feature level on, a tiered manifest in the object store says where the catalog's manifest began. */
   manifestOrigins: 6,
-  /** From this feature level on, a queue's state reserves offsets, whose first deliveries wait for no write. */
+  /**
+   * From this feature level on, a queue stores ranges of offsets ahead of time, so that the first delivery of
+   * those jobs waits for no write.
+   */
   queueReservations: 6,
   /** The feature level that adds the default delivery limit in the declaration of an AMQP quorum queue. */
   quorumDeliveryLimits: 6,
   /** The feature level that adds priorities in the claims of a queue's AMQP consumers. */
   consumerPriorities: 6,
-  /** From this feature level on, a temporary queue's entry says whether its group is yet to start. */
+  /**
+   * From this feature level on, the stored entry of a gateway's temporary queue says whether its share group is
+   * yet to start.
+   */
   temporaryQueueStarts: 6,
   /** The feature level that adds a listing of only the locked jobs that no connection holds. */
   unheldJobs: 6,
@@ -244,7 +250,10 @@ export const featureLevels = {
   packedJobs: 8,
   /** The feature level that adds records that cancel a job, with the header `varve.job.cancel`. */
   cancelRecords: 8,
-  /** From this feature level on, the results, progress and logs of jobs are stored under keys that are used again. */
+  /**
+   * From this feature level on, the results, progress and logs of jobs are stored under record keys that later
+   * jobs reuse.
+   */
   noteSlots: 8,
   /** From this feature level on, a queue remembers the names of its deleted topics. */
   deletedQueueTopics: 8,
@@ -254,7 +263,10 @@ export const featureLevels = {
   tableLimits: 8,
   /** The feature level that adds the topic setting `restore.origins`. */
   restoreOrigins: 8,
-  /** From this feature level on, brokers exchange memory reports with all nodes, and not only with their successors. */
+  /**
+   * From this feature level on, brokers exchange reports of their memory use with all nodes, and not only with
+   * those that may take over their partitions.
+   */
   memoryRounds: 8,
   /** From this feature level on, a consumer group stores the name of its dead-letter topic. */
   groupDeadLetters: 8,

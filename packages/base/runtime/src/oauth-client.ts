@@ -31,7 +31,10 @@ const methods: readonly SecretMethod[] = ["basic", "form", "unencoded-basic"];
 const clientErrors = /"error"\s*:\s*"(?:invalid_client|unauthorized_client|invalid_request)"/;
 
 export class OAuthClient {
-  /** The method that was last sent and not rejected. So a caller whose time ran out continues with it. */
+  /**
+   * The way of sending the client's secret that was last tried and not rejected. The next request starts with it,
+   * even if the last caller's time ran out.
+   */
   #method: SecretMethod | undefined;
 
   /**

@@ -150,7 +150,7 @@ export class SilenceDetector {
     if (this.#silentMs !== undefined) void this.#probe();
   }
 
-  /** Call before discarding the detector, so that a pause that has just ended is recorded. */
+  /** Records the peer's pause, if one has just ended. Call it before discarding the detector. */
   close(): void {
     if (this.#isHeard) this.#endSilence();
   }

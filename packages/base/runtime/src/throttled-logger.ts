@@ -6,7 +6,7 @@ import type { LogFields, Logger } from "./logger.ts";
 export interface LogThrottle {
   /** The period within which repeated log lines are limited. A key's interval starts with its first line. */
   readonly intervalMs: number;
-  /** The most lines that each key may log in an interval. Default 1. */
+  /** The most lines that may be logged in an interval under one key, which groups similar lines. Default 1. */
   readonly linesMax?: number;
   /**
    * How many keys may log in an interval, which all keys then share. Set it if clients choose the keys: without it,

@@ -45,7 +45,7 @@ export interface ServerTls {
   readonly checkIdentity?: ((certificate: PeerCertificate) => string | undefined) | undefined;
   /** Also serves connections that do not start with a TLS handshake. */
   readonly allowPlaintext: boolean;
-  /** For the TCP port: a connection is accepted in plaintext, and its handshake waits for `startTls`. */
+  /** Whether a TCP listener accepts a connection in plaintext, and delays its TLS handshake until `startTls`. */
   readonly isUpgrade?: boolean | undefined;
   /** The current limit on handshakes in progress, at least 1. One more closes the oldest. Defaults to 1,000. */
   readonly pendingHandshakesMax?: (() => number) | undefined;

@@ -28,7 +28,7 @@ export interface LocalLayout {
   readonly gatewayPort?: number | "off" | undefined;
   /** The first port of each enabled protocol, or 0 for random ones. */
   readonly protocolPorts?: ProtocolPorts | undefined;
-  /** The setting `gateway.routes`. */
+  /** The `FILTER=TOPIC` rules that choose a topic for each message of the protocol gateways (`gateway.routes`). */
   readonly routes?: readonly string[] | undefined;
   /** Whether the cluster uses TLS and logins. Set by `varve up --secure`, and never cleared. */
   readonly isSecure?: true;

@@ -55,7 +55,10 @@ export interface LocalClusterOptions {
   readonly gatewayPort?: PortChoice | undefined;
   /** The protocol gateways to serve. If omitted, an existing cluster keeps its own. */
   readonly protocols?: ProtocolChoice | undefined;
-  /** The items of `gateway.routes`. If omitted, an existing cluster keeps its own. */
+  /**
+   * The rules that choose a topic for each message of the protocol gateways, as `FILTER=TOPIC` with an MQTT filter
+   * (the setting `gateway.routes`). If omitted, an existing cluster keeps its own.
+   */
   readonly routes?: readonly string[] | undefined;
   /** Turns on TLS and logins for a new or existing cluster. One that was secured stays so without this option. */
   readonly isSecure?: boolean;

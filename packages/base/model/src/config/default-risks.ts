@@ -24,7 +24,10 @@ const losses: Partial<Record<TopicDefaultKey, readonly [Comparison, string]>> = 
   "log.flush.interval.messages": [isHigher, "delays the fsync under durability=replicated"],
 };
 
-/** Changes that break what an application may rely on, although neither value is the safer one. */
+/**
+ * The changes of topic defaults that break what an application may rely on, although neither value is the safer
+ * one.
+ */
 const otherRisks: typeof losses = {
   "log.cleanup.policy": [(from, to) => addsPolicy(to, from), "stops a cleanup, so partitions can grow without limit"],
   "log.cleaner.max.compaction.lag.ms": [isHigher, "keeps overwritten and deleted values longer under compaction"],

@@ -22,7 +22,7 @@ export interface CountRules {
  */
 export function* evenCounts(rules: CountRules): Steps<boolean> {
   const { holdings, members } = rules;
-  /** The brokers whose count may still change. */
+  /** The brokers whose number of partitions the balancing may still change. */
   const open = new Set(members);
   /** For each broker, the brokers that could take none of its partitions. */
   const blocked = new Map(members.map((broker) => [broker, new Set<number>()]));

@@ -13,7 +13,7 @@ export interface SocketLimits {
   readonly onClosed?: (which: "idle" | "new") => void;
 }
 
-/** For each counted TCP socket, the idle sockets of its budget. */
+/** Maps each accepted TCP socket to the list of idle sockets of the `SocketBudget` that counts it. */
 const idleSocketsOf = new WeakMap<Socket, Map<Socket, Socket>>();
 
 export class SocketBudget {

@@ -30,10 +30,10 @@ export class SocketReader {
   #target: Uint8Array | undefined;
   /** The chunks that were read while paused. Until one arrives the socket is still read, so that a close is noticed. */
   readonly #waiting: Uint8Array[] = [];
-  /** Sets the buffer for the socket's next read. Undefined if the socket uses Node's ordinary reads. */
+  /** Sets the buffer for the socket's next read. Undefined if the socket is read through Node's "data" events. */
   #readInto: ((buffer: Uint8Array) => void) | undefined;
   #isPaused = false;
-  /** Whether the input has ended while chunks are still waiting, as can happen with TLS and with ordinary reads. */
+  /** Whether the input has ended while chunks still await delivery, as can happen with TLS and with "data" events. */
   #isEndWaiting = false;
 
   /**
@@ -77,7 +77,7 @@ export class SocketReader {
     if (this.#waiting.length > 0) process.nextTick(() => this.#deliverWaiting());
   }
 
-  /** Asks for `nextBuffer` again, so that a buffer that the receiver has dropped is not kept until the next read. */
+  /** Asks the receiver for a new read buffer, so that one that it has dropped is not kept until the next read. */
   renewBuffer(): void {
     if (this.#target === undefined) return;
     // Never during a read, after which Node would take a buffer of its own accord.

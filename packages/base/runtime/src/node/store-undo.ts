@@ -55,7 +55,10 @@ export async function forgetOpens(store: string): Promise<void> {
   await syncDirectory(store);
 }
 
-/** Whether an older release, which ignores the copy, has used the store since. A rewrite adds only empty logs. */
+/**
+ * Whether an older release, which ignores the undo copy, has used the LevelDB store since that copy was made. A
+ * rewrite adds only empty logs.
+ */
 async function wasUsedAfterCopy(store: string): Promise<boolean> {
   if (existsSync(join(store, "LOG.old"))) return true;
   const copied = await readdir(copyOf(store));

@@ -57,13 +57,13 @@ export const cachedReadBytesMax = 16_384;
 const protection = { none: 0, read: 1, readWrite: 3 };
 const mapShared = 0x01;
 const mapFixed = 0x10;
-/** MAP_PRIVATE, MAP_ANONYMOUS and MAP_NORESERVE. */
+/** The `mmap` flags for zero-filled memory without a file: MAP_PRIVATE, MAP_ANONYMOUS and MAP_NORESERVE. */
 const mapAnonymous = 0x4022;
 const mapFailed = 2n ** 64n - 1n;
-/** MSG_MORE and MSG_NOSIGNAL. */
+/** The `send` flags MSG_MORE (more bytes follow) and MSG_NOSIGNAL (no SIGPIPE). */
 const messageMore = 0xc000;
 const eagain = 11;
-/** RWF_NOWAIT. */
+/** The `preadv2` flag RWF_NOWAIT, with which a read does not wait for the disk. */
 const readNoWait = 8;
 
 /** Returns the reason why `loadSystemCalls` is certain to fail, or undefined if it may succeed. This loads nothing. */
