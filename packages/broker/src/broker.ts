@@ -324,7 +324,10 @@ export function createBroker(
   );
   metrics.gauge({ name: "varve_waiting_writes", help: "Produce requests awaiting a commit." }, () => deadlines.count);
 
-  /** Waits for the first image's logs, with a timeout so that one stuck log cannot block the rest. */
+  /**
+   * Waits until the logs that the first metadata image assigns to this broker are created. The wait has a timeout,
+   * so that one stuck log cannot block the rest.
+   */
   async function firstLogs(signal: AbortSignal): Promise<void> {
     try {
       await attempt(clock, firstLogsMsMax, signal, (within) => metadata.waitApplied(1, within));

@@ -52,7 +52,7 @@ type PartitionSet = Map<TopicId, Set<number>>;
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions;
   #dirty: PartitionSet = new Map();
-  /** Partitions waiting for the retry timer. */
+  /** The partitions whose log could not be created, reconfigured or removed, and that wait for the retry timer. */
   #failed: PartitionSet = new Map();
   /** The topics in which creating a log has failed. Their other partitions are skipped until the retry. */
   readonly #halted = new Set<TopicId>();

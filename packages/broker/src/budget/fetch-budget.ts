@@ -4,9 +4,9 @@
 
 import type { Clock, Timer } from "@varve/runtime";
 
-/** Bytes that all fetches may read per event loop turn. A larger fetch runs alone. */
+/** The most bytes that all fetches together may read in one event loop turn. A larger fetch runs alone. */
 export const turnBudgetBytes = 67_108_864;
-/** Bytes reserved by fetches that read from disk. A larger fetch runs alone. */
+/** The most bytes that fetches which read from disk may have reserved at once. A larger fetch runs alone. */
 export const diskBudgetBytes = 33_554_432;
 
 /** The deadline and abort signal that end a fetch's wait for memory. */
@@ -124,7 +124,7 @@ export class FetchBudget {
     });
   }
 
-  /** Charges bytes read beyond the reservation to this turn. */
+  /** Charges bytes that a fetch read beyond its reservation to the budget of this event loop turn. */
   exceed(bytes: number): void {
     this.#turns.exceed(bytes);
     this.#releaseAfterTurn(bytes);

@@ -6,8 +6,8 @@ import { type LocalFinding, sourceMsMax } from "../health-sources.ts";
 
 const namedHoldersMax = 3;
 /**
- * How many of the largest entries are kept and merged by name. An entity may hold memory in several places, as a
- * queue does at its leaders and its coordinator.
+ * How many of the largest users of a memory budget or limit are kept and merged by name. An entity may hold memory
+ * in several places, as a queue does at its leaders and its coordinator.
  */
 const mergedHoldersMax = 64;
 

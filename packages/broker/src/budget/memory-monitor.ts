@@ -55,7 +55,10 @@ export class MemoryMonitor {
   readonly budget: MemoryBudget;
   readonly loads: ShardLoads;
   readonly #options: MemoryMonitorOptions;
-  /** Whether this broker's latest memory reports named enough state to matter. One more report then withdraws them. */
+  /**
+   * Whether this broker's latest memory reports told its peers of enough state to affect their budgets. If that
+   * state shrinks, one more report is needed to withdraw the figures.
+   */
   #hasReported = false;
   /**
    * The number of assessments since the last exchange of memory reports with all nodes, and this node's figures

@@ -4,13 +4,13 @@ import { type MemoryOwner, type MemoryUse, totalUse } from "@varve/runtime";
 import { bytesOf, type Forecast, type NodeRole } from "./forecast.ts";
 
 /**
- * The fill ratio of the memory budget from which caches drop what they can load again. At 1, the largest kind of
- * state gets no new entities.
+ * The fill ratio of the memory budget from which caches drop what they can load again. From a ratio of 1, new
+ * entities (such as topics or queues) of the kind that uses the most memory are rejected.
  */
 export const sheddingRatio = 0.9;
 /**
- * The fill ratio of the memory budget from which no kind of state gets new entities. Without this bound, each
- * could grow until it is the largest.
+ * The fill ratio of the memory budget from which all new entities, such as topics or queues, are rejected. Without
+ * this bound, each kind of state could grow until it is the largest.
  */
 export const closedRatio = 1.05;
 /**

@@ -7,7 +7,10 @@ import { type Clock, type Holder, type MemoryGate, resourceHolder, type StateMem
 
 /** The estimated memory of a closed segment's entry in its log, with its path. */
 const segmentBytes = 768;
-/** A log may always have this many segments. They are part of the cost of its replica. */
+/**
+ * The number of segments that a log may have even when the memory budget is full. They are part of the cost of its
+ * replica.
+ */
 const freeSegmentsMax = 8;
 /** How long the count of all logs' segments is cached. */
 const countAgeMsMax = 1_000;

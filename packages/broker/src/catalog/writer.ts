@@ -66,7 +66,7 @@ export class CatalogWriter {
   ): Promise<CatalogWriteResult> {
     const { clock, membership, nodeId } = this.#context;
     const writer = { nodeId, slot, brokerEpoch: membership.epoch };
-    /** The sequence number of the first attempt whose outcome is unknown. */
+    /** The sequence number of the first attempt at this catalog write whose outcome is unknown. */
     let doubtfulSequence: number | undefined;
     try {
       return await retry(async () => {

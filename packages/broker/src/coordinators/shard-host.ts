@@ -46,7 +46,10 @@ export interface ShardSource<Shard> {
   load(log: CoordinatorLog, place: { readonly partition: number; readonly leaderEpoch: number }): Promise<Shard>;
 }
 
-/** Backoff before a failed load or reassignment is tried again. */
+/**
+ * The backoff before a failed load of a coordinator shard, or a failed reassignment of its partition, is tried
+ * again.
+ */
 const retryBackoffMs = 2_000;
 
 type Slot<Shard> =
@@ -264,7 +267,7 @@ export class ShardHost<Shard extends HostedShard> {
     return this.#slots.get(led.partition);
   }
 
-  /** Runs one shard from load to unload. */
+  /** Loads the coordinator shard of a partition that this broker leads, and keeps it until it is unloaded. */
   async #host(partition: Partition, leadership: Leadership): Promise<void> {
     const fields = { partition: partition.id.partition, leaderEpoch: leadership.leaderEpoch };
     const { entries, count, liveBytes } = this.#source;

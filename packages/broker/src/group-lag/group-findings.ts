@@ -25,9 +25,12 @@ type Describe = () => Pick<LocalFinding, "what" | "next">;
 export class GroupFindings {
   readonly #clock: Clock;
   readonly #stalls: StallTracker;
-  /** The findings of this pass by kind, with at most one per group and topic. */
+  /** The health findings of this check of the groups, by kind, with at most one per group and topic. */
   readonly #found = new Map(kinds.map((kind) => [kind, new Map<TopicPositions, Describe>()]));
-  /** The wall time of this pass. From then until `#dueMs`, the same offsets and bounds give the same findings. */
+  /**
+   * The wall time of this check of the groups. From then until `#dueMs`, the same offsets and log bounds give the
+   * same findings.
+   */
   readonly #startMs: number;
   #dueMs = Number.POSITIVE_INFINITY;
 
@@ -37,7 +40,7 @@ export class GroupFindings {
     this.#startMs = clock.wallMs();
   }
 
-  /** The findings of several passes, most urgent first. */
+  /** Merges the health findings of several checks of consumer groups, most urgent first. */
   static merge(passes: readonly GroupFindings[]): LocalFinding[] {
     return kinds.flatMap((kind) =>
       passes

@@ -27,7 +27,7 @@ export class LagSurvey {
   readonly #options: Pick<BoundsCacheOptions, "clock" | "image">;
   readonly #cache: BoundsCache;
   readonly #stalls: StallTracker;
-  /** The bounds of `partitions`, by topic and partition number. Null stands for unknown ones. */
+  /** The log start and end offsets of `partitions`, by topic and partition number. Null stands for unknown ones. */
   readonly #bounds = new Map<TopicId, (LogBounds | null)[]>();
   #lists: readonly GroupList[] = [];
   #topics: WeakSet<MetadataImage["topics"]> | undefined;

@@ -51,7 +51,7 @@ export class StallTracker {
     return this.#movedMs.has(groupId);
   }
 
-  /** Forgets the offsets that this pass has not tracked. */
+  /** Ends one check of all groups, and forgets the offsets that were not passed to `track` during it. */
   endPass(): void {
     this.#lastWaiting = this.#waiting;
     this.#waiting = new Map();

@@ -217,14 +217,20 @@ export class FetchAttempt {
     return batchesResult(source, read);
   }
 
-  /** Charges the excess of an oversized first batch, which is always returned whole. */
+  /**
+   * Charges bytes that were read to the fetch budget, as far as they exceed this fetch's reservation. An oversized
+   * first batch can exceed it, since it is always returned whole.
+   */
   #count(bytes: number): void {
     if (bytes <= this.#countedBytes) return;
     this.#context.fetchBudget.exceed(bytes - this.#countedBytes);
     this.#countedBytes = bytes;
   }
 
-  /** Whether the entry can be read now. Reserves disk budget if its data is not cached. */
+  /**
+   * Whether a partition of the fetch request can be read now. Reserves bytes in the disk budget if its data is not
+   * cached.
+   */
   #tryReserve(entry: FetchEntry, source: SourceLookup): boolean {
     const { fetchBudget } = this.#context;
     if (this.#hasDisk || this.#isAtLimit) return true;

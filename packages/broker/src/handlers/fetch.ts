@@ -72,7 +72,7 @@ function countFetched({ metrics }: BrokerContext, { entries }: FetchRequest, res
   }
 }
 
-/** Resolves when enough data may be available, on timeout, or on abort. */
+/** Holds a fetch until its partitions may have enough new data, the wait times out, or the fetch is aborted. */
 function waitForData(
   context: BrokerContext,
   request: FetchRequest,
@@ -124,7 +124,7 @@ function isAheadOfReaders(partition: Partition, isolation: Isolation | undefined
   return led.kind === "leader" && partition.log.logEnd > readableEnd(led.leadership, isolation);
 }
 
-/** A value that changes whenever local leadership does. */
+/** Returns a value that changes whenever this broker gains or loses the partition's leadership. */
 function roleOf(partition: Partition): number | Failure["code"] {
   if (partition.role === "follower") return "NOT_LEADER_OR_FOLLOWER";
   const led = partition.led(undefined);

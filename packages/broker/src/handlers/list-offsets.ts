@@ -84,7 +84,7 @@ async function listOne(
   }
 }
 
-/** Binary search for the highest timestamp that a lookup finds. */
+/** Finds the first record with a partition's highest timestamp, by a binary search over lookups by time. */
 async function byMaxTimestamp(
   lookUp: (timestampMs: number, from?: Offset) => Promise<Outcome<ListedOffset>>,
 ): Promise<Outcome<ListedOffset>> {

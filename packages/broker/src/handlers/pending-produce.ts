@@ -74,14 +74,17 @@ export class PendingProduce implements PendingRequest {
     this.settle(entry, { kind: "failed", failure });
   }
 
-  /** Marks all entries as submitted, which allows the response to complete. */
+  /** Notes that every batch of the produce request has been submitted, which allows the response to complete. */
   markSubmitted(): void {
     this.#isSubmitted = true;
     if (this.#remaining === 0) this.#resolve(this.#results as ProduceResult[]);
     else this.#context.deadlines.add(this);
   }
 
-  /** Registers a wait to cancel on timeout. A cancelled append never runs and releases its batch. */
+  /**
+   * Registers a wait for log capacity, which is cancelled if the produce request times out. A cancelled append
+   * never runs and releases its batch.
+   */
   waitsFor(wait: { cancel(): void }): void {
     this.#waits = appended(this.#waits, wait);
   }

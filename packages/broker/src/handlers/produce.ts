@@ -209,7 +209,10 @@ function write(
   }
 }
 
-/** Returns the entry's partition, or the reason to reject it. */
+/**
+ * Validates one partition's batch of a produce request. Returns the local partition, or the reason to reject the
+ * batch.
+ */
 function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Target {
   const target = findTarget(context, acks, entry);
   if ("code" in target) return target;

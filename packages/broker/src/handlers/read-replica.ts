@@ -105,7 +105,7 @@ export function withLeader(
   return brokerAddress(image.brokers.get(leader), listener) === undefined ? result : { ...result, leader };
 }
 
-/** The replicas that the metadata allows to serve this client, in replica order. */
+/** The followers from which the metadata allows this client to fetch, in replica order. */
 function followersFor(context: BrokerContext, client: ClientLocation, id: PartitionId): readonly NodeId[] {
   const { rack, isOldClient, listener } = client;
   const { metadata, membership, clock, settings } = context;

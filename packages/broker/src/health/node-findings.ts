@@ -56,14 +56,20 @@ export async function nodeFindings(
   });
 }
 
-/** Reports that this broker's disk is stalled, which needs no controller. A finding of `nodeFindings` replaces it. */
+/**
+ * Returns a health finding if this broker's disk is stalled. The broker detects that without the controller, whose
+ * finding about the same stall (see `nodeFindings`) replaces this one.
+ */
 export function stallFindings(nodeId: NodeId, stall: string | undefined): readonly LocalFinding[] {
   if (stall === undefined) return [];
   const { kind, state, advice } = texts.stall;
   return [{ kind, severity: "problem", what: `broker ${nodeId} ${state}: ${stall}`, next: advice, resources: [] }];
 }
 
-/** Tests an idle disk with a write, for health. If the write stays pending, it becomes a stall like any commit. */
+/**
+ * Makes a test write to this broker's disk if it is idle, and returns a health warning if the write takes longer
+ * than `probeMsMax`. A write that stays pending is later reported as a disk stall, as a hanging group commit is.
+ */
 export async function idleDiskFindings(
   { nodeId, clock, logs }: Pick<BrokerContext, "nodeId" | "clock" | "logs">,
   signal: AbortSignal,
