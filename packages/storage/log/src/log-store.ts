@@ -38,13 +38,13 @@ export interface LogStore {
   readonly identity: LogStoreIdentity;
   /** Whether the previous process shut down cleanly. */
   readonly startedClean: boolean;
-  /** Whether an unreported crash may have lost unsynced records. */
+  /** Whether a crash, of which the controller has not been told yet, may have lost records that were not synced. */
   readonly mayLackUnsynced: boolean;
   /** Logs that have gone missing and are not reported yet. Always empty without `hasPeers`. */
   readonly lostLogs: readonly PartitionId[];
   /** The data directory's recent starts (generations), oldest first, ending with this one. Empty without `hasPeers`. */
   readonly generations: readonly Generation[];
-  /** Clears `mayLackUnsynced` and `lostLogs` once the controller knows of them. */
+  /** Clears `mayLackUnsynced` and `lostLogs`. Call once the controller knows that this broker may have lost data. */
   markLossReported(): void;
   /** Whether the log is known to have missing or corrupt records. */
   isCorrupt(id: PartitionId): boolean;
@@ -69,15 +69,19 @@ export interface LogStore {
   takeBusy(): readonly PartitionLog[];
   get(id: PartitionId): PartitionLog | undefined;
   /**
-   * Creates an empty log. Durable when it resolves.
-   * @throws {ClusterError} if it exists.
+   * Creates an empty log, which is durable when the promise resolves. The promise rejects if the disk is too full
+   * for `writeClass`.
+   * @throws {ClusterError} TOPIC_ALREADY_EXISTS, synchronously, if the partition already has a log.
    */
   create(id: PartitionId, topicName: string, config: TopicConfig, writeClass?: WriteClass): Promise<PartitionLog>;
-  /** Deletes the log permanently. Its appends, reads and waiters fail with UNKNOWN_TOPIC_ID. */
+  /**
+   * Deletes a partition's log permanently. Its appends, reads and waiters fail with UNKNOWN_TOPIC_ID. The promise
+   * rejects with the same code if the partition has no log here.
+   */
   drop(id: PartitionId): Promise<void>;
   /**
-   * The first intact batches that overlap `range` in each quarantined copy of the log. They are not
-   * known to be committed. Skips what cannot be read.
+   * Reads the first intact batches that overlap `range` from each quarantined (set aside) copy of a partition's
+   * log. The batches are not known to be committed. Skips what cannot be read.
    */
   readQuarantined(id: PartitionId, range: OffsetRange): Promise<readonly Uint8Array[]>;
   /** The error for user writes while the disk is nearly full. It clears automatically. */
@@ -103,10 +107,11 @@ export interface LogStore {
   /** Sets the one listener for changes of `syncStall`. */
   onSyncStall(listener: () => void): void;
   /**
-   * Marks the data directory as format 2, which releases without compaction do not open. From
-   * then on, `create` leaves a new directory to the background sync.
-   * Idempotent; durable when it resolves. @throws {DiskError}
-   * @param featureLevel the cluster's level, which may allow further files until the store closes.
+   * Marks the data directory as format 2, which releases without compaction do not open. From then on, `create`
+   * leaves a new log's directory to the background sync. Idempotent; durable when it resolves.
+   * @param featureLevel the cluster's level. If it is high enough, the store may, until it closes, write the
+   * settled marker: a file that lets recovery skip the fsyncs of idle logs.
+   * @throws {DiskError}
    */
   raiseFormat(featureLevel?: number): Promise<void>;
   /** Syncs everything, writes the clean-shutdown marker and unlocks the directory. */

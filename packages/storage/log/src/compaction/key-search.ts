@@ -93,7 +93,10 @@ export class KeySearch {
     return { superseded: spill, endOffset: await spill.join(from, target, () => this.#log.check()) };
   }
 
-  /** Whether the reader's record is dirty, and replaces the earlier ones with its key. */
+  /**
+   * Whether the reader's current record is in the uncompacted part of the log, and replaces the earlier records
+   * with its key.
+   */
   #supersedes(dirtyFrom: number): boolean {
     return this.#reader.offset >= dirtyFrom && !isRedriven(this.#reader, this.#state.topicId);
   }

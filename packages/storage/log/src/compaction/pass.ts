@@ -29,9 +29,9 @@ export interface PassResources {
 export interface PassHost extends PassResources {
   highWatermark(): Offset;
   isOnline(): boolean;
-  /** Runs `work` while closing and deleting the log wait. */
+  /** Runs `work`, and makes any attempt to close or delete the log wait until it has finished. */
   pinned<Value>(work: () => Promise<Value>): Promise<Value>;
-  /** Runs `work` while truncation, retention, closing and deleting the log all wait. */
+  /** Runs `work`, and makes truncation, retention, closing and deleting of the log wait until it has finished. */
   exclusive(work: () => Promise<void>): Promise<void>;
   roll(): Promise<void>;
   /** Syncs the log and makes a recovery point at its end durable. Call it only within `exclusive`. */
@@ -128,7 +128,10 @@ class Pass {
     return limit < wanted ? due(limit) : wanted;
   }
 
-  /** Takes the segments below `target` out of the reach of journal redo and truncation. */
+  /**
+   * Makes sure that neither a replay of the journal nor a truncation can change the segments below `target`, so
+   * that compaction may rewrite them.
+   */
   async #seal(target: Offset, plannedGeneration: number): Promise<void> {
     const state = this.#state;
     const { cleaner } = state;

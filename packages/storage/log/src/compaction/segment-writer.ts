@@ -55,7 +55,10 @@ export class SegmentWriter {
     return this.#flush();
   }
 
-  /** Leaves `batch` out of the copy, and covers its offsets with an empty gap batch. */
+  /**
+   * Leaves `batch` out of the segment's compacted copy, and covers its offsets with a batch that has no records (a
+   * gap batch).
+   */
   remove(batch: Uint8Array): void {
     const leaderEpoch = leaderEpochOf(batch, 0);
     const lastOffset = lastOffsetOf(batch, 0);

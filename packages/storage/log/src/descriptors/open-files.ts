@@ -154,7 +154,7 @@ export class OpenFiles {
     return entry;
   }
 
-  /** Reinserts the entry to keep the map in LRU order. */
+  /** Marks a read handle as the most recently used, by moving it to the end of the map. */
   #touch(entry: Entry): void {
     this.#entries.delete(entry.path);
     this.#entries.set(entry.path, entry);
