@@ -84,7 +84,7 @@ export class Balancer {
     this.follow();
   }
 
-  /** Keeps a runner going for the stored plan. Call after each metadata commit. */
+  /** Makes sure that the balancing plan stored in the metadata is being run. Call after each metadata commit. */
   follow(): void {
     const image = this.#context.image();
     const plan = this.#isActive ? runningPlan(image) : undefined;

@@ -88,7 +88,7 @@ function settle(image: MetadataImage, plan: BalancePlan): { plan: BalancePlan; o
 }
 
 export interface Candidates {
-  /** The next queued moves. */
+  /** The balancing plan's next queued moves, which may start now if the limits allow. */
   readonly moves: readonly QueuedMove[];
   /** The number of replicas and bytes that all queued moves will copy. */
   readonly queued: { readonly moves: number; readonly bytes: number };
@@ -100,11 +100,14 @@ export interface Advance {
   readonly started: readonly QueuedMove[];
   /** The moves that were given up, because their partitions were deleted or reassigned by an operator. */
   readonly dropped: readonly RunningMove[];
-  /** Why other moves cannot start or finish. The texts name no topic, since the caller may not see all. */
+  /**
+   * Why the balancing plan's remaining moves cannot start or finish. The texts name no topic, since the caller may
+   * not see all.
+   */
   readonly obstacles: ReadonlySet<string>;
 }
 
-/** Accounts for finished moves, and starts as many candidates as the limits allow. */
+/** Advances a balancing plan: counts its finished moves, and starts as many queued ones as the limits allow. */
 export function advancePlan(image: MetadataImage, stored: BalancePlan, candidates: Candidates): Decision<Advance> {
   const { plan, overridden: dropped } = settle(image, stored);
   const spareBytes = new Map(candidates.spareBytes);

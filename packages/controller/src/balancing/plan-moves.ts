@@ -72,7 +72,7 @@ export function causeOf(message: string): string {
   return message.split(/[:;]/)[0]!;
 }
 
-/** The replicas after any reassignment in progress. */
+/** The replicas that a partition will have once any reassignment in progress has finished. */
 export function finalReplicas({ replicas, targetReplicas }: PartitionState): readonly NodeId[] {
   return targetReplicas.length === 0 ? replicas : targetReplicas;
 }
@@ -117,7 +117,7 @@ function* movesOf(
   return { moves, preview: { ...totalOf(moves), leaderChanges, brokers: loads, changes } };
 }
 
-/** The replicas that these moves copy, and their size. */
+/** Counts the replicas that the given moves copy, and adds up their size. */
 export function totalOf(moves: Iterable<RunningMove>): { readonly moves: number; readonly bytes: number } {
   const total = { moves: 0, bytes: 0 };
   for (const { added, bytes } of moves) {

@@ -89,7 +89,10 @@ export class PlanRunner {
     return Math.round(clock.monotonicMs() - Math.max(this.#lastProgressMs, lastVerifiedMs()));
   }
 
-  /** How many bytes a running move had copied at the last survey, at most its planned size. */
+  /**
+   * How many bytes a running move had copied when the brokers were last asked for their log sizes, at most its
+   * planned size.
+   */
   copiedBytes({ id, added, bytes }: RunningMove): number {
     return Math.min(this.#copied.get(partitionKey(id)) ?? 0, added.length * bytes);
   }
@@ -133,8 +136,8 @@ export class PlanRunner {
   }
 
   /**
-   * Computes the plan's remaining moves again.
-   * @returns an obstacle if that fails.
+   * Computes the balancing plan's remaining moves again.
+   * @returns the reason, as text for an operator, if that fails.
    */
   async #planAgain(plan: BalancePlan): Promise<string | undefined> {
     const { image, logger } = this.#context;
@@ -211,8 +214,8 @@ export class PlanRunner {
   }
 
   /**
-   * Elects the preferred leaders, and ends the plan.
-   * @returns an obstacle if the plan cannot end yet.
+   * Elects the preferred leaders, and ends the balancing plan.
+   * @returns the reason, as text for an operator, if the plan cannot end yet.
    */
   async #finish({ goal }: BalancePlan): Promise<string | undefined> {
     const { clock, preferredLeaders } = this.#context;

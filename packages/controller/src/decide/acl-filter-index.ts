@@ -5,7 +5,10 @@ import { type Acl, type AclFilter, aclResourceNameBytesMax } from "@varve/model"
 
 const equalFields = ["principal", "host", "permission", "operation", "resourceType"] as const;
 
-/** The filters that accept each value of one field, as a bit set: bit n stands for filter n. */
+/**
+ * An index over one field of a list of ACL filters. It maps each value to the filters that accept it, as a bit set
+ * in which bit n stands for filter n.
+ */
 class FieldIndex {
   #anyValue = 0n;
   readonly #byValue = new Map<string, bigint>();

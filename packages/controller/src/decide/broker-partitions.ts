@@ -15,7 +15,8 @@ import { changedPartition, type PartitionChange, rulesFor } from "./partition-ch
 const partitionsPerStep = 256;
 
 /**
- * Changes every partition with a replica on the broker, or on any of several.
+ * Works out the leader and ISR changes for every partition with a replica on the given broker or brokers, after
+ * their state has changed.
  * @param image already includes the broker's new state.
  */
 export function* changesOfBroker(

@@ -46,7 +46,7 @@ export interface CreateTopicsRequest {
 /** Kafka's zero UUID: the id of a topic that was only validated. */
 export const noTopicId: TopicId = toTopicId("AAAAAAAAAAAAAAAAAAAAAA");
 
-/** Names and counts used by earlier topics of the same request. */
+/** The topic names and counts that earlier topics of the same CreateTopics request have used up. */
 interface Taken {
   readonly names: Set<string>;
   /** The names of the request's earlier topics, by `unifiedName`, to detect names that collide. */
