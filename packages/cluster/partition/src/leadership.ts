@@ -288,8 +288,9 @@ export class Leadership {
   }
 
   /**
-   * Samples the log end, which followers must reach within `replica.lag.time.max.ms`, and announces
-   * any log start raised by retention. See `lagChecks`.
+   * Records the current log end, which followers must reach within `replica.lag.time.max.ms` to stay in the ISR.
+   * It removes no follower itself: `proposeIsr` does. It also tells followers if retention has raised the log
+   * start. Call it `lagChecks` times per `replica.lag.time.max.ms`.
    */
   checkLag(): void {
     if (this.#log.logStart !== this.#announcedLogStart) this.logStartRaised();

@@ -119,7 +119,10 @@ export class CatalogShard {
     return Array.from(tables, ([table, { size, bytes, limits }]) => ({ table, entries: size, bytes, limits }));
   }
 
-  /** The fullest entity's use of one of `catalogEntityLimitNames`, if its table is in this shard. */
+  /**
+   * Yields how much of a per-entity limit (see `catalogEntityLimitNames`) the entity closest to it uses, if the
+   * limit's table is in this shard.
+   */
   *entityUses(name: PerEntityLimitName): Iterable<LimitUse> {
     for (const { entityUses } of this.#replicated.state.tables.values())
       for (const [{ limit, max, holderOf }, amounts] of entityUses)

@@ -27,7 +27,10 @@ export class Sweeper {
     signal.addEventListener("abort", () => this.#timer?.cancel());
   }
 
-  /** Runs a step no later than `dueMs`, or once the current one has ended. */
+  /**
+   * Schedules a step of removing expired catalog entries for no later than `dueMs`, or for when the running step
+   * has ended.
+   */
   runBy(dueMs: number): void {
     if (dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;

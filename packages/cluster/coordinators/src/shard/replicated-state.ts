@@ -94,8 +94,8 @@ export class ReplicatedState<State, Record> {
   }
 
   /**
-   * Runs a decision at once, and writes its records. The response, or the decision's error, is held until they are
-   * committed.
+   * Runs `decide` on the coordinator's state at once, and applies and writes the records that it returns. Its
+   * response or error is held until the records are committed.
    */
   execute<Response>(decide: (state: State) => Decision<Record, Response>): Promise<Response> {
     try {
@@ -118,9 +118,11 @@ export class ReplicatedState<State, Record> {
   }
 
   /**
-   * Applies records and queues them for the log.
-   * @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or MESSAGE_TOO_LARGE; the
-   * state is then unchanged.
+   * Applies records to the coordinator's state, and queues them for its log.
+   * @param canSplit whether the records may be spread over several batches, so that a failover may keep only a
+   * prefix of them. Otherwise they must fit into one batch, and commit atomically.
+   * @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or MESSAGE_TOO_LARGE; the state is then
+   * unchanged.
    */
   accept(decided: readonly Record[], canSplit = false): void {
     this.signal.throwIfAborted();

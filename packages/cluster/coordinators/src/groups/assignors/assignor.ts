@@ -6,7 +6,10 @@ export interface AssignorMember {
   readonly memberId: string;
   readonly instanceId: string | undefined;
   readonly topics: ReadonlySet<TopicId>;
-  /** The member's previous target. May name topics that it no longer subscribes to. */
+  /**
+   * The partitions of the member's previous target assignment. They may be of topics that it no longer subscribes
+   * to.
+   */
   readonly previous: readonly PartitionId[];
 }
 

@@ -72,7 +72,7 @@ export class ClassicGroup {
   #joiningCount = 0;
   /** The cached time of the group's next timeout; undefined once a timeout may have come closer. */
   #deadlineMs: number | undefined;
-  /** When the wait for joins, or for syncs, began. */
+  /** When the current phase of the rebalance began: the wait for JoinGroup requests, or for SyncGroup requests. */
   #phaseStartMs: number;
   #isInitialDelay = false;
   #isDirty = false;
@@ -208,7 +208,7 @@ export class ClassicGroup {
     this.#completeJoinIfReady();
   }
 
-  /** Applies the timeouts that are due. */
+  /** Applies the group's session and rebalance timeouts that are due. */
   expire(): void {
     this.#deadlineMs = undefined;
     for (const member of this.members) {

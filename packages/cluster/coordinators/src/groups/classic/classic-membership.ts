@@ -102,7 +102,7 @@ export class ClassicMembership {
     return sizeBytes <= Math.min(classicGroupBytesMax, this.#options.freeBytes(0));
   }
 
-  /** Hosts a stored group that has members. */
+  /** Starts running a stored classic group that has members. */
   adopt(group: Group): void {
     this.#host(new ClassicGroup(group, this.#options));
   }

@@ -59,7 +59,7 @@ export function encodeAssignment(topics: readonly NamedTopicPartitions[]): Uint8
   return encodeVersion0(assignment, topics);
 }
 
-/** The number of partitions that only the second assignment has. */
+/** Counts the partitions that the encoded assignment `after` has and `before` lacks. */
 export function countGained(protocolType: string, before: Uint8Array, after: Uint8Array): number {
   const owned = new Map(
     decodeAssignment(protocolType, before).map(({ topicName, partitions }) => [topicName, new Set(partitions)]),

@@ -28,7 +28,7 @@ export function commitUnreadOffsets(
   return commitUnfenced(groupId, unread, context);
 }
 
-/** Decides the commit as for an empty group, so that no member's generation fences it. */
+/** Decides a mirror's offset commit as if the group had no members, so that no member's generation fences it. */
 export function commitUnfenced(
   groupId: string,
   offsets: readonly NamedOffset[],

@@ -189,8 +189,9 @@ export function dropFinished(block: Block): void {
 }
 
 /**
- * Finds the job at `offset` in a block's packed array, by binary search.
- * @returns the array index at which the job's fields start, or -1.
+ * Finds the row of the job at `offset` in a block's packed array, by binary search. It also finds a deleted job's
+ * row (state `finished`) that has not been dropped yet, so the caller must check the state.
+ * @returns the array index at which the row starts, or -1.
  */
 export function find({ entries, end }: Block, offset: number): number {
   const position = offset - blockOf(offset) * blockOffsets;
