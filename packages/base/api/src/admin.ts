@@ -35,8 +35,8 @@ export interface BrokerHealth extends BrokerDescription {
   /** Whether the broker is giving up its leaderships so that it can stop. */
   readonly isDraining: boolean;
   /**
-   * Why the broker leads no partition and holds no ISR seat that another broker could take. Absent
-   * unless it is demoted.
+   * Why the broker is demoted, which means that it leads no partition and is in no ISR where another broker could
+   * take its place. Absent unless it is demoted.
    */
   readonly demotedFor?: DemotionCause | undefined;
   /** The advertised `host:port` of each of the broker's Kafka listeners. */

@@ -21,7 +21,7 @@ export interface ExportedTopic {
   readonly stagedSince?: string | undefined;
 }
 
-/** All overrides of an exported topic. */
+/** Returns all settings that an exported topic overrides, including `mirror.staged.since`. */
 export function overridesOf({ config, stagedSince }: ExportedTopic): ReadonlyMap<string, string> {
   return stagedSince ? new Map(config).set("mirror.staged.since", stagedSince) : config;
 }
@@ -174,8 +174,8 @@ export interface BackupApi extends BackupReports, MetadataRestores {
    */
   holdCommits(holdId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
   /**
-   * Ends a hold that `holdCommits` began.
-   * @returns whether no broker can have decided a commit in the hold's partitions since `holdCommits` resolved.
+   * Lets the transaction coordinators commit again after `holdCommits`.
+   * @returns whether no broker can have decided a commit in the held partitions since `holdCommits` resolved.
    */
   releaseCommits(holdId: string, signal: AbortSignal): Promise<boolean>;
   /**

@@ -67,7 +67,7 @@ export interface BalanceStatus {
   readonly movesTotal: number;
   readonly bytesDone: number;
   readonly bytesTotal: number;
-  /** What holds moves back, as in "broker 3 is down". */
+  /** The reasons why the plan's moves cannot proceed, such as "broker 3 is down". */
   readonly obstacles: readonly string[];
   /** How long a running plan has made no progress under this controller. */
   readonly stalledMs: number;

@@ -26,7 +26,10 @@ export interface CatalogShardPage extends CatalogPage {
 /** Identifies one attempt at a write, so that the write is applied at most once. */
 export interface CatalogAttempt {
   readonly nodeId: NodeId;
-  /** The broker's slot in which the write runs. A broker runs one write at a time in each slot. */
+  /**
+   * The number of the slot in which the sending broker runs this write. A broker has several slots, and runs one
+   * catalog write at a time in each.
+   */
   readonly slot: number;
   readonly brokerEpoch: number;
   /** The attempt's number, which increases with each attempt of the broker. */
@@ -45,7 +48,7 @@ export interface CatalogWrite {
 export interface CatalogPoll extends CatalogSelection {
   /** The revision of the previous response. Undefined starts a watch and returns at once. */
   readonly after: number | undefined;
-  /** Whether to wait a few seconds if there are no updates. */
+  /** Whether the shard's leader may hold the poll for a few seconds if there are no updates. */
   readonly mayWait: boolean;
 }
 
