@@ -15,7 +15,10 @@ export const topicConfigEntriesMax = 100;
 
 // Produce
 
-/** Credit of a new stream. Fixed by the protocol (data.proto). */
+/**
+ * The bytes that may be sent on a new produce or fetch stream before any credit is granted. Fixed by the protocol
+ * (data.proto).
+ */
 export const initialCreditBytes = 65_536;
 /**
  * Maximum credit per stream, including its requests in flight. It must cover the bytes being fsynced and
@@ -72,7 +75,10 @@ export const heartbeatBytesInProcessMax = 67_108_864;
 /** Longer waits for jobs are clamped to this, which leaves time to respond within `unaryCallMsMax`. */
 export const acquireWaitMsMax = 30_000;
 
-/** Acknowledgements and holds in progress on one subscription; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
+/**
+ * The most acknowledgements and holds (requests that keep a worker's jobs locked) in progress on one job
+ * subscription; further ones fail with THROTTLING_QUOTA_EXCEEDED.
+ */
 export const subscriptionRequestsMax = 300;
 /** The most bytes of the acknowledgements and holds in progress on one job subscription. */
 export const subscriptionBytesMax = 12_582_912;
@@ -82,8 +88,9 @@ export const heldNumbersMax = 3_000_000;
 // Fair shares
 
 /**
- * The part of the limits on pending fetches and heartbeats that busy streams may fill. The rest is kept
- * for acquire calls, for the first fetch of a stream, and for heartbeat streams below the next two limits.
+ * The fraction of the limits on pending fetches and heartbeats that busy streams may fill. The rest is kept for
+ * acquire calls, for the first fetch of a stream, and for heartbeat streams below `quietStreamHeartbeatsMax` and
+ * `quietStreamHeartbeatBytesMax`.
  */
 export const busyStreamsShare = 0.75;
 export const quietStreamHeartbeatsMax = 64;
@@ -101,7 +108,10 @@ export const unaryCallMsMax = 60_000;
  * be logins or health calls, since a pooling proxy carries those of many clients.
  */
 export const sessionlessStreamsMax = 100;
-/** A user that is this far over a byte rate cannot even use credit or finish reads it already has. */
+/**
+ * The quota delay above which even a user's admitted requests wait: those within granted credit, and reads already
+ * begun.
+ */
 export const quotaDebtMsMax = 1_000;
 /** A throttled fetch without a rack gets an empty response this long past its wait, before the client would time out. */
 export const throttledFetchMsMax = 5_000;
@@ -188,10 +198,7 @@ export const fetchWindowBytesDefault = 16_777_216;
 
 // Between the nodes of a cluster
 
-/**
- * The largest message between nodes. A larger one ends its stream with RESOURCE_EXHAUSTED. The next four limits
- * keep messages below it.
- */
+/** The largest message between nodes. A larger one ends its stream with RESOURCE_EXHAUSTED. */
 export const peerMessageBytesMax = 16_777_216;
 /**
  * Batch bytes per replication entry and per wire message: the highest allowed max.message.bytes. A

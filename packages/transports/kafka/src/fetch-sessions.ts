@@ -206,8 +206,8 @@ export class FetchSessions {
   }
 
   /**
-   * Ends a request.
-   * @returns the session id for its response. 0 tells the client that the session is gone.
+   * Marks a fetch session as no longer busy, at the end of a request.
+   * @returns the session id for the response. 0 tells the client that the session is gone.
    */
   release(session: FetchSession): number {
     session.isBusy = false;

@@ -40,7 +40,7 @@ export class RequestReceiver {
     return this.#receiving;
   }
 
-  /** The request for which this connection has overdrawn the pool. */
+  /** The request that this connection is receiving beyond the memory pool's limit, if any. */
   get overdrawn(): Upload | undefined {
     return this.#overdrawn;
   }

@@ -141,7 +141,8 @@ export class ShareSessions {
   }
 
   /**
-   * A session whose locks have all expired, or else one of the user with the most sessions.
+   * Chooses the share session to evict: one whose locks have all expired, or else one of the user with the most
+   * sessions.
    * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED if none is idle and `user` has its fair share.
    */
   #evictableFor(user: string): Entry {

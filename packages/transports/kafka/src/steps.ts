@@ -4,11 +4,14 @@ import type { Steps } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import { elementsPerStep } from "./limits.ts";
 
-/** Counts the elements of one piece of work. */
+/** Counts the elements that a long task has handled, to tell it when to yield to the event loop. */
 export class StepCounter {
   #elements = 0;
 
-  /** Counts elements. @returns whether the step is over and the caller should yield. */
+  /**
+   * Counts handled elements.
+   * @returns whether enough were handled that the caller should yield to the event loop.
+   */
   isDue(elements = 1): boolean {
     this.#elements += elements;
     if (this.#elements < elementsPerStep) return false;
@@ -26,7 +29,7 @@ export class StepCounter {
   }
 }
 
-/** Runs one step per event loop turn. The first starts synchronously. */
+/** Runs a generator to its end, up to one `yield` per event loop turn. It starts synchronously. */
 export async function runInTurns<Result>(clock: Clock, work: Steps<Result>): Promise<Result> {
   for (let step = work.next(); ; step = work.next()) {
     if (step.done) return step.value;

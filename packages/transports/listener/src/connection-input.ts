@@ -19,7 +19,7 @@ export class ConnectionInput {
   frameBytesMax: number = unauthenticatedBytesMax;
   /** The least size of the incomplete frame, if the handler has reported one. */
   expectedBytes = 0;
-  /** Whether `receive` might get further than it did last time. */
+  /** Whether the handler's `receive` might take more of the waiting input than it did last time. */
   isNew = false;
   isWaitingForMemory = false;
   readonly #services: InputServices;

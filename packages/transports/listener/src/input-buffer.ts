@@ -4,7 +4,10 @@
 import { largeReadBytes, unpooledFrameBytesMax } from "./limits.ts";
 
 const empty = new Uint8Array(0);
-/** The largest ordinary read. Spare capacity of this size saves copying a large frame for its last read. */
+/**
+ * The most bytes of one socket read, unless the handler `prefersLargeReads`. A large frame's buffer gets this much
+ * spare capacity, so that its last read fits without another copy.
+ */
 const readBytesMax = 65_536;
 let sharedBuffer: Uint8Array | undefined;
 

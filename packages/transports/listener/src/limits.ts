@@ -7,7 +7,7 @@ export const unpooledFrameBytesMax = 65_536;
  * beyond it.
  */
 export const nodeInputBytesMax = 268_435_456;
-/** The part of the pool that incomplete frames may hold. Publishing them needs the rest. */
+/** The fraction of the request memory pool that incomplete frames may hold. Publishing them needs the rest. */
 export const framePoolShareMax = 0.5;
 /** A connection waits this long for memory. */
 export const memoryWaitMsMax = 30_000;

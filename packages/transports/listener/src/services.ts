@@ -64,10 +64,10 @@ export interface ConnectionFigures {
   sentBytes: number;
 }
 
-/** A connection as its parts see it. */
+/** What a connection's helper objects, such as its output queue, need from the connection. */
 export interface ConnectionOwner {
   readonly labels: ConnectionFigures;
-  /** Schedules a turn for the connection. */
+  /** Schedules the connection to handle its waiting input and deferred calls. */
   wake(): void;
   /** Closes the connection in a later turn, since one removed user may end thousands of sessions. */
   failSoon(reason: CloseReason): void;

@@ -68,7 +68,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   readonly #sessions = new Map<string, OpenSession<Services>>();
   #headers: HeaderCache | undefined;
   #implicit: Session<Services> | undefined;
-  /** The certificate's session, until it is used or another login replaces it. */
+  /** The session opened for the client's certificate, until it is used or another login replaces it. */
   #provisional: Session<Services> | undefined;
   #unauthenticatedSinceMs: number;
   /** A Unix time before which none of the connection's sessions or certificates expires. */

@@ -27,7 +27,7 @@ export class RateMeter {
     return Math.max(0, Math.ceil((this.#bucket.usedAt(nowMs, rate) / rate - burstSeconds) * 1_000));
   }
 
-  /** Whether a new meter would behave the same. */
+  /** Whether the meter can be dropped, because a new one would behave the same. */
   isIdle(nowMs: number): boolean {
     return this.#bucket.usedAt(nowMs, this.#lastRate) === 0;
   }

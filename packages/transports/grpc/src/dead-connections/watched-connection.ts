@@ -49,7 +49,7 @@ export class WatchedConnection implements MessageConnection {
     return false;
   }
 
-  /** Whether the connection was pinged for its own silence, and the ping has just missed its first tick. */
+  /** Whether the connection was pinged for its own silence exactly one check (`tickMs`) ago, and has not responded. */
   get isSlow(): boolean {
     return this.#quietMs >= this.#options.quietMs && this.pingAgeMs === tickMs;
   }

@@ -47,7 +47,7 @@ export class WatchedStream implements OutgoingStream, StreamEvents {
     this.#stream = connection.open(method, this, authorization);
   }
 
-  /** The output that can explain the server's silence. */
+  /** The written bytes that a slow link may still be carrying, and that the server may need before it responds. */
   get uploadBytes(): number {
     return Math.min(this.#backlogBytes, this.#awaitedBytes);
   }

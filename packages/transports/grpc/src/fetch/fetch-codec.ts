@@ -19,8 +19,8 @@ import { decodeResult, encodeResult, resultSize } from "./fetch-result-codec.ts"
 import { type Run, readRun, runsSize, runsTag, writeRuns } from "./runs.ts";
 
 /**
- * A client message: a credit grant, a valid request, or an invalid request whose entries all fail. With `runs`, the
- * entries lack those that the runs repeat.
+ * A decoded message of a fetch stream's client: a credit grant, a valid request, or an invalid request whose
+ * entries all fail. The entries lack those that `runs` repeat from the previous request.
  */
 export type DecodedFetch =
   | { readonly kind: "credit"; readonly creditBytes: number }

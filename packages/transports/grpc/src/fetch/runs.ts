@@ -61,7 +61,7 @@ export class RunPacker<Item> {
   }
 
   /**
-   * Finds the runs in the next list.
+   * Finds the stretches of a fetch message's list that repeat the previous list (runs).
    * @param entries the request, which names the partition of each item.
    * @param mayRepeat false if the receiver may not have kept the previous list.
    * @returns the runs, and the items outside them.
@@ -103,7 +103,7 @@ export class RunUnpacker<Item> {
   }
 
   /**
-   * Rebuilds a list from its runs and remaining items.
+   * Rebuilds a fetch message's full list from its references to the previous list (`runs`) and the other items.
    * @throws {ClusterError} INVALID_REQUEST if the runs do not fit the previous list or `rest`.
    */
   unpack(runs: readonly Run[], rest: readonly Item[]): Item[] {
@@ -143,7 +143,7 @@ export const runsTag = { usesRuns: 80, runs: 90 } as const;
 const runTag = { at: 8, from: 16, count: 24 } as const;
 
 /**
- * The encoded size of a message's runs.
+ * The encoded size of a fetch message's references to items of the previous message (runs).
  * @param runs undefined for a message without `uses_runs`.
  */
 export function runsSize(runs: readonly Run[] | undefined): number {
@@ -168,7 +168,10 @@ export function writeRuns(writer: WireWriter, runs: readonly Run[] | undefined):
   }
 }
 
-/** Appends the next run to `runs`. @throws {ClusterError} INVALID_REQUEST if there are too many. */
+/**
+ * Decodes one reference to items of the previous fetch message, and appends it to `runs`.
+ * @throws {ClusterError} INVALID_REQUEST if there are too many.
+ */
 export function readRun(reader: WireReader, runs: Run[]): void {
   if (runs.length === entriesMax) throw invalidRun(`follows ${entriesMax} others`);
   const outer = reader.enter();

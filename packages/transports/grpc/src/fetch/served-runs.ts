@@ -11,13 +11,13 @@ export class ServedRuns {
   readonly #shared: { runStreams: number };
   readonly #requests = new RunUnpacker(repeatableEntries);
   readonly #responses = new RunPacker(repeatableResults);
-  /** By correlation, the pending requests whose responses use runs. */
+  /** The entries of each pending request whose response may omit repeated results, by correlation id. */
   readonly #pending = new Map<number, readonly FetchEntry[]>();
   #isAdmitted = false;
 
   /**
-   * Creates the server's run state for one fetch stream.
-   * @param shared counts the process's streams that use runs.
+   * Creates the state with which a server's fetch stream omits items that repeat its previous message (runs).
+   * @param shared counts the process's streams that do so.
    */
   constructor(shared: { runStreams: number }) {
     this.#shared = shared;
@@ -40,7 +40,10 @@ export class ServedRuns {
     return { kind: "invalid", correlation, creditBytes, entries, failure: failure! };
   }
 
-  /** Replaces a response's repeated results with runs. Pass every response, in the order of sending. */
+  /**
+   * Replaces the results that repeat the previous response with references to it (runs). Pass every response, in
+   * the order of sending.
+   */
   pack(response: FetchResponse): FetchResponse {
     const { correlation, results } = response;
     const entries = this.#pending.get(correlation);
@@ -50,7 +53,10 @@ export class ServedRuns {
     return { correlation, results: rest, runs };
   }
 
-  /** Stops counting the stream among those that use runs. Call it once, when the stream ends. */
+  /**
+   * Frees this fetch stream's place among the limited number that may omit repeated entries and results. Call it
+   * once, when the stream ends.
+   */
   dispose(): void {
     if (this.#isAdmitted) this.#shared.runStreams -= 1;
   }

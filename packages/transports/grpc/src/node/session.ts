@@ -52,7 +52,7 @@ export interface Http2Stream {
 }
 
 export interface ServerStream extends Http2Stream {
-  /** See `IncomingStream.acceptsMappings`. */
+  /** Whether the stream can send memory-mapped file data. See `IncomingStream.acceptsMappings`. */
   readonly acceptsMappings: boolean;
   /** The input that a paused stream has queued. Absent if the stream passes it on regardless. */
   readonly queuedBytes?: number;

@@ -37,7 +37,10 @@ export class UnsentBytes {
     return !this.#isFull;
   }
 
-  /** The callback of every write. */
+  /**
+   * Counts the oldest message as sent, and calls `onWritable` once a full buffer is half empty. Pass it as the
+   * callback of every write.
+   */
   readonly sent = (): void => {
     this.#byteLength -= this.#lengths.shift() ?? 0;
     this.#waitsSinceMs = performance.now();

@@ -15,7 +15,10 @@ export function requestOf(operation: Operation, args: readonly unknown[]): Outgo
   return withBatches(operation.encodeRequest([{ ...request, batches: noBatches }]), operation.bulk, request.batches);
 }
 
-/** Decodes a request. One for batches may ask for mapped memory only if its stream can send that. */
+/**
+ * Decodes a request into the operation's arguments. A request for batches gets `mayMap: false` if its stream
+ * cannot send memory-mapped data.
+ */
 export function argumentsOf(operation: Operation, request: Uint8Array, stream: IncomingStream): readonly unknown[] {
   const args = operation.decodeRequest(request);
   return operation.bulk?.in === "response" && !stream.acceptsMappings ? [{ ...args[0], mayMap: false }] : args;

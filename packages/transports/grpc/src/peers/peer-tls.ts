@@ -13,12 +13,15 @@ import type {
   StreamStatus,
 } from "@varve/runtime";
 
-/** A repeated failure is logged once per interval. */
+/** The interval in which a repeated TLS failure is logged only once. */
 const repeatMs = 30_000;
 /** The most distinct TLS failures that are logged per interval. */
 const failuresMax = 100;
 
-/** Requires a certificate of a node of this cluster from every TLS caller. */
+/**
+ * Returns the cluster listener's TLS settings, which require every TLS caller to have the certificate of a node of
+ * this cluster.
+ */
 export function listenerTls(tls: ServerTls, clusterId: string): ServerTls {
   return {
     material: () => tls.material(),
@@ -32,7 +35,7 @@ export function listenerTls(tls: ServerTls, clusterId: string): ServerTls {
   };
 }
 
-/** Requires the certificate of `nodeId`, whatever its host name. */
+/** Returns the TLS settings for dialling a node. They require the certificate of `nodeId`, whatever its host name. */
 export function diallerTls(
   tls: Pick<ClientTls, "material" | "allowPlaintext">,
   nodeId: NodeId,

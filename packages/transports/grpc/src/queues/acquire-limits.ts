@@ -28,7 +28,8 @@ export class AcquireLimits {
   }
 
   /**
-   * Starts an acquire within the limits. Call `end` once it has settled.
+   * Starts acquiring jobs within the limit on pending fetches and the user's fetch quota. Call `end` once it has
+   * settled.
    * @param request has this object's `bytesMaxNow`.
    * @param isBusy whether its stream has other requests waiting.
    */

@@ -18,7 +18,7 @@ const tags = {
 const accept = { kind: "accept" } as const;
 
 /**
- * Decodes a plain acknowledge request quickly.
+ * Quickly decodes the usual acknowledge request, in which the stream's member only accepts jobs, without a report.
  * @returns undefined for any other, which needs the general decoder.
  * @throws {ClusterError} INVALID_REQUEST
  */

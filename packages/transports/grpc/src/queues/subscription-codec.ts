@@ -88,7 +88,10 @@ export function encodeHold(
   return writer.finish();
 }
 
-/** Writes everything before the content of a field. @param restSize of the fields after it. */
+/**
+ * Starts encoding a job subscription's request, up to the content of the field with `tag`.
+ * @param restSize the size of the fields after that one.
+ */
 function startRequest(
   correlation: number,
   terms: AcquireRequest | undefined,

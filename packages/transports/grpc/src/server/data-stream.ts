@@ -102,7 +102,7 @@ export abstract class DataStream implements ServedStream {
     }
   }
 
-  /** Whether only the client can make the stream do more. */
+  /** Whether the stream has nothing to do until its client sends more. */
   protected get isIdle(): boolean {
     return !this.isBusy;
   }

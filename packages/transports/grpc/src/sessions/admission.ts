@@ -14,7 +14,7 @@ import { errorStatus, failedStatus } from "../wire/status.ts";
 import { LoginStream } from "./login-stream.ts";
 import { PendingStream } from "./pending-stream.ts";
 
-/** The listener, as its connections see it. */
+/** What a connection needs from its gRPC listener to admit streams. */
 export interface AdmissionHost {
   readonly context: ServedContext;
   readonly counts: StreamCounts;

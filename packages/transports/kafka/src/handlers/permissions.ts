@@ -41,7 +41,7 @@ export function earlyDenial(
   return permissions.allows(operation, resource) ? undefined : permissions.check(operation, resource);
 }
 
-/** One bit per allowed operation (KIP-430). */
+/** Returns the operations that the client may perform on a resource, as one bit for each (KIP-430). */
 export function authorizedOperations({ permissions }: Access, resource: AclResource): number {
   if (resource.type === "cluster" && !permissions.allows("describe", resource)) return 0;
   const allowed = aclOperationsByType[resource.type].filter((operation) => permissions.allows(operation, resource));

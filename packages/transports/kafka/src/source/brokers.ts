@@ -46,7 +46,7 @@ export class SourceBrokers {
    * requests.
    */
   readonly #throttledUntilMs = new Map<string, number>();
-  /** The interruptions of running calls. */
+  /** The abort controllers of the calls in progress. */
   readonly #running = new Set<AbortController>();
   /** The number of failed calls, which selects the address that `callAny` tries first. */
   #failures = 0;

@@ -30,7 +30,10 @@ export interface HttpResponse {
 
 export interface HttpService {
   readonly bodyBytesMax: number;
-  /** Public DNS names under which a GET needs no login; see site-check.ts. */
+  /**
+   * The public DNS names that a GET without a login may have as its host. Other public names are rejected, against
+   * DNS rebinding.
+   */
   readonly allowedHosts?: readonly string[] | undefined;
   /**
    * Handles a request, and must settle in bounded time. If it throws, the error is logged and the client gets a

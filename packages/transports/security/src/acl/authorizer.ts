@@ -33,7 +33,7 @@ export interface Requester {
   readonly host: string;
 }
 
-/** The keys of a topic, as one client asks for them. */
+/** The operation, topic and client id for which access to record keys is decided. */
 export interface KeyScope {
   readonly operation: KeyOperation;
   readonly topic: string;

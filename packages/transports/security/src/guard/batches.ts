@@ -7,7 +7,7 @@ import type { Caller } from "../acl/caller.ts";
 type Failed = Extract<Outcome<never>, { readonly kind: "failed" }>;
 
 /**
- * Calls `run` synchronously with the allowed items, unless all are denied.
+ * Calls `run` synchronously with the items that pass the permission check, unless all are denied.
  * @returns one result per item, in order.
  */
 export function runAllowed<Item, Result>(

@@ -64,8 +64,8 @@ export function guardDeliveries(queues: Deliveries, caller: Caller, topics: Topi
   }
 
   /**
-   * Checks the permission for a hold on jobs. A hold makes no further request that could be denied, so it would
-   * outlast a revoked permission.
+   * Checks the permission for a hold, the request that keeps a worker's jobs locked. A hold makes no further
+   * request that could be denied, so it would outlast a revoked permission.
    */
   function checkHold({ onlyReturns, groupId, partitions }: HoldRequest): Failure | undefined {
     if (!onlyReturns)

@@ -18,9 +18,9 @@ export class ConnectionOutput {
   readonly frames: FrameWriter = new FrameWriter();
   /** The peer's SETTINGS_MAX_FRAME_SIZE. */
   payloadBytesMax: number = payloadBytesDefault;
-  /** What the peer's connection window allows. */
+  /** The bytes of data that the peer's connection window still allows this end to send. */
   creditBytes: number = initialWindowBytes;
-  /** Frames that the peer has asked for since the last write began. */
+  /** How many frames the peer has caused, such as acks, since the last write began. */
   replyCount = 0;
   readonly #writer: SocketWriter;
   #ready = new Set<FramedStream>();

@@ -26,8 +26,8 @@ import { ConnectionOutput } from "./output.ts";
 import type { FramedStream, StreamHost } from "./stream.ts";
 
 /**
- * The least rest of a frame that is read straight into its message. A shorter one is copied, since the same read
- * can then take the next frames too.
+ * The fewest outstanding bytes of a DATA frame for which the socket reads straight into the message's buffer.
+ * Fewer are copied, since the same read can then take the next frames too.
  */
 const directBytesMin = 32_768;
 const pingPayload = new Uint8Array(8);

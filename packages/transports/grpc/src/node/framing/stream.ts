@@ -9,11 +9,11 @@ import { frameFlags, frameTypes, int32Payload, ProtocolError } from "./frames.ts
 export interface StreamHost {
   /** The receive window of each stream. */
   readonly streamWindowBytes: number;
-  /** The stream may have output that it can send. */
+  /** Tells the session that the stream may have output to send. */
   wake(stream: FramedStream): void;
   /** Sends a frame ahead of all streams' unsent output. */
   sendControl(type: number, flags: number, streamId: number, payload: Uint8Array): void;
-  /** The stream's owner may have dropped the buffer that it had offered. */
+  /** Tells the session that the stream's owner may have dropped the buffer that it had offered for input. */
   inputDropped(stream: FramedStream): void;
   remove(stream: FramedStream): void;
 }
@@ -28,7 +28,7 @@ export class FramedStream implements ServerStream {
   readonly acceptsMappings = true;
   /** The HTTP/2 stream id. It is 0 while a client's stream waits for the server to allow another. */
   id = 0;
-  /** What the peer's window allows. A change of its settings can make it negative. */
+  /** The bytes that the peer's window for this stream still allows. A change of its settings can make it negative. */
   sendCreditBytes = 0;
   isClosed = false;
   /** The error code, if either end has reset the stream. */

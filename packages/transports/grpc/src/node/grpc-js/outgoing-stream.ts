@@ -29,7 +29,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
   readonly #options: GrpcOutgoingStreamOptions;
   readonly #unsent = new UnsentBytes(() => this.#notifyWritable());
   #state: "open" | "half-closed" | "cancelled" | "closed" = "open";
-  /** Whether each response came after the half-close. The server runs a unary call only once that has arrived. */
+  /** Whether the call looks unary: the client half-closed it before any response arrived. */
   #isUnary = false;
   #hasResponse = false;
   /** The final status, while messages that came before it are still to be delivered. */

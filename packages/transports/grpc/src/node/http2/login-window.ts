@@ -9,7 +9,10 @@ import { errorCodes, type Headers, initialWindowBytes, type ServerSession, type 
 
 /** The headers that Node or the stream keeps, except `authorization`. */
 const keptHeaders = [":path", ":authority", ":scheme", "host", "grpc-encoding"] as const;
-/** A rejected stream waits this long for the login, if its kept headers are this small. */
+/**
+ * The longest that the rejection of a stream waits for its connection's login. Only a stream whose kept headers
+ * are within `delayedHeaderBytesMax` waits.
+ */
 const rejectionDelayMsMax = 2_000;
 const delayedHeaderBytesMax = 256;
 

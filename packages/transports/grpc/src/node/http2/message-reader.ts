@@ -35,7 +35,7 @@ export interface MessageReaderOptions {
 const empty: Uint8Array = new Uint8Array(0);
 
 export class MessageReader {
-  /** The input so far, counted only before login. */
+  /** The bytes that the stream has received before its connection logged in. */
   unauthenticatedBytes = 0;
   readonly #stream: Pick<Http2Stream, "pause" | "resume">;
   readonly #options: MessageReaderOptions;

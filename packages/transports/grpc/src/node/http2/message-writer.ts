@@ -58,7 +58,10 @@ export class MessageWriter {
   }
 }
 
-/** @returns chunks with the same bytes, none empty, and a reference to each. */
+/**
+ * Returns a message's bytes as non-empty chunks that stay valid until the caller releases them. Parts that may
+ * change are copied, and the others are retained.
+ */
 function hold(parts: readonly Uint8Array[], isStable: boolean): readonly Uint8Array[] {
   const chunks: Uint8Array[] = [];
   let unstable: Uint8Array[] = [];

@@ -51,8 +51,8 @@ export function lastBatchOf(chunks: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * kafka-go panics on a run of empty batches. The last batch stays even if it is empty, because
- * clients continue after its offsets. Copies no bytes.
+ * Removes the empty record batches, since kafka-go panics on several in a row. The last batch stays even if it is
+ * empty, because clients continue after its offsets. Copies no bytes.
  */
 export function dropEmptyBatches(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
   const kept: Uint8Array[] = [];

@@ -158,9 +158,9 @@ function chunksOf(results: readonly FetchResult[]): Uint8Array[] {
 }
 
 /**
- * Compaction leaves empty batches in place of removed records. Clients that track their position by
- * record (kafkajs) would fetch those forever, so the read continues until it finds a record. If the
- * log ends in them, it waits like any read at the end, and then returns them for the other clients.
+ * Reads a fetch's partitions, and continues past the empty batches that compaction leaves until it finds a record.
+ * Clients that track their position by record (kafkajs) would fetch those forever. If the log ends in them, it
+ * waits like any read at the end, and then returns them for the other clients.
  */
 async function readPastEmptyBatches(
   first: FetchRequest,

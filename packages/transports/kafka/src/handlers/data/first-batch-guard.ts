@@ -38,7 +38,7 @@ export class FirstBatchGuard {
     return this.#rejectedMs.size > 0;
   }
 
-  /** Records the result of a first batch. */
+  /** Records whether the first batch that a producer sent to a partition was rejected. */
   settle(partition: string, batch: Uint8Array, result: ProduceResult): void {
     const key = keyOf(partition, batch);
     this.#rejectedMs.delete(key);

@@ -13,7 +13,7 @@ type Topics = Request<typeof Produce>["topicData"];
 
 const waitMsMax = 1_000;
 const pollMs = 10;
-/** After waiting in vain, as for a deleted topic, a connection does not wait again for this long. */
+/** How long a connection does not wait for unknown partitions again after waiting in vain, as for a deleted topic. */
 const backoffMs = 30_000;
 const nextWaitMs = new WeakMap<ConnectionAddresses, number>();
 

@@ -16,7 +16,10 @@ const unknownId: Failure = { code: "UNKNOWN_TOPIC_ID", message: "no topic has th
 const unknownPartition: Failure = { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the partition does not exist" };
 const repeated: Failure = { code: "INVALID_REQUEST", message: "the request names this partition twice" };
 
-/** Collects the entries of one call, and hands out its results in the order of `add`. */
+/**
+ * Collects a Kafka request's partitions into one call to the broker, and hands out its results in the order of
+ * `add`.
+ */
 export class PartitionCall<Entry extends { readonly id: PartitionId }> {
   readonly #context: RequestContext;
   readonly #operation: AclOperation;

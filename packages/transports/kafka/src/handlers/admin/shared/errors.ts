@@ -49,7 +49,10 @@ export function errorFields(outcome: Outcome<unknown>): ErrorFields {
   return { errorCode: errorNumber(replacements[code] ?? code), errorMessage: message.slice(0, messageLengthMax) };
 }
 
-/** `errorFields` for the items of one response, which share `errorTextLengthMax`. */
+/**
+ * Returns a function that maps each item's outcome to its error code and message. The messages of one response
+ * share `errorTextLengthMax`.
+ */
 export function itemErrors(): (outcome: Outcome<unknown>) => ErrorFields {
   let textLength = 0;
   return (outcome) => {
