@@ -27,11 +27,12 @@ export interface TopicCopy {
 }
 
 /**
- * What a copy does with each header that a queue acts on. The type makes a new header declare it.
- * - carried: it means the same in every topic, at any offset.
- * - translated: it names the topic id or counts offsets, so the copy changes the record or keeps it in its batch.
- * - positional: it acts on earlier records of its partition, so a copy that selects, divides or adds to those warns.
- * - with-mark: it counts only beside a redrive's mark that is in force, and is handled with that mark.
+ * Says how each header that a queue acts on is treated when its record is copied to another topic. The type forces
+ * a new header to be listed. A "carried" header means the same in every topic, at any offset. A "translated" one
+ * names the topic id or counts offsets, so the copy changes the record or keeps it in its batch. A "positional"
+ * one acts on earlier records of its partition, so a copy that selects, divides or adds to those warns. A
+ * "with-mark" one counts only beside the valid headers that reserve a redriven record for one queue, and is
+ * handled with those.
  */
 const headerRules: Readonly<Record<keyof typeof queueHeaders, "carried" | "translated" | "positional" | "with-mark">> =
   {

@@ -27,7 +27,7 @@ export function decompressRecords(
 }
 
 export class WindowedRecords {
-  /** How many bytes were decompressed since the last `rewind`. */
+  /** How many bytes of the batch's records were decompressed since the last `rewind`. */
   decompressedBytes = 0;
   readonly #openPieces: () => Iterable<Uint8Array>;
   #windows: Generator<Uint8Array, void> | undefined;

@@ -29,14 +29,14 @@ import { Random } from "./random.ts";
 import { type ScheduledEvent, Scheduler, type Turn } from "./scheduler.ts";
 import type { Trace } from "./trace.ts";
 
-/** The default event limit, which catches livelocks. */
+/** The default limit on the number of simulated events in a run, which catches livelocks. */
 const runEventsMax = 20_000_000;
 
 /** Background faults. The test itself injects crashes, partitions and full disks. */
 export interface WorldFaults {
   readonly disk: DiskFaults;
   readonly network: NetworkFaults;
-  /** A fraction: 0.1 is 10%. */
+  /** The most by which a machine's clock runs fast or slow, as a fraction: 0.1 is 10%. */
   readonly clockDriftMax: number;
   /** The largest initial wall-clock error, in either direction. */
   readonly clockOffsetMsMax: number;
@@ -126,7 +126,7 @@ export class World {
     this.#unsubscribe = options.unhandledRejections?.((reason) => this.#onUnhandledRejection(reason)) ?? (() => {});
   }
 
-  /** Stops listening for rejections. */
+  /** Stops listening for the process's unhandled promise rejections. */
   [Symbol.dispose](): void {
     this.#unsubscribe();
   }
@@ -178,7 +178,7 @@ export class World {
     return [...this.#nodes.values()];
   }
 
-  /** Shared by all nodes. */
+  /** The compression codecs and checksum that all simulated nodes share. */
   get compression(): Ports["compression"] {
     return this.#options.compression;
   }

@@ -1,8 +1,8 @@
 // Splits large admin requests, because a broker rejects one with more than 1,000 items.
 
 /**
- * Calls sequentially with up to `perCall` items each, and returns the outcomes in input order. If a
- * call throws, the earlier ones have still taken effect.
+ * Splits the items into chunks of up to `perCall`, makes one call per chunk in sequence, and returns the outcomes
+ * in input order. If a call throws, the earlier ones have still taken effect.
  */
 export async function inChunks<T, R>(
   items: readonly T[],

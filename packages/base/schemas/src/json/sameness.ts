@@ -19,7 +19,7 @@ interface Pair {
   readonly left: Shape;
   readonly right: Shape;
   isSame: boolean;
-  /** The pairs of subschemas that contain this pair, and so differ if it does. */
+  /** The pairs of subschemas that contain this pair. If this pair's two subschemas differ, so do theirs. */
   readonly parents: Pair[];
 }
 

@@ -7,7 +7,7 @@
 export type DeviceOperation = "sync" | "read";
 
 export class DiskDegradation {
-  /** Added to the latency of each fsync. */
+  /** The extra milliseconds that each fsync of the simulated disk takes. */
   syncDelayMs = 0;
   readonly #blocked = new Map<DeviceOperation, (() => void)[]>();
 

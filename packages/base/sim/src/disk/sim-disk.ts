@@ -123,7 +123,7 @@ export class SimDisk {
     this.#crashPoint = { ordinal, moment, death };
   }
 
-  /** The next sync (of `path`, when given) fails, once. */
+  /** Makes the next fsync fail, once. With `path`, only an fsync of that path counts. */
   failNextSync(path = ""): void {
     this.#failSyncOf = path;
   }

@@ -5,7 +5,7 @@ import type { Random } from "../random.ts";
 import { quiet, type Scheduler } from "../scheduler.ts";
 import type { NetworkFaults } from "./faults.ts";
 
-/** Loopback latency. */
+/** The simulated latency of a packet that a host sends to itself. */
 const localDelayMs = 0.02;
 
 /**

@@ -116,7 +116,7 @@ class Header {
     return new InputError(line, `${problem}; ${isAfterRecords ? rowHint : headerHint}`);
   }
 
-  /** Warns if a blank line follows a single-column header. Only that line shows that the header may be a title. */
+  /** Warns if a blank line follows a single-column CSV header, which suggests that the header is really a title. */
   warnOfGap(first: Row, warnings: Warnings): void {
     if (this.#names.length === 1 && this.#line !== undefined && first.line > this.#line + 1)
       warnings.add("titleHeader", this.#line);

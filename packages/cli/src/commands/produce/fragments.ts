@@ -15,7 +15,10 @@ export class Fragments {
     this.#byteLength += part.length;
   }
 
-  /** Returns the whole record and resets. A record within one chunk is not copied. */
+  /**
+   * Joins the collected pieces of an input record with its `last` piece, and starts a new record. A record within
+   * one chunk is not copied.
+   */
   finish(last: Buffer = Buffer.alloc(0)): Buffer {
     if (this.#byteLength === 0) return last;
     const whole = Buffer.concat([...this.#parts, last]);

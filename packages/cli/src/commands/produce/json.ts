@@ -104,8 +104,8 @@ function keyMember(json: string, keyColumn: string, line: number): Field {
 }
 
 /**
- * Whether the first release would have stored this JSON key differently. It parsed and printed keys that are
- * not strings, apart from long integers.
+ * Whether Varve's first release would have stored different bytes for this JSON key. That release parsed and
+ * printed again every key that is not a string, apart from long integers.
  */
 function wasNormalized(source: string | undefined, key: Field | undefined): boolean {
   return (

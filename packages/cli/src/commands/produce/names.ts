@@ -1,6 +1,9 @@
 // Finds the column or field that a flag names.
 
-/** The index of the last exact match, else of the only name that differs in case, padding or Unicode form, else -1. */
+/**
+ * Finds `wanted` in a list of names. Returns the index of the last exact match, or else of the only name that
+ * differs just in case, padding or Unicode form, or else -1.
+ */
 export function indexOfName(names: readonly string[], wanted: string): number {
   const exact = names.lastIndexOf(wanted);
   if (exact >= 0) return exact;

@@ -15,7 +15,10 @@ interface Result {
   readonly name: string;
   readonly topicId?: string;
   readonly deleted: boolean;
-  /** The pipeline that owns the topic. Only a plan has it; the SDK warns of a deletion. */
+  /**
+   * The stream pipeline that owns the topic. It is set only in a preview; in a real deletion the SDK gives the
+   * warning.
+   */
   readonly pipeline?: TopicDescription["pipeline"];
   readonly error?: { readonly code: string; readonly message: string };
 }

@@ -23,7 +23,7 @@ export class Traffic {
   sent = 0;
   acked = 0;
   received = 0;
-  /** Producing ends when `sent` reaches this. */
+  /** The number of records after which the benchmark stops producing. */
   sentMax: number = Number.POSITIVE_INFINITY;
   readonly latencies: LatencyHistogram = new LatencyHistogram();
   readonly #topic: string;

@@ -62,9 +62,15 @@ export class RelayStore {
   readonly tables: OutboxTables;
   readonly signal: AbortSignal;
   #revision: string;
-  /** The state row's revision that the latest change writes. It equals `#revision` once that change has returned. */
+  /**
+   * The revision that this relay's latest update writes to the outbox's state row. It equals `#revision` once that
+   * update has returned.
+   */
   #proposed: string;
-  /** The revisions of the state row that the latest read may see, since changes run concurrently with it. */
+  /**
+   * The revisions of the outbox's state row that the latest read of pending rows may see, since this relay's
+   * updates run concurrently with it.
+   */
   #readable: string[] | undefined;
   #batch: number;
 

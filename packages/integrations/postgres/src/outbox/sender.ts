@@ -46,8 +46,9 @@ export class Sender {
   readonly #term: Term;
   readonly #store: RelayStore;
   /**
-   * The topics that have rejected a row, with the size of their next batch. It is halved until that row is alone.
-   * These topics take turns with all others, so that many rejected rows delay only their own topic.
+   * The topics that have rejected an outbox row, each with the size of its next batch. That size is halved until
+   * the bad row is alone. These topics take turns with all others, so that many rejected rows delay only their own
+   * topic.
    */
   readonly #suspects = new Map<string, number>();
   /** The topics whose last send has failed. */

@@ -67,7 +67,10 @@ export async function takeOver(term: Term): Promise<RelayStore> {
   return store;
 }
 
-/** Whether the marker topic, which has the id `topicId`, still holds the last marker that the tables reflect. */
+/**
+ * Whether the outbox's marker topic, which lists the sent batches and has the id `topicId`, still holds the last
+ * entry that the database's tables reflect.
+ */
 export async function hasAnchor(
   { varve, markers, signal }: Term,
   { markerTopicId, markerOffset, markerEpoch }: RelayState,
