@@ -5,7 +5,10 @@ import { type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/r
 import type { RecordFilter } from "./filter.ts";
 
 export interface Directory extends Pick<Disk, "open" | "rename" | "syncDirectory" | "lock"> {
-  /** Hard links let a large checkpoint overwrite the file of an earlier one, which is faster. */
+  /**
+   * The operations on hard links, if the directory supports them. They let a large checkpoint overwrite the file
+   * of an earlier one, which is faster.
+   */
   readonly hardLinks?: {
     add(existing: string, name: string): Promise<void>;
     remove(name: string): Promise<void>;

@@ -21,7 +21,7 @@ export class MergeInput {
   /** The next record of `current`, if it has one left. */
   head: ConsumerRecord | undefined;
   current: BufferedSlice | undefined;
-  /** The fetch that follows `current`. */
+  /** The partition's next fetch of records, if it has arrived before the current one is used up. */
   prefetched: BufferedSlice | undefined;
   #rest: Iterator<ConsumerRecord> | undefined;
 

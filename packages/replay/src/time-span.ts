@@ -13,7 +13,10 @@ const lastOffsetsRead = 4;
  */
 const plausibleMsMax = 7 * 86_400_000;
 
-/** The oldest and newest timestamp at the ends of the partitions. Undefined if no record there has one, or can be read. */
+/**
+ * Returns the oldest and newest timestamp among the records at the ends of a replay's partition ranges. Undefined
+ * if no record there has one, or can be read.
+ */
 export async function timeSpanOf(
   context: Context,
   range: TopicRange,

@@ -69,8 +69,8 @@ export class PrefixCheck {
   }
 
   /**
-   * Whether this may have been a former primary's log, still to be compared with the source's, when its own
-   * promotion began and raised `mirror.promoted.epoch`.
+   * Whether this log may date from when this cluster was the primary, and may not have been compared with the
+   * source's, at the time that a failover back to this cluster began and raised `mirror.promoted.epoch`.
    */
   get wasReturning(): boolean {
     const { host, mirror } = this.#context;

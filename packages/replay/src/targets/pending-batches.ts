@@ -41,9 +41,10 @@ interface Destination {
 }
 
 /**
- * Sends what the target lacks of a checkpointed step. Stored batches are found by reading the target, which works even
- * after the leader has expired the producer id. The leader's sequence covers those that cannot be read.
- * @param queues the step's batches by partition. They are consumed.
+ * Sends the target topic whichever of a checkpoint's batches it lacks. Stored batches are found by reading the
+ * target, which works even after the leader has expired the producer id. The leader's sequence covers those that
+ * cannot be read.
+ * @param queues the checkpoint's batches by partition. They are consumed.
  */
 export async function completeStep(
   context: Context,
@@ -84,7 +85,10 @@ export async function canReadPending(context: Context, topic: string, state: Top
   }
 }
 
-/** For each partition that has some, the retained offsets after the replay's last acknowledged batch. */
+/**
+ * Returns the offset ranges of the target topic that follow the replay's last acknowledged batch and are still
+ * retained. Partitions without such offsets are left out.
+ */
 async function unconfirmedRanges(
   context: Context,
   topic: string,

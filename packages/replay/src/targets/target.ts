@@ -13,7 +13,7 @@ export interface Step<State = unknown> {
   /** What the target needs to finish writing these records in another process. It is stored as JSON. */
   readonly state: State;
   readonly chunks: readonly Uint8Array[];
-  /** The CRC-32C of each chunk, if the sink knows them. */
+  /** The CRC-32C of each buffer of these checkpointed records, if the sink knows them. */
   readonly checksums?: readonly number[];
 }
 
@@ -32,9 +32,10 @@ export interface Target<State = unknown> {
   /** Whether the topic or file that `saved` describes has been deleted. */
   isGone?(saved: Step<State>): Promise<boolean>;
   /**
-   * Checks that the target still has what was written before `step`.
-   * @returns the state with which to resume the step, and notes for the plan.
-   * @throws {ReplayError} "stale" if the target has lost some of it.
+   * Checks that the replay's target still has what was written before `step`, the checkpoint's last group of
+   * records.
+   * @returns the state with which to resume writing that group, and notes for the plan.
+   * @throws {ReplayError} "stale" if the target has lost some of the earlier records.
    */
   checkWritten?(step: Step<State>, isFinished: boolean): Promise<{ state: State; notes: readonly string[] }>;
   /** Checks the target without changing it. */
@@ -71,8 +72,8 @@ export interface Sink<State = unknown> {
   /** Whether the sink's buffer is full, so that `seal` must be called before the next `add`. */
   readonly isFull: boolean;
   /**
-   * Turns the buffered records into a step, which is checkpointed and then written. It may be called while the
-   * previous step is being written.
+   * Turns the buffered records into a `Step`: a group that is saved in a checkpoint and then written to the
+   * target. It may be called while the previous group is being written.
    */
   seal(): Step<State>;
   /** Writes a checkpointed group of records to the target. Once this has succeeded, its buffers may be reused. */

@@ -9,7 +9,7 @@ const leapsMax = 16;
 interface Doubt {
   /** Another clock that may be the true one, given as its wall time minus this node's monotonic time. */
   readonly originMs: number;
-  /** When the doubt ends, in monotonic time like every `nowMs` below. */
+  /** The monotonic time at which the node stops considering that this other clock may be the true one. */
   readonly untilMs: number;
 }
 
@@ -19,8 +19,9 @@ export class Doubts {
   #peers: Doubt | undefined;
 
   /**
-   * Records an unconfirmed jump of the clock. A jump back to the time from before an earlier one instead ends the
-   * doubts since then.
+   * Records a jump of the wall clock that no majority of nodes has confirmed, so that the earlier time may still
+   * be the true one. A jump back to the time from before an earlier jump instead cancels the jumps recorded since
+   * then.
    */
   noteLeap(fromOriginMs: number, toOriginMs: number, nowMs: number): void {
     const leaps = this.leaps(nowMs);

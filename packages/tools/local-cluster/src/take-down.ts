@@ -91,7 +91,7 @@ async function lockOnceStopped(directory: string, pid: number): Promise<DiskLock
 
 /**
  * Takes a directory's lock if its unidentified holder has exited meanwhile, and otherwise throws.
- * @param recordedPid may be that holder's.
+ * @param recordedPid a pid from the cluster's files, which may be that holder's.
  */
 async function lockOrFail(directory: string, recordedPid?: number): Promise<DiskLock> {
   const lock = await tryLockDirectory(directory);

@@ -4,7 +4,7 @@
 import type { HttpGateway, HttpGatewayOptions } from "@varve/gateway-http";
 
 export class HttpPort {
-  /** Resolves when the previous incarnation has released the port. */
+  /** Resolves when the test node's previous run has released the HTTP port. */
   closed: Promise<void> = Promise.resolve();
   #options: HttpGatewayOptions | undefined;
   #listener: HttpGateway | undefined;

@@ -26,7 +26,7 @@ export interface NodeOptions {
   readonly gateway: Gateway | undefined;
   readonly security: SecurityPorts;
   readonly protocols: ProtocolModules | undefined;
-  /** Adapts the clock of each incarnation. */
+  /** Wraps the clock that the node gets at each start. */
   readonly clockOf: (clock: Clock) => Clock;
   /** Called with an error that would crash a real process. */
   readonly failed: (error: unknown) => void;

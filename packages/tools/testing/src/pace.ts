@@ -10,7 +10,7 @@ import { realTimers } from "./real-timers.ts";
 const stepMsMax = 20;
 /** How far simulated time runs ahead of the real clock, so that a chain of short delays needs no real timers. */
 const leadMs = 1;
-/** How often an idle world reads the real clock. External calls are timed from the last reading. */
+/** How often an idle simulated cluster reads the real clock. External calls are timed from the last reading. */
 const pollMsMax = 10;
 
 export interface Pace {

@@ -134,7 +134,10 @@ export class BatchWriter {
     }
   }
 
-  /** @throws {Held} if the failed record at index `at` must not go to deadLetter yet. */
+  /**
+   * Pauses the partition if the failed record at index `at` must wait for the backoff between dead letters.
+   * @throws {Held} in that case.
+   */
   #holdDuringBackoff(at: number, cause: unknown): void {
     const partition = nameOf(this.#batch);
     const backoffMs = this.#context.pacer.runningBackoffMs(partition, performance.now());

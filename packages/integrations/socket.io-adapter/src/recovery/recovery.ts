@@ -68,7 +68,10 @@ export class Recovery {
   /** The recovered sessions whose sockets have yet to connect, by socket id. */
   readonly #restored = new Map<string, Restored>();
   readonly #lastHeardMs = new Map<string, number>();
-  /** The session and gap records that must reach the log: the latest for each key, until it is stored. */
+  /**
+   * The records about sessions and failed broadcasts that must still reach the log. The latest for each key is
+   * kept until it is stored.
+   */
   readonly #unstored = new Map<string, Outgoing>();
   readonly #failed = new Set<string>();
 

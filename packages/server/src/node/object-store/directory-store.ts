@@ -68,7 +68,10 @@ export class DirectoryStore implements ObjectStore {
   readonly #options: DirectoryStoreOptions;
   readonly #threads: Semaphore;
   #adopted: Promise<void> | undefined;
-  /** An object whose whole path this process has made durable, and the identity of its file. */
+  /**
+   * The key of an object whose parent directories this process has fsynced, and the identity of its file. While
+   * that file exists, those directories need no second fsync.
+   */
   #synced: { readonly key: string; readonly identity: string } | undefined;
   #sweptMs = Number.NEGATIVE_INFINITY;
 

@@ -129,7 +129,10 @@ export class RangeSocket {
     this.#close()?.reject(error);
   }
 
-  /** Closes the connection. @returns the unfinished download, whose slab is left to the garbage collector. */
+  /**
+   * Closes the connection.
+   * @returns the unfinished download, whose pooled buffer is left to the garbage collector.
+   */
   #close(): Download | undefined {
     const download = this.#download;
     this.#download = undefined;

@@ -9,7 +9,7 @@ export type ProcessExit =
 
 export type RestartDecision =
   | { readonly kind: "again"; readonly pauseMs: number }
-  /** An operator must first fix the problem in `why`. */
+  /** The node is not restarted, since an operator must first fix the problem in `why`. */
   | { readonly kind: "down"; readonly why: string };
 
 export const backoffMsMin = 200;
@@ -20,7 +20,10 @@ export const steadyMs = 60_000;
 export const diskFailuresMax = 3;
 export const diskFailuresWithinMs = 600_000;
 
-/** How `varve server` exits if it rejects its command line. A test of the CLI compares these rows with its own. */
+/**
+ * The exit codes of `varve server` for a command line that it rejects. A test of the CLI compares these rows with
+ * its own.
+ */
 export const commandExitCodes = {
   usage: { code: 2, about: "Invalid arguments, flags or environment variables; all problems are printed." },
   notFound: { code: 3, about: "The topic, group, node, file or other resource does not exist." },
