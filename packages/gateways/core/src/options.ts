@@ -21,7 +21,7 @@ export interface KnownTopic {
 export interface GatewayOptions {
   readonly ports: GatewayPorts;
   readonly nodeId: NodeId;
-  /** This node's address on the networks of `networkOf`. */
+  /** The address of this node's broker, to which the gateway's SDK clients connect first. */
   readonly bootstrap: string;
   /** A network on which every broker treats each connection as `principal`. */
   readonly networkOf: (principal: Principal) => MessageNetwork;
@@ -31,7 +31,10 @@ export interface GatewayOptions {
   readonly memory: StateMemory;
   readonly limits: LimitWatcher;
   readonly cluster: ClusterView;
-  /** The setting `gateway.routes`. */
+  /**
+   * The rules that send the subjects matching a filter to a topic other than their protocol's own, from the
+   * setting `gateway.routes`.
+   */
   readonly routes?: readonly string[] | undefined;
   /** The current permissions of a caller that is no longer connected. Call it for each use. */
   readonly permissionsOf: (principal: Principal) => Permissions;

@@ -7,7 +7,7 @@ import type { Track } from "./track.ts";
 export interface GrowingTopic {
   /** The end offsets that this node knows, by partition. Empty while the topic is not read. */
   ends(): readonly number[];
-  /** Starts a reader's track in an added partition, once it has read the older partitions. */
+  /** Starts delivering an added partition to a reader (`track`), once it has read the older partitions. */
   join(track: Track, partition: number): void;
 }
 
@@ -39,8 +39,8 @@ export class AddedPartitions {
   }
 
   /**
-   * Holds a track back from added partitions.
-   * @param first the first partition that is new to the track. It must not have joined those yet.
+   * Keeps a reader (`track`) out of added partitions until it has read the older ones.
+   * @param first the first partition that is new to the reader. It must not have joined those yet.
    */
   add(track: Track, first: number): void {
     const ends = this.#topic.ends();

@@ -48,7 +48,7 @@ const busHolder = "(subject bus)";
 const workPerClockCheck = 16;
 /** The backoff after a read has failed with an error that is not transient. */
 const readBackoffMs = 1_000;
-/** Transient failures of a scan's reads are logged from this many in a row. */
+/** How many catch-up reads in a row must fail with a transient error before that is logged. */
 const quietReadFailuresMax = 5;
 
 export class BusPartition implements Waiter {
@@ -78,7 +78,7 @@ export class BusPartition implements Waiter {
     this.resume();
   }
 
-  /** Resumes a parked track's deliveries from this partition, at the offset in `track.next`. */
+  /** Resumes a suspended reader's deliveries from this partition, at the offset in `track.next`. */
   join(track: Track): void {
     // Joining a scan in the middle of a record would miss that record.
     if (this.#isStepping) {
@@ -94,7 +94,7 @@ export class BusPartition implements Waiter {
     this.resume();
   }
 
-  /** Suspends a track's deliveries from this partition, and keeps its position in `track.next`. */
+  /** Suspends a reader's deliveries from this partition, and keeps its position in `track.next`. */
   park(track: Track): void {
     const scan = track.scans[this.#index];
     this.#joining.delete(track);
@@ -108,7 +108,10 @@ export class BusPartition implements Waiter {
     this.resume();
   }
 
-  /** Resolves once the live scan has passed the offset, or has ended. */
+  /**
+   * Resolves once the record at this offset was offered to the readers that keep up, or the partition has closed.
+   * Undefined if it already was.
+   */
   passed(offset: number): Promise<void> | undefined {
     if (offset < this.live.offset) return undefined;
     return new Promise((resolve) => this.#waiters.push({ offset, resolve }));
@@ -153,7 +156,10 @@ export class BusPartition implements Waiter {
     return offset >= this.live.offset;
   }
 
-  /** Offers records until the scan has to wait, has ended, or its time is up. */
+  /**
+   * Delivers records from a position in the log (`scan`) to the readers there, until it has to wait, has ended, or
+   * its time is up.
+   */
   #advance(scan: Scan, endMs: number): void {
     const isLive = scan === this.live;
     while (!this.#isClosed) {
@@ -168,7 +174,7 @@ export class BusPartition implements Waiter {
     }
   }
 
-  /** The offset at which a scan catches up with the next scan, and must merge with it. */
+  /** The offset at which a group of lagging readers (`scan`) catches up with the next group, and must merge with it. */
   #limitOf(scan: Scan): number {
     return scan === this.live ? Number.POSITIVE_INFINITY : this.#lagging.limitOf(scan);
   }
@@ -182,7 +188,10 @@ export class BusPartition implements Waiter {
     } else if (!scan.isReading) this.#read(scan);
   }
 
-  /** Requests a catch-up read for a scan. A read that keeps failing holds up only the tracks that need it. */
+  /**
+   * Requests a log read for a group of lagging readers (`scan`). A read that keeps failing holds up only the
+   * readers that need it.
+   */
   #read(scan: Scan): void {
     const { feed } = this.#source;
     const { offset, members } = scan;
@@ -267,7 +276,7 @@ export class BusPartition implements Waiter {
     else this.#host.delivered(protocol, delivered);
   }
 
-  /** Groups the entries that want the offset by track, in `Track.matches`. */
+  /** Groups the subscriptions that want the offset by reader, in `Track.matches`. */
   #tracksOf(scan: Scan, entries: readonly TrackEntry[], offset: number): readonly Track[] {
     const partition = this.#index;
     const tracks: Track[] = [];

@@ -44,7 +44,7 @@ export class BusReader<Value> implements TrackOwner {
     this.#quota = caller.session.quotasOf(caller.clientId).fetchQuota;
   }
 
-  /** The audited denial, if the caller may read no subject that the filter matches. */
+  /** Returns and audits a denial if the caller may read no subject that the filter matches. */
   check(filter: SubjectFilter): Failure | undefined {
     const { protocol, session, clientId } = this.caller;
     const { permissions } = session;

@@ -116,7 +116,7 @@ export class BusTopic {
     if (!this.#unplaced.delete(track)) for (const partition of this.#partitions) partition.park(track);
   }
 
-  /** Resumes a reader's deliveries in each partition where its track is parked. */
+  /** Resumes a reader's deliveries in each partition where they are suspended. */
   resume(track: Track): void {
     if (track.next.length === 0) return;
     const isParked = track.isResuming && this.#partitions.some((_, at) => track.isParked(at));
@@ -124,7 +124,7 @@ export class BusTopic {
     else this.#join(track);
   }
 
-  /** The number of offsets between a track's positions and the end offsets that this node knows. */
+  /** The number of offsets between a reader's positions in this topic and the end offsets that this node knows. */
   lagOf(track: Track): number {
     const partitions = this.#lease?.feed.partitions ?? [];
     return track.next.reduce((sum, _, at) => sum + Math.max(0, (partitions[at]?.end ?? 0) - track.position(at)), 0);
@@ -147,7 +147,7 @@ export class BusTopic {
     return this.#partitions[partition]?.passed(offset);
   }
 
-  /** Opens the feed, replaces one that has ended, and follows new partitions. */
+  /** Starts reading the topic, restarts a read that has ended, and follows new partitions. */
   refresh(): void {
     const feed = this.#lease?.feed;
     if (feed === undefined) this.#open();
@@ -165,7 +165,10 @@ export class BusTopic {
     for (const [at, partition] of this.#partitions.entries()) if (track.isParked(at)) partition.join(track);
   }
 
-  /** Closes the feed and parks all tracks. The next feed resumes them all, even those that waited in `#resuming`. */
+  /**
+   * Stops reading the topic, and suspends all readers. The next read resumes them all, even those that waited in
+   * `#resuming`.
+   */
   #release(): void {
     this.#resuming.close();
     for (const partition of this.#partitions) {
@@ -187,7 +190,7 @@ export class BusTopic {
     this.#open();
   }
 
-  /** Makes one attempt to open the feed. Waiting callers and the bus's timer make the next. */
+  /** Makes one attempt to start reading the topic. Waiting callers and the bus's timer make the next. */
   #open(): void {
     if (this.#closing.signal.aborted) return;
     this.#opening ??= this.#lookUpFeed().finally(() => {
@@ -259,8 +262,8 @@ export class BusTopic {
   }
 
   /**
-   * Starts a new track at the live position. The records since the lookup of `start` may be skipped, because they
-   * were concurrent with the subscribe request.
+   * Starts a new reader at the position of the readers that keep up. The records since the lookup of `start` may
+   * be skipped, because they were concurrent with the subscribe request.
    */
   #placeAtHead(track: Track, { start }: TrackEntry): void {
     track.next = this.#partitions.map(({ live }, at) => Math.max(live.offset, offsetIn(start, this.#topicId!, at)));
@@ -295,7 +298,7 @@ export class BusTopic {
   }
 
   /**
-   * Limits a track's positions to the log ends. After an unclean election a stored position may lie beyond the
+   * Limits a reader's positions to the log ends. After an unclean election a stored position may lie beyond the
    * log, and would hide new records.
    */
   #clamp(track: Track, ends: readonly number[]): void {
@@ -307,7 +310,7 @@ export class BusTopic {
   }
 }
 
-/** Whether the track's position, or the start of one of its subscriptions, is after the end of a log. */
+/** Whether a reader's position, or the start of one of its subscriptions, is after the end of a log. */
 function isBeyond({ next, entries }: Track, topicId: TopicId, ends: readonly number[]): boolean {
   const starts = [...new Set([...entries].map(({ start }) => start))];
   return ends.some((end, at) => next[at]! > end || starts.some((start) => offsetIn(start, topicId, at) > end));

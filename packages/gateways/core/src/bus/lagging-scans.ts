@@ -34,8 +34,8 @@ export class LaggingScans {
   }
 
   /**
-   * Adds a track to the scan at `offset`, which is created if needed.
-   * @param offset before that of the live scan.
+   * Adds a lagging reader to the catch-up scan at `offset`, which is created if needed.
+   * @param offset before that of the readers that keep up.
    */
   join(track: Track, offset: number): void {
     const scans = this.#ascending;
@@ -74,13 +74,13 @@ export class LaggingScans {
     if (scan.members.size > 0) this.needsTurn(scan);
   }
 
-  /** The offset at which a scan catches up with the next scan. */
+  /** The offset at which a group of lagging readers (`scan`) catches up with the next group. */
   limitOf(scan: Scan): number {
     return (this.#ascending[this.#indexOf(scan) + 1] ?? this.#live).offset;
   }
 
   /**
-   * Merges the scan with the one that it has reached, or drops it if it has no members.
+   * Merges a group of lagging readers (`scan`) with the group that it has reached, or drops it if it is empty.
    * @returns whether it has ended.
    */
   retire(scan: Scan): boolean {

@@ -40,7 +40,7 @@ export class ResumeBatches {
   }
 
   /**
-   * Schedules a track's catch-up: calls `join` now, or when the next pass starts.
+   * Schedules a restored session's catch-up: calls `join` now, or when the next shared pass over the log starts.
    * @param lag in offsets.
    */
   add(track: Track, lag: number): void {

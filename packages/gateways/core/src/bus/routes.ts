@@ -17,7 +17,7 @@ export class Routes {
 
   /**
    * Parses the rules that route subjects to topics.
-   * @param routes the setting `gateway.routes`.
+   * @param routes each maps a subject filter to a topic, as in the setting `gateway.routes`.
    * @throws {ClusterError} INVALID_CONFIG
    */
   constructor(routes: readonly string[]) {

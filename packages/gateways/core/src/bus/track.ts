@@ -61,7 +61,10 @@ export class Track {
    * position.
    */
   next: number[] = [];
-  /** The scan that serves this track in each partition. Undefined while the track is parked there, at `next`. */
+  /**
+   * For each partition, the cursor (scan) that delivers records to this reader. Undefined while deliveries there
+   * are suspended, at `next`.
+   */
   scans: (Scan | undefined)[] = [];
   /** How many partitions the reader may read. It stays out of added partitions until it has read the earlier ones. */
   openPartitions: number = Number.POSITIVE_INFINITY;
@@ -69,7 +72,7 @@ export class Track {
   readonly matches: unknown[] = [];
   /** The size of the track's filters: the sum of their levels, plus one per filter. */
   levels = 0;
-  /** Whether the track continues a stored session, and has had no message yet. */
+  /** Whether the reader continues a stored session, and has had no message from this topic yet. */
   isResuming: boolean;
   #trie: SubjectTrie<TrackEntry> | undefined;
 
@@ -111,7 +114,7 @@ export class Track {
     return first;
   }
 
-  /** Whether the track is suspended in a partition: it may read the partition, but no scan serves it there. */
+  /** Whether the reader's deliveries from a partition are suspended, although it may read that partition. */
   isParked(partition: number): boolean {
     return partition < this.openPartitions && this.scans[partition] === undefined;
   }
@@ -129,14 +132,14 @@ export function offsetIn(cursor: BusCursor | undefined, topicId: TopicId, partit
 }
 
 /**
- * The most filter levels that are copied into a scan's index when a track joins. A larger track is matched in its
- * own trie at first.
+ * The most filter levels that are copied into a catch-up scan's subscription index when a reader joins it. A
+ * reader with more is matched in its own trie at first.
  */
 const copiedLevelsMax = 64;
-/** The most tracks whose filters are copied into a scan's index after one record. */
+/** The most readers whose filters are copied into a catch-up scan's subscription index after one record. */
 const copiesPerRecordMax = 16;
 
-/** One protocol's part of a `Matcher`. */
+/** The index of one protocol's subscriptions, within a `Matcher`. */
 export class ProtocolMatcher {
   readonly trie: SubjectTrie<TrackEntry>;
   /**
@@ -170,7 +173,7 @@ export class Matcher {
   /** The subscription index of each protocol that has a subscription. */
   readonly protocols: Map<ProtocolName, ProtocolMatcher> = new Map();
 
-  /** Adds all the track's subscriptions. Call `add` and `remove` for later changes. */
+  /** Adds all of a reader's subscriptions in the topic to this index. Call `add` and `remove` for later changes. */
   enter(track: Track): void {
     const part = this.#partOf(track);
     if (track.levels > copiedLevelsMax) part.guests = (part.guests ?? new Map()).set(track, track.levels);

@@ -16,7 +16,10 @@ export interface SequenceOwner<Message> {
    * subscribers have it.
    */
   published(message: Message, failure: PublishFailure | undefined): void;
-  /** A further wait for replies that were queued behind publishes. It must not reject. */
+  /**
+   * Returns a promise to await before sending the replies that were queued behind publishes, if any wait is
+   * needed. It must not reject.
+   */
   beforeReplies?(): Promise<void> | undefined;
 }
 

@@ -63,7 +63,7 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
     this.#account.release(subscription.bytes);
   }
 
-  /** The audited denial, if the caller may read no subject that the filter matches. */
+  /** Returns and audits a denial if the caller may read no subject that the filter matches. */
   check(filter: SubjectFilter): Failure | undefined {
     return this.#reader.check(filter);
   }

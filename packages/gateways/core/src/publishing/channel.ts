@@ -71,7 +71,10 @@ export class Channel implements PublishChannel, MessageOwner {
   #resumeBytes = 0;
   /** The messages that wait for the caller's produce quota. Set only while the caller is over it. */
   #throttled: PendingMessage[] | undefined;
-  /** The earliest failure that a later message must not overtake, until all have been reported. */
+  /**
+   * The earliest failed message of this connection. Later messages fail too, so that none overtakes it, until all
+   * results have been reported.
+   */
   #blocker: { readonly sequence: number; readonly failure: PublishFailure } | undefined;
   /** The last message's topic and its holder in the memory pool, cached to save building the name. */
   #topic = "";

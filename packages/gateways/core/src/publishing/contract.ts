@@ -29,7 +29,7 @@ export type Published = (failure: PublishFailure | undefined, position: RecordPo
 /** A topic to which `PublishChannel.write` sends records directly. Get one from `Publisher.destination`. */
 export interface Destination {
   readonly name: string;
-  /** A broker's message while it rejects this topic's records because its disk is full. */
+  /** The broker's error message while it rejects this topic's records because its disk is full; otherwise undefined. */
   readonly fullDiskCause: string | undefined;
 }
 

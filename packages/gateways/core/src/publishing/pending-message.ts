@@ -26,7 +26,7 @@ export interface MessageOwner {
   failed(message: PendingMessage, failure: PublishFailure, isOwnFault: boolean): void;
 }
 
-/** A message's topic, as its channel sees it. */
+/** What a connection needs from the writer of a message's topic. */
 export interface MessageWriter {
   readonly name: string;
   /**

@@ -57,7 +57,7 @@ export class TopicWriter implements LaneHost {
     this.isDirect = host.isDirect ?? false;
   }
 
-  /** A broker's message while it rejects this topic's records because its disk is full. */
+  /** The broker's error message while it rejects this topic's records because its disk is full; otherwise undefined. */
   get fullDiskCause(): string | undefined {
     return this.#lanes.map((lane) => lane.retryCause).find((cause) => cause?.details?.reason === "disk-full")?.message;
   }

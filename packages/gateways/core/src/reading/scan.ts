@@ -36,7 +36,7 @@ export interface Span {
 /** The memory that a record object takes in addition to its bytes. */
 const recordOverheadBytes = 64;
 const fetchBytesMax = 1_048_576;
-/** A batch gets this long even if it arrives after the scan's time is up, as it does under a quota. */
+/** How long a scan may spend on a batch that arrives after the scan's time is up, as it does under a quota. */
 const lateBatchMs = 250;
 
 export function sizeOf({ key, value, headers, decoded }: ReadRecord): number {
@@ -85,8 +85,8 @@ export class Scanner {
   }
 
   /**
-   * Advances the spans until each has ended or the budget is spent.
-   * @param progress is called after a span has advanced.
+   * Reads the given offset ranges (`spans`) until each has ended, or the scan's budget of bytes and time is spent.
+   * @param progress is called after a range has advanced.
    */
   async scan(spans: readonly Span[], progress: (span: Span) => void, signal: AbortSignal): Promise<void> {
     const open = new Map(spans.filter(({ next, end }) => next < end).map((span) => [span.partition, span]));
@@ -120,7 +120,7 @@ export class Scanner {
   }
 
   /**
-   * Passes fetched records through the filter to a span.
+   * Passes the fetched records that match the filter to `span.found`.
    * @returns false if it stopped early.
    */
   async #visit(

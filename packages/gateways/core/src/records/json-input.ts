@@ -30,7 +30,7 @@ export interface JsonInputOptions {
 const nullStart = "n".charCodeAt(0);
 const plainHint = "with input=json-value, any JSON is stored whole";
 const droppedFieldWarning = `topic and offset are not stored, and the record does not look like an export; ${plainHint}`;
-/** The clock is read once per this many bytes. */
+/** How many bytes are parsed between two checks of the clock. */
 const sliceBytes = 65_536;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 

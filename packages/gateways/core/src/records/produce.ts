@@ -34,7 +34,7 @@ export interface ProduceOptions {
   readonly after?: Submission | undefined;
 }
 
-/** The clock is read once per this many records. */
+/** How many records are handled between two checks of the clock. */
 const sliceRecords = 256;
 
 /**

@@ -39,9 +39,9 @@ interface Writer {
   readonly windows: WriteWindows;
 }
 
-/** The clock is read once per this many records. */
+/** How many records are sent between two checks of the clock. */
 const sliceRecords = 256;
-/** The quota is checked once per this many bytes. */
+/** How many bytes are sent between two checks of the quota. */
 const sliceBytes = 65_536;
 /**
  * The buffer size of the shared producer. It exceeds what the requests' own memory budgets admit, so that the

@@ -103,7 +103,7 @@ export class Feed {
     return this.#starts.next() as Promise<readonly number[]>;
   }
 
-  /** Resumes the waiter once, when there is something new. */
+  /** Resumes a waiting subscriber once, when this node's reader of the topic has something new. */
   wait(waiter: Waiter): void {
     this.#waiters.add(waiter);
     this.#onDemand?.();

@@ -98,7 +98,10 @@ export class Feeds {
     return this.#options.gateway.topic(name);
   }
 
-  /** Gives the feed the partitions that other nodes already know, if it has fewer than `count`. */
+  /**
+   * Makes the shared reader of a topic (`feed`) cover the partitions that other nodes already know, if it has
+   * fewer than `count`.
+   */
   async awaitPartitions(feed: Feed, count: number): Promise<void> {
     const known = () => this.topicOf(feed.reader.topic);
     if ((known()?.partitionCount ?? count) < count) await this.#options.gateway.cluster.catchUp(feed.signal);
@@ -137,7 +140,8 @@ export class Feeds {
   }
 
   /**
-   * Keeps the feeds open and current. The last follower to leave frees everything.
+   * Keeps this node's shared topic readers open and current, until the result is disposed. The last caller to
+   * leave frees everything.
    * @param tick called a few times per second, with whether topics, their partition counts or ACLs have changed.
    */
   follow(tick: (hasChanged: boolean) => void): Disposable {

@@ -1,6 +1,6 @@
 // Limits a subscription's records per second, and decides when it skips ahead.
 
-/** A token bucket that holds one second's worth of records. */
+/** Limits a subscription to its sample rate, with a token bucket that holds one second's worth of records. */
 export class Sampler {
   readonly #perSecond: number;
   #tokens: number;

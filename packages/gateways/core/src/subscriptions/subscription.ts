@@ -172,7 +172,7 @@ export class Subscription {
     }
   }
 
-  /** The time since which the log must have been seen to hold a cached record. */
+  /** The monotonic time since which the log must have been seen to hold a cached record, for that record to be sent. */
   #trustedSince(dueMs: number): number {
     // The condition spares a subscriber with little credit a check for every grant.
     if (this.#wasPaused && dueMs - this.#askedMs >= streamCacheTrustMs) this.#askedMs = dueMs;

@@ -16,7 +16,7 @@ export interface Track extends TopicPosition {
    * it may again.
    */
   feed: Feed | undefined;
-  /** Keeps `feed` open. */
+  /** The lease that keeps the topic's shared reader (`feed`) open. */
   lease?: Disposable | undefined;
   /** Whether the subscriber has been told that it may not read the topic. */
   isDenied: boolean;
