@@ -9,7 +9,7 @@ import type { Membership } from "./membership.ts";
 const pollIntervalMs = 20;
 /** Draining gives up after this long without a response from a controller, as when the whole cluster is stopping. */
 export const silenceMsMax = 2_000;
-/** How long to wait to be fenced after announcing shutdown. */
+/** How long a stopping broker waits for the controller to fence it, after it has announced its shutdown. */
 export const releaseMsMax = 1_000;
 /**
  * How long a draining broker with a rack keeps responding, so that clients which fetch from it are sent to the

@@ -8,7 +8,10 @@ import { isBlockingCause, type NodeId } from "@varve/model";
 
 const leadersByTopics = new WeakMap<MetadataImage["topics"], ReadonlySet<NodeId | undefined>>();
 
-/** Whether the broker is silent or was demoted for stopping writes, and no client needs it since it leads nothing. */
+/**
+ * Whether a broker seems to hang and leads no partition, so that no client needs it. It seems to hang if it has
+ * stopped responding to its peers, or was demoted because writes stalled on it.
+ */
 export function isHungAndDeposed(
   { topics, brokers }: MetadataImage,
   silentBrokers: readonly NodeId[],

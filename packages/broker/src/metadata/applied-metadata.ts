@@ -24,7 +24,10 @@ export class AppliedMetadata {
   #committedIndex = 0;
   #image: MetadataImage = emptyImage;
   #index = 0;
-  /** Changes with disk work pending, oldest first. `after` is the index applied before each. */
+  /**
+   * The applied metadata changes whose disk work, such as creating logs, is still pending, oldest first. `after`
+   * is the metadata index applied before each.
+   */
   readonly #unsettled = new Set<{ readonly after: number }>();
   #isApplying = false;
   /** The callers that wait for a metadata index. The requests in flight bound their number. */
@@ -83,7 +86,8 @@ export class AppliedMetadata {
   }
 
   /**
-   * Resolves once `image` and the roles reflect at least `index`.
+   * Resolves once this broker's metadata image, and its partitions' leader and follower roles, reflect the
+   * metadata log up to at least `index`.
    * @throws the signal's reason.
    */
   waitImage(index: number, signal: AbortSignal): Promise<void> {

@@ -16,8 +16,9 @@ const restFactor = 30;
 const restMsMax = 10_000;
 
 /**
- * Why the link to a peer should be probed now, if it should. With `routine`, it is this peer's turn. With `doubt`,
- * real work is late or one end is demoted, so the probes are large and frequent.
+ * Why the network link to a peer should be probed now, if it should. "routine" means that this peer is next in the
+ * regular rotation. "doubt" means that a commit is late or one end is demoted, so the probes are large and
+ * frequent.
  */
 export type ProbeReason = "routine" | "doubt" | undefined;
 
@@ -41,12 +42,12 @@ export class LinkProbe {
     this.#send = send;
   }
 
-  /** How long no probe has returned, without this process's own stalls. */
+  /** For how long no probe of this peer has had a response, not counting this process's own stalls. */
   get failingMs(): number {
     return this.#failingMs ?? 0;
   }
 
-  /** Takes time off `failingMs`, because the fault during it was not this link's. */
+  /** Shortens the time for which this link counts as failing, because the fault during `durationMs` lay elsewhere. */
   excuse(durationMs: number): void {
     if (this.#failingMs !== undefined) this.#failingMs = Math.max(0, this.#failingMs - durationMs);
   }

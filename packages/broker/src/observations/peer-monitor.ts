@@ -71,7 +71,10 @@ interface Peer {
   readonly detector: SilenceDetector;
   readonly link: LinkProbe;
   readonly close: () => void;
-  /** Whether the peer was responsive, overdue or silent at the last tick. */
+  /**
+   * The peer's state at the monitor's last check: responsive, late to respond (overdue), or unheard for the whole
+   * silence timeout (silent).
+   */
   state: PeerSilence;
   /** Whether a commit has waited for the peer during its current silence. */
   isBlocking: boolean;

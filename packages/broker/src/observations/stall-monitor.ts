@@ -152,7 +152,7 @@ export class StallMonitor {
     return isStalled || this.#checkEachCreation() ? "disk I/O is stalled while creating partitions" : undefined;
   }
 
-  /** Catches a single creation that stalls while others complete. */
+  /** Whether the creation of any single log has stalled, even while other creations complete. */
   #checkEachCreation(): boolean {
     const { creating, partitions } = this.#options;
     const ids = new Map(

@@ -36,13 +36,19 @@ export interface QueueCapacityOptions {
   isThrottled(): boolean;
 }
 
-/** Which new jobs a queue partition rejects. "delayed" includes the jobs of stalled keys. */
+/**
+ * Which new jobs a queue partition rejects. "delayed" includes jobs whose record key has a backlog that does not
+ * move.
+ */
 export type RejectedJobs = "none" | "delayed" | "all";
 
 const spaceStages = ["overfull", "outOfMemory"] as const;
 type SpaceStage = (typeof spaceStages)[number];
 
-/** An overfull queue is stalled if none of its jobs starts or falls due for this long. */
+/**
+ * A queue that is far over a limit (`queueFills.overfull`) counts as stalled if none of its jobs starts or falls
+ * due for this long.
+ */
 const stallMs = 60_000;
 /**
  * A record key counts as stalled if its packed backlog of jobs has not moved for this long, or its first job is
@@ -64,14 +70,17 @@ const dueJobBytes = heapBytesOf.job + heapBytesOf.block + heapBytesOf.rules + he
 export class QueueCapacity {
   readonly place: Place;
   readonly jobs: JobQueue;
-  /** How full the coordinator was for this queue at the last state write. */
+  /** How full the coordinator was for this queue at the last state write, as a ratio to its limits. */
   coordinatorFill = 0;
   readonly #options: QueueCapacityOptions;
   readonly #forecast: BlockedForecast;
   #memoryFill = 0;
   /** The memory of the jobs that the queue has read. */
   #readBytes = 0;
-  /** The queue's memory, with its unread jobs, when its leader and its coordinator were last below each stage. */
+  /**
+   * For each threshold of fullness (see `queueFills`), the queue's memory, with its unread jobs, when its leader
+   * and its coordinator were last below that threshold.
+   */
   readonly #grantedBytes: Partial<Record<SpaceStage, number>> = {};
 
   constructor(place: Place, jobs: JobQueue, options: QueueCapacityOptions) {
@@ -185,7 +194,10 @@ export class QueueCapacity {
     return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
   }
 
-  /** Whether due jobs are still packed for lack of capacity. A new job could overtake them. */
+  /**
+   * Whether jobs that are due are still kept in packed form, and so cannot be delivered, for lack of capacity. A
+   * new job could overtake them.
+   */
   get #holdsDueJobs(): boolean {
     return this.jobs.packing.heldFromMs <= this.#options.clock.wallMs();
   }
@@ -249,7 +261,10 @@ export class QueueCapacity {
   }
 }
 
-/** The number of unpacked jobs at which a queue partition is overfull. */
+/**
+ * The number of unpacked jobs at which a queue partition is so far over its limit (`queueFills.overfull`) that it
+ * reads only as far as its workers need.
+ */
 function overfullJobs(): number {
   return queueLimits.trackedJobsMax * queueFills.overfull;
 }

@@ -31,7 +31,7 @@ export interface CreditSource {
   readonly isSuperseded: () => boolean;
   /** The id of the member whose locks this subscription keeps from expiring, if any. */
   holderId?: string | undefined;
-  /** Whether this subscription's own report of its member's jobs is still being applied. */
+  /** Whether the broker is still applying the list, sent by this subscription, of the jobs that its member holds. */
   isListing?: boolean;
   /**
    * Called just before an acquire request's response resolves or rejects, which can happen inside the

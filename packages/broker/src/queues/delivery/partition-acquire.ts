@@ -324,11 +324,9 @@ export class PartitionAcquire {
   }
 
   /**
-   * How many of the consecutive records in `run`, from `offset` on and at most `count`, the response
-   * should take.
-   *
-   * A whole batch is sent as stored, whereas each part of a divided one needs a new checksum. So a large
-   * response that is nearly full takes nothing from a batch that would not fit.
+   * How many of the consecutive records in `run`, from `offset` on and at most `count`, the acquire response
+   * should take. A whole batch is sent as stored, whereas each part of a divided one needs a new checksum. So a
+   * large response that is nearly full takes nothing from a batch that would not fit.
    */
   #fitting(run: RecordRun, offset: number, count: number, budget: AcquireBudget): number {
     const { bytes } = run.batch;
@@ -349,7 +347,8 @@ export class PartitionAcquire {
   }
 
   /**
-   * Starts one read in search of a cancel, or of a job with a higher priority than the next known job.
+   * Starts one log read in search of a record that cancels a job, or of a job with a higher priority than the next
+   * known job.
    * @returns false if the unread records have neither, or no more can be read.
    */
   #readAhead(): Reading | false {

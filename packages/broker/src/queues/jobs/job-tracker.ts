@@ -275,7 +275,11 @@ export class JobTracker {
     });
   }
 
-  /** Calls `claimJobs`. @returns undefined if the coordinator is full, or the queue was reset meanwhile. */
+  /**
+   * Sends job ids to the coordinator (`claimJobs`), which finds the jobs that they duplicate or, with
+   * `areCancels`, cancel.
+   * @returns undefined if the coordinator is full, or the queue was reset meanwhile.
+   */
   async #ask(claims: readonly JobClaim[], areCancels: boolean): Promise<Set<number> | undefined> {
     const { broker, router } = this.#context;
     const { groupId, partition, signal } = this.#place;

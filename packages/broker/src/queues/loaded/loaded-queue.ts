@@ -160,7 +160,7 @@ export class LoadedQueue {
     place.signal.addEventListener("abort", () => context.capacity.update(this.capacity));
   }
 
-  /** Starts timers and listeners, once the state is restored. */
+  /** Starts the queue's timers and listeners. Call once its stored state is restored. */
   activate(): void {
     const { partition, signal } = this.place;
     signal.throwIfAborted();
@@ -231,8 +231,8 @@ export class LoadedQueue {
   }
 
   /**
-   * Call after jobs have changed. Starts dead-lettering and background reads, resets the timer and wakes
-   * a request.
+   * Starts dead-lettering and background reads, resets the queue's timer and wakes a waiting acquire request. Call
+   * after jobs have changed.
    */
   changed(): void {
     if (this.place.signal.aborted) return;

@@ -13,7 +13,7 @@ import type { BackgroundReader } from "../reading/background-reader.ts";
 import type { QueueSource, Reading } from "../reading/queue-source.ts";
 import type { Throttle } from "./throttle.ts";
 
-/** The members of `LoadedQueue` that `StatusReader` uses. */
+/** The view of a loaded queue partition from which `StatusReader` builds its status. `LoadedQueue` implements it. */
 export interface DescribedQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;

@@ -12,8 +12,8 @@ export interface DeliveryTotals {
 }
 
 /**
- * How many polling passes a delivery rate covers. Two last as long as the interval of the charts' history, so a
- * rate misses no burst.
+ * How many passes of the queue monitor, which polls the queues every few seconds, a delivery rate covers. Two last
+ * as long as the interval of the charts' history, so a rate misses no burst.
  */
 const passesMax = 2;
 

@@ -8,7 +8,10 @@ import { BackgroundReader } from "./background-reader.ts";
 import type { DelayCounter } from "./delay-counter.ts";
 import { type ExpiringQueue, ExpiryReader } from "./expiry-reader.ts";
 
-/** The members of `LoadedQueue` that `BackgroundReads` uses. */
+/**
+ * The view of a loaded queue partition that `BackgroundReads` needs to decide on log reads and to start them.
+ * `LoadedQueue` implements it.
+ */
 interface ReadQueue extends ExpiringQueue {
   readonly capacity: QueueCapacity;
   readonly unread: DelayCounter;
@@ -18,7 +21,10 @@ interface ReadQueue extends ExpiringQueue {
 
 export class BackgroundReads {
   readonly expiries: ExpiryReader;
-  /** Reads up to the next ready job. Only a request for the queue's status starts it. */
+  /**
+   * The background reader that reads the log up to the next ready job. Only a request for the queue's status
+   * starts it.
+   */
   readonly backlog: BackgroundReader;
   readonly #queue: ReadQueue;
   readonly #duplicates: BackgroundReader;
