@@ -38,13 +38,13 @@ export interface JournalTuning {
   /** Journal commits are slowed down (paced) if more logs than this await a sync while the journal is filling. */
   readonly unpacedLogsMax: number;
   /**
-   * The burst that paced commits may use at once, as the journal space that this many syncs earn. They then wait
-   * for about as many syncs.
+   * How much journal space commits may use at once while they are being slowed down, as the space that this many
+   * log syncs would free. They then wait for about as many syncs.
    */
   readonly burstSyncs: number;
   /**
-   * The smallest burst of paced commits, in bytes. It lets a busy partition reach direct commits, which need no
-   * journal space.
+   * The fewest bytes that commits may use at once while they are being slowed down. This lets a busy partition
+   * switch to syncing its own segments (direct commits), which needs no journal space.
    */
   readonly burstBytesMin: number;
   /** The journal's files are erased this long after a commit at the latest, plus the time that erasing takes. */

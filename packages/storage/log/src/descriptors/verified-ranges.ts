@@ -8,7 +8,10 @@ import { type CachedPages, type Clock, machineTimeMs } from "@varve/runtime";
 
 /** The largest size of several adjacent batches that are tracked as one verified span. A single batch may be larger. */
 const spanBytesMax = 131_072;
-/** The most verified spans over all files. They take about 5 MB of heap, and cover 8 GB of small batches. */
+/**
+ * The most spans (ranges of adjacent batches whose checksums were verified) that are tracked over all files. They
+ * take about 5 MB of heap, and cover 8 GB of small batches.
+ */
 const spansMax = 65_536;
 /**
  * How far beyond a read the kernel may load pages. It is twice the largest common `read_ahead_kb`, since the
@@ -51,7 +54,7 @@ export class VerifiedRanges {
   readonly #clock: Clock;
   /** The files with verified batches by path, least recently used first. */
   readonly #files = new Map<string, TrackedFile>();
-  /** The number of tracked spans, in which each file counts as one more. */
+  /** The number of tracked spans of verified batches over all files, plus one for each file. */
   #spanCount = 0;
 
   constructor(clock: Clock) {

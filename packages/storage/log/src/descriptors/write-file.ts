@@ -7,7 +7,10 @@ import { invariant } from "@varve/model";
 import { type Clock, type Disk, DiskError, type DiskFile } from "@varve/runtime";
 import { contentOf, type DeferredWrites } from "../deferral/deferred-writes.ts";
 
-/** The members of `WriteFiles` that a file uses. */
+/**
+ * The pool from which a segment's file gets its write descriptor, and to which it returns it. `WriteFiles`
+ * implements it.
+ */
 export interface DescriptorPool {
   readonly ports: { readonly disk: Disk; readonly clock: Clock };
   readonly deferred: DeferredWrites;

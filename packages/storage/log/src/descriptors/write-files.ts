@@ -22,7 +22,7 @@ export const unusedFilesMax = 256;
 
 export class WriteFiles implements DescriptorPool {
   readonly ports: DescriptorPool["ports"];
-  /** Called when a file opens while so many are open that `closeUnused` may have work. */
+  /** Called when a file opens while so many are open that unused ones should be closed with `closeUnused`. */
   onCrowded: () => void = () => {};
   readonly deferred: DeferredWrites;
   readonly #filesMax: number;
@@ -59,7 +59,7 @@ export class WriteFiles implements DescriptorPool {
     return Math.max(0, Math.min(unusedFilesMax, this.#filesMax - evictionsAtOnceMax));
   }
 
-  /** Whether so many files are open that `closeUnused` may have work. */
+  /** Whether so many files are open that unused ones should be closed with `closeUnused`. */
   get isCrowded(): boolean {
     return this.#open.size > unusedFilesMax;
   }

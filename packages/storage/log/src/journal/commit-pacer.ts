@@ -11,7 +11,7 @@ export class CommitPacer {
    * down.
    */
   #bytesPerSync: number | undefined;
-  /** The journal space that paced commits have used in advance of the syncs that earn it. */
+  /** The journal space that commits have used, while being slowed down, beyond what the log syncs so far allow. */
   #owedBytes = 0;
 
   /**

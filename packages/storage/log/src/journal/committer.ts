@@ -25,7 +25,7 @@ export class Committer {
   readonly #options: CommitterOptions;
   readonly #pendingRecoveryPoints = new Set<JournalPartition>();
   #collecting = new CommitBuffer();
-  /** The buffer of the running commit, otherwise empty. */
+  /** The second of the two commit buffers. It holds the running group commit's frames, and is empty between commits. */
   #spare = new CommitBuffer();
   #nextLsn: number;
   #state: "idle" | "scheduled" | "running" | "paced" | "starved" | "failed" = "idle";
@@ -79,9 +79,9 @@ export class Committer {
   }
 
   /**
-   * Switches a partition from direct commits back to the journal, if the append fits. Its log must be durable to
-   * its end.
-   * @returns as `checkCapacity`.
+   * Switches a partition from direct commits (which sync its segments) back to writing journal frames, if the
+   * append fits. Its log must be durable to its end.
+   * @returns true if the append fits now; otherwise a promise to await before trying again.
    */
   resumeFrames(partition: JournalPartition, batchBytes: number): true | Promise<void> {
     if (!this.#hasCapacity(markFrameBytes + appendFrameBytes(batchBytes))) return this.#waitForCapacity();
@@ -120,8 +120,8 @@ export class Committer {
   }
 
   /**
-   * Queues a control frame.
-   * @returns its LSN, once durable.
+   * Queues a journal frame for a change other than an append, such as a truncation.
+   * @returns its sequence number (LSN), once durable.
    * @throws {ClusterError} KAFKA_STORAGE_ERROR if the disk fails first.
    */
   async control(partition: JournalPartition, control: Control): Promise<number> {
@@ -146,8 +146,8 @@ export class Committer {
   }
 
   /**
-   * Adds `partition.synced` to the next commit, or commits it alone after
-   * `JournalTuning.markDelayMsMax`.
+   * Records in the journal how far a partition's segments are synced (its recovery point): with the next commit,
+   * or alone after `JournalTuning.markDelayMsMax`.
    * @param mayWait it may wait for the next recovery point that is queued.
    */
   queueRecoveryPoint(partition: JournalPartition, mayWait: boolean): void {
@@ -177,7 +177,10 @@ export class Committer {
     this.#startCommit();
   }
 
-  /** Starts a commit that the pacer has held back. Call when the pacer may allow one again. */
+  /**
+   * Starts a group commit that the pacer, which spaces commits out, has held back. Call when the pacer may allow
+   * one again.
+   */
   resumePaced(): void {
     if (this.#state !== "paced") return;
     this.#state = "idle";

@@ -9,7 +9,7 @@ import type { JournalMetrics } from "./journal-metrics.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 import type { StallDetector } from "./stall-detector.ts";
 
-/** Backoff after a transient disk error. */
+/** The backoff before a segment's sync is retried after a transient disk error. */
 const retryMs = 500;
 
 export interface DirectCommitterOptions {
@@ -54,7 +54,8 @@ export class DirectCommitter {
   }
 
   /**
-   * Checks whether direct commits can take another append.
+   * Checks whether there is capacity for another append that is committed by syncing its segment (a direct
+   * commit).
    * @returns true if the append fits now; otherwise a promise to await before checking again.
    */
   checkCapacity(batchBytes: number): true | Promise<void> {

@@ -57,7 +57,7 @@ export class Flusher {
   readonly #dirty = new Map<JournalPartition, number>();
   /** When each partition of `#dirty` first had data that the journal lacks, oldest first. */
   readonly #exposed = new Map<JournalPartition, number>();
-  /** Partitions that keep the oldest journal file in use. */
+  /** The partitions that must be synced before the oldest journal file can be reused. */
   readonly #pinning = new Backlog(
     () => this.#options.ring.oldest?.newest.keys() ?? [],
     (partition) => this.#isPinning(partition),
@@ -297,7 +297,7 @@ export class Flusher {
   }
 
   /**
-   * Frees the oldest files without live frames, using one checkpoint.
+   * Frees the oldest journal files whose frames recovery no longer needs, using one checkpoint.
    * @returns whether it wrote one.
    */
   async #free(): Promise<boolean> {
@@ -318,9 +318,9 @@ export class Flusher {
   }
 
   /**
-   * Counts the oldest files without live frames. The active file counts only while commits are starved,
-   * or if it is retired and its last commit has completed, since a running commit may carry a log start
-   * that the checkpoint lacks.
+   * Counts the oldest journal files whose frames recovery no longer needs. The active file counts only while
+   * commits wait for a free file, or if it awaits erasure and its last commit has completed, since a running
+   * commit may carry a log start that the checkpoint lacks.
    */
   #countFreeable(): number {
     const { used } = this.#options.ring;

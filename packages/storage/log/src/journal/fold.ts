@@ -38,7 +38,10 @@ export type RecoveryPlan =
       readonly logStart: Offset;
       /** Whether the journal's frames determine the log end. If not, valid batches after `trusted` are kept. */
       readonly isBounded: boolean;
-      /** The partition's highest LSN; at least its incarnation. */
+      /**
+       * The highest sequence number (LSN) among the partition's journal frames; at least that of its `create`
+       * frame.
+       */
       readonly lastLsn: number;
     };
 

@@ -51,14 +51,20 @@ export class JournalPartition {
   /** The number of appended bytes that are neither journaled nor synced. */
   unjournaledBytes = 0;
 
-  /** The collecting `CommitBuffer` that this partition has joined. Only its identity is used. */
+  /**
+   * The `CommitBuffer` that collects frames for the next group commit, if this partition has joined it. Only its
+   * identity is used.
+   */
   buffer: object | undefined;
   /** The position that becomes `durable` when the running commit completes. */
   committing: RecoveryPoint | undefined;
   /** How often the log has been truncated or reset. */
   truncations = 0;
   isTruncating = false;
-  /** The `drop` frame and its progress: queued ("put"), durable, or directory durably deleted ("gone"). */
+  /**
+   * The journal frame that deletes this log, and the deletion's progress: frame queued ("put"), frame durable, or
+   * directory durably deleted ("gone").
+   */
   drop: { readonly lsn: number; readonly state: "put" | "durable" | "gone" } | undefined;
 
   /**
@@ -145,8 +151,8 @@ export class JournalPartition {
   }
 
   /**
-   * Captures the end that the commit will make durable. There is none if the log is about to be
-   * truncated, or if its appends write no frames.
+   * Notes the log end that the starting group commit will make durable. There is none if the log is about to be
+   * truncated, or if its appends write no journal frames.
    */
   startCommit(): void {
     this.buffer = undefined;
@@ -191,7 +197,10 @@ export class JournalPartition {
   }
 }
 
-/** Orders recovery points: a truncation raises the LSN, and between truncations offsets only rise. */
+/**
+ * Whether `recoveryPoint` is later than `other`. A truncation raises the LSN, and between truncations offsets only
+ * rise.
+ */
 export function isNewer(recoveryPoint: RecoveryPoint, other: RecoveryPoint): boolean {
   return (
     recoveryPoint.coveredLsn > other.coveredLsn ||

@@ -61,7 +61,7 @@ export function ringFile(name: string, file: DiskFile, sizeBytes: number): RingF
   };
 }
 
-/** A chunk for zero-filling a file of `sizeBytes`. */
+/** Returns a buffer of zeros, to be written repeatedly to fill a journal file of `sizeBytes`. */
 export function zeros(sizeBytes: number): Uint8Array {
   return new Uint8Array(Math.min(sizeBytes, syncWriteBytesMax));
 }
