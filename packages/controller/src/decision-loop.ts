@@ -39,14 +39,17 @@ interface DecidedRequest {
   readonly isWriting: boolean;
 }
 
-/** Requests decided and appended together. */
+/** Controller requests that are decided together, and appended to the metadata log in one write. */
 interface Batch {
   readonly requests: readonly DecidedRequest[];
   /** One log entry per decision that has records. */
   readonly entries: (readonly MetadataRecord[])[];
   /** The rest of the last request's decision, if that has outlasted the time budget. */
   readonly undecided: Steps<readonly MetadataRecord[]> | undefined;
-  /** Whether the batch's last entry is so large that `write` still has to apply it, in time slices. */
+  /**
+   * Whether the batch's last entry is too large to have been applied to the metadata image yet, so that `write`
+   * must do that in time slices.
+   */
   endsUnaccepted: boolean;
   /** Whether the batch's entries may be in the Raft log, so that a later leader could commit them. */
   isProposed: boolean;
@@ -105,7 +108,10 @@ export class DecisionLoop implements MetadataLogListener {
     return response;
   }
 
-  /** Like `submit`, but responds at once from the committed state if its first step finds nothing to write. */
+  /**
+   * Runs a controller operation as `submit` does, but responds at once from the committed state if its first step
+   * finds nothing to write.
+   */
   async readOrSubmit<Response>(decide: Decide<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
     this.requireActive();

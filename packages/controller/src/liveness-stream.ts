@@ -18,7 +18,7 @@ export class LivenessStream {
   private readonly onDisconnect: () => void;
   private stream: PeerStream<never> | undefined;
   private openedMs = 0;
-  /** Start of the latest run of disconnects; undefined before the first. */
+  /** When the stream to the broker was first lost in its latest series of disconnects; undefined if it never was. */
   private lostMs: number | undefined;
   /** Whether the broker has closed a stream cleanly since the latest run of disconnects began. */
   private hasClosedCleanly = false;
@@ -53,12 +53,12 @@ export class LivenessStream {
     return this.hasClosedCleanly && !this.isOpen;
   }
 
-  /** Whether reconnecting has been given up. */
+  /** Whether the controller has given up reconnecting to the broker, which then counts as gone. */
   get isGone(): boolean {
     return this.stream === undefined && this.reopening === undefined;
   }
 
-  /** Resumes reconnecting, after a heartbeat. */
+  /** Resumes reconnecting to the broker. Call when a heartbeat shows that it is running. */
   retry(): void {
     if (this.isGone && !this.isClosed) this.open();
   }

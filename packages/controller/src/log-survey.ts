@@ -29,7 +29,10 @@ export type Successors = ReadonlyMap<string, NodeId>;
 
 export interface SurveyRequest {
   readonly contests: readonly Contest[];
-  /** A summary of `contests` that changes whenever the positions collected for them may be stale. */
+  /**
+   * A summary of the partitions whose leader is in question (`contests`). It changes whenever the log positions
+   * collected for them may be stale.
+   */
   readonly fingerprint: string;
 }
 
@@ -71,7 +74,7 @@ export class LogSurveys {
     return untilAborted((isCurrent ? kept : this.#start(registration, contests, key)).successors, signal);
   }
 
-  /** Drops a broker's survey. Call once its registration is decided. */
+  /** Discards the log positions collected for a broker's registration. Call once that registration is decided. */
   forget(brokerId: NodeId): void {
     this.#surveys.get(brokerId)?.lifetime.abort(cancelled());
     this.#surveys.delete(brokerId);

@@ -35,7 +35,10 @@ export interface MetadataLogListener {
   snapshot(snapshot: LogSnapshot): Promise<void>;
   /** Whether an entry takes long to apply although it is small. */
   isSlow?(entry: LogEntry): boolean;
-  /** Announces a large or slow entry, which is the next to be delivered once this resolves. */
+  /**
+   * Lets the listener replay a large or slow entry ahead of time. The entry is the next to be delivered once this
+   * resolves.
+   */
   prepare?(entry: LogEntry): Promise<void>;
   /** Delivers entries that are durable on a majority, each once per process lifetime. */
   committed(entries: readonly LogEntry[]): void;

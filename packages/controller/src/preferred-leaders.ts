@@ -110,8 +110,9 @@ export class PreferredLeaders {
   }
 
   /**
-   * Runs one batch of elections for the end of a balance or decommission. It ignores
-   * `auto.leader.rebalance.enable` and the hold after a reassignment, and respects all other holds.
+   * Runs one batch of preferred leader elections at the end of a balance or decommission. It ignores
+   * `auto.leader.rebalance.enable` and the waiting time after a reassignment, but respects the other waiting
+   * times, such as that after a restart.
    * @returns how many partitions in `scope` still await their preferred leader.
    */
   async electForPlan(scope: "all" | "reassigned"): Promise<number> {
@@ -185,7 +186,10 @@ export class PreferredLeaders {
     return broker;
   }
 
-  /** The brokers that are owed leaderships and may lead. A drained or demoted one waits for a metadata change. */
+  /**
+   * The brokers that are the preferred replica of partitions which others lead, and that may lead now. A drained
+   * or demoted one waits for a metadata change.
+   */
   #owed(): readonly (readonly [BrokerImage, PreferredBroker])[] {
     const owed: [BrokerImage, PreferredBroker][] = [];
     for (const [nodeId, broker] of this.#brokers) {

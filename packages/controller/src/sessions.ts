@@ -117,7 +117,10 @@ export class Sessions {
     return liveness !== undefined && (liveness.hasStopped || liveness.isGone);
   }
 
-  /** Whether the broker's liveness stream is healthy, or it needs none. */
+  /**
+   * Whether the controller's idle stream to the broker, whose end reveals the broker's exit, is healthy. Also true
+   * for a broker that needs no such stream.
+   */
   isReachable(brokerId: NodeId): boolean {
     return this.sessions.get(brokerId)?.liveness?.isOpen ?? true;
   }

@@ -23,7 +23,10 @@ export class StateMachine {
   /** Entries that were proposed in `acceptedTerm` and are not committed yet, in order. */
   private steps: Replayed[] = [];
   private acceptedTerm: number | undefined;
-  /** The result of `prepare`, until its entry commits. */
+  /**
+   * The metadata that `prepare` has computed by replaying the next log entry ahead of time. It is kept until that
+   * entry commits.
+   */
   private prepared: (Replayed & { readonly index: number }) | undefined;
   private index = 0;
   private term = 0;
@@ -68,7 +71,8 @@ export class StateMachine {
   }
 
   /**
-   * Applies one decision's records, a non-empty entry of `term`, to the accepted image.
+   * Applies one decision's records, a non-empty entry of `term`, to the accepted image: the metadata including
+   * uncommitted changes.
    * @param after the result, if the caller has computed it.
    */
   accept(records: readonly MetadataRecord[], term: number, after?: MetadataImage): void {

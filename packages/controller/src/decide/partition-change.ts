@@ -22,7 +22,7 @@ export type BrokerState = "up" | "draining" | "down";
 /** Broker states and topic config that affect a partition change. */
 export interface PartitionRules {
   readonly brokerState: (node: NodeId) => BrokerState;
-  /** The demoted brokers that leave the ISRs, the most harmful first; see `unseatedBrokers`. */
+  /** The demoted (degraded) brokers that must leave the ISRs, the most harmful first; see `unseatedBrokers`. */
   readonly demoted?: readonly NodeId[];
   /** Whether a broker is demoted because it was silent, and has no other reason not to lead. */
   readonly isOnlySilent?: (node: NodeId) => boolean;

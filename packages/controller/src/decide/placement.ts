@@ -125,7 +125,7 @@ class ChosenBrokers {
     this.inRack[this.racks[place]!]! += 1;
   }
 
-  /** Returns the chosen brokers and resets. */
+  /** Returns the indexes of the brokers chosen for one partition, and clears the choice for the next. */
   take(): readonly number[] {
     const { places } = this;
     this.places = [];
@@ -142,8 +142,8 @@ class ChosenBrokers {
   }
 
   /**
-   * Penalty for sharing failure domains with the chosen brokers. One shared host outweighs all
-   * shared racks.
+   * Returns a broker's penalty for sharing a rack or host with the brokers already chosen for the partition. One
+   * shared host outweighs all shared racks.
    */
   sharedWith(place: number): number {
     return this.inHost[this.hosts[place]!]! * (this.places.length + 1) + this.inRack[this.racks[place]!]!;
@@ -151,8 +151,8 @@ class ChosenBrokers {
 }
 
 /**
- * The broker with the lowest penalty on a node that has no replica yet. Ties go to the first after
- * the leader, shifted by `round`.
+ * Chooses a partition's next follower: the broker that shares the fewest racks and hosts with the chosen ones, on
+ * a node that has no replica yet. Ties go to the first after the leader, shifted by `round`.
  */
 function nextFollower(count: number, leader: number, round: number, chosen: ChosenBrokers): number {
   let best = leader;

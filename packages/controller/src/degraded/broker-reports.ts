@@ -87,7 +87,7 @@ export class BrokerReports {
     return last.heartbeat.brokerEpoch === this.#image().brokers.get(id)?.epoch ? last.heartbeat : undefined;
   }
 
-  /** What is known of each unfenced broker. */
+  /** Returns the controller's evidence about the health of each unfenced broker, from heartbeats and its own probes. */
   observed(): readonly ObservedBroker[] {
     const live = [...this.#image().brokers.values()].filter(({ isFenced }) => !isFenced);
     return live.map(({ id, epoch, demotion }) => ({

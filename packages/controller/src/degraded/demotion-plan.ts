@@ -32,7 +32,7 @@ export interface DemotionPlan {
   readonly suspects: readonly Suspect[];
 }
 
-/** The most nodes that are still a minority. */
+/** Returns the largest number of nodes that is still a minority of the nodes on which these brokers run. */
 export function minorityOf(brokerIds: Iterable<NodeId>): number {
   return (countNodes(brokerIds) - 1) >> 1;
 }

@@ -57,7 +57,10 @@ export class NodeJudge {
   #isActing = false;
   #widespreadUntilMs = 0;
   #nextHandOverMs = 0;
-  /** The write-stopping brokers whose leaderships were last taken away, and when to repeat that. */
+  /**
+   * A key for the brokers whose leaderships were last taken away because writes stalled on them, and the time at
+   * which to repeat that.
+   */
   #deposed = { key: "", repeatMs: 0 };
 
   constructor(ports: JudgePorts, options: NodeJudgeOptions) {
@@ -134,7 +137,10 @@ export class NodeJudge {
     return { suspects, recovering };
   }
 
-  /** Judges the latest reports, and updates the timers that depend on the verdict. */
+  /**
+   * Decides from the latest reports which brokers to demote or readmit, and updates the timers that depend on the
+   * result.
+   */
   #plan(): DemotionPlan {
     const { nodeId } = this.#options;
     const image = this.#options.image();

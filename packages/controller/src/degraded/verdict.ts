@@ -23,7 +23,7 @@ export interface Verdict {
   readonly suspects: readonly Suspect[];
   /** Brokers with early signs of a stall or a blocked link. That demotes no broker, but delays a return. */
   readonly doubtful: readonly NodeId[];
-  /** The brokers that stop writes, or may be about to. If they are no minority, the fault is a shared one. */
+  /** The brokers on which writes stall, or may be about to. If they are not a minority, the fault is a shared one. */
   readonly troubled: readonly NodeId[];
 }
 

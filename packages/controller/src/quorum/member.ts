@@ -53,15 +53,15 @@ export class QuorumMember implements Quorum {
   private isInquiring: boolean;
   /** The peers that were also without Raft state, and asking for it, at the same time as this node. */
   private readonly blankPeers = new Set<NodeId>();
-  /** The leaderless term in which the early election started. */
+  /** The leaderless Raft term in which this node began to campaign ahead of the election timeout. */
   private earlyElectionTerm = 0;
   private resigning: PromiseWithResolvers<void> | undefined;
   /** Target of the latest leadership transfer. */
   private successor: NodeId | undefined;
   private ticking: Timer | undefined;
-  /** Whether the `Ready` loop is running. */
+  /** Whether the loop that stores, sends and delivers Raft's output (each `Ready`) is running. */
   private isWorking = false;
-  /** Resolves when the current `Ready` is processed. */
+  /** Resolves when the current batch of Raft's output (a `Ready`) has been stored, sent and delivered. */
   private readyProcessed: Promise<void> | undefined;
   private messagesSinceReady = 0;
   private ticksSinceReady = 0;

@@ -13,7 +13,7 @@ import { type SnapshotTransfer, sendSnapshot } from "./snapshot-stream.ts";
  */
 export const waitingBytesMax = 8_388_608;
 const messageOverheadBytes = 64;
-/** Reconnect backoff, doubled after each short-lived stream. */
+/** The initial backoff before reconnecting to a peer controller. It doubles after each short-lived stream. */
 const backoffMsMin = 20;
 const backoffMsMax = 1_000;
 /** A stream to a peer counts as connected once it is this old, since it has then outlived the connect timeout. */

@@ -37,7 +37,10 @@ export interface PeersPorts {
 /** The most connected controllers that are outside the known membership. */
 const nonMembersMax = 16;
 
-/** How long after the probe's response a rejection of its stream may still arrive. */
+/**
+ * When a node is checked before it joins the quorum, how long after its response to wait in case it still rejects
+ * the stream.
+ */
 const probeWaitMs = 100;
 
 interface Linked {
@@ -53,7 +56,7 @@ export class Peers {
   private readonly incoming = new Map<NodeId, PeerStream<never>>();
   private readonly incarnations = new Map<NodeId, string>();
   private readonly advertisedAddresses = new Map<NodeId, string>();
-  /** Links being closed. */
+  /** The pending closes of links to peer controllers. */
   private readonly closing = new Set<Promise<void>>();
   private readonly processes: PeerIncarnations;
   /** The last stale incarnation rejected, to avoid repeating the warning. */
@@ -67,7 +70,10 @@ export class Peers {
     this.processes = new PeerIncarnations(ports.clock);
   }
 
-  /** Sets the other members. A former member keeps its link while it stays connected. */
+  /**
+   * Sets the other members of the quorum, to which this node keeps links. A former member keeps its link while it
+   * stays connected.
+   */
   setMembers(members: readonly Voter[]): void {
     this.members = new Set(members.map(({ nodeId }) => nodeId));
     for (const { nodeId, address } of members) {

@@ -43,9 +43,9 @@ export interface Quorum extends MetadataLog {
    */
   acceptSnapshot(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
   /**
-   * The read index: a reader that has applied it sees everything committed before this call.
-   * @throws {ClusterError} NOT_CONTROLLER unless a majority confirms this leader; the signal's
-   * reason.
+   * Resolves to Raft's read index: a reader that has applied the log up to it sees everything committed before
+   * this call.
+   * @throws {ClusterError} NOT_CONTROLLER unless a majority confirms this leader; the signal's reason.
    */
   committedIndex(signal: AbortSignal): Promise<number>;
   /**

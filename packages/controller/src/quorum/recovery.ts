@@ -43,7 +43,7 @@ export type StorePorts = Pick<Ports, "disk" | "openStore" | "compression" | "log
 
 type Fail = (what: string) => never;
 
-/** A value, and the bytes that it was read from. */
+/** A decoded value of the Raft store, together with the bytes that it was read from. */
 type FoundValue = StoredValue & { readonly value: Uint8Array };
 
 /** A range that covers all keys, which are ASCII. */
@@ -157,8 +157,9 @@ export function recoveredBlank(bootstrap: Configuration): Recovered {
 }
 
 /**
- * Checks the store's last batch against the newest slot file. A batch is synced before its slot, and the slot
- * before the next batch, so the store must be level with the slots or one batch ahead.
+ * Checks the Raft store's last write batch against the newest slot file, which separately records the last synced
+ * batch. A batch is synced before its slot, and the slot before the next batch, so the store must be level with
+ * the slots or one batch ahead.
  */
 function compareWithSlot(
   batch: number,

@@ -77,11 +77,11 @@ export type SlotPorts = Pick<Ports, "disk" | "compression">;
 
 /** The two open slot files, which take turns recording the Raft store's last synced batch. */
 export class SlotPair {
-  /** The newest valid slot, if any. */
+  /** The newest valid record of the Raft store's last synced batch in the two slot files, if any. */
   readonly newest: Slot | undefined;
   /**
-   * Whether both slots are valid and at most one batch apart, which proves that no later slot was
-   * lost.
+   * Whether both slot files are valid and at most one write batch apart, which proves that no record of a later
+   * batch was lost.
    */
   readonly isComplete: boolean;
   private readonly directory: string;
@@ -128,12 +128,12 @@ export class SlotPair {
     return pair;
   }
 
-  /** Initializes both files for a new store. The caller must sync the directory. */
+  /** Writes the initial Raft state to both slot files, for a new store. The caller must sync the directory. */
   async create(slot: Slot): Promise<void> {
     await Promise.all([this.writeTo(0, slot), this.writeTo(1, slot)]);
   }
 
-  /** Durably zeroes both files. */
+  /** Durably zeroes both slot files, so that they record no Raft state. */
   async erase(): Promise<void> {
     for (const file of this.files) {
       file?.writeSync(new Uint8Array(slotByteLength), 0);
@@ -142,8 +142,8 @@ export class SlotPair {
   }
 
   /**
-   * Writes the slot for a batch, durably.
-   * @throws {DiskError} after which the member must stop.
+   * Durably records the Raft state as of a synced batch in one of the two slot files.
+   * @throws {DiskError} after which the quorum member must stop.
    */
   async write(slot: Slot): Promise<void> {
     const number = slot.batch % 2;

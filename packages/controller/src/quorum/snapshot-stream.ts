@@ -9,7 +9,7 @@ import type { PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from 
 import { ClusterError, joinBytes } from "@varve/model";
 import { decodeMessage, encodeMessage, type MessageOf } from "@varve/raft";
 
-/** Size limit of one stream message. */
+/** The most bytes of a Raft snapshot that one stream message carries. */
 export const snapshotChunkBytesMax = 1_048_576;
 /** Size limit of a received snapshot; about ten times the largest possible metadata. */
 export const snapshotBytesMax = 268_435_456;

@@ -31,7 +31,7 @@ interface Opened {
   readonly store: KeyValueStore;
   readonly slots: SlotPair;
   readonly recovered: Recovered;
-  /** Whether quarantined stores exist, which may hold data that this one lacks. */
+  /** Whether corrupt Raft stores have been set aside (quarantined) earlier. They may hold data that this one lacks. */
   readonly hasQuarantined: boolean;
 }
 
@@ -305,7 +305,7 @@ async function ensureDirectory({ disk }: StorePorts, directory: string): Promise
   }
 }
 
-/** Makes the recovered state durable, as `SlotPair.open` does for the slots. */
+/** Syncs the Raft state that was recovered at startup, which a crashed process may have left only in the page cache. */
 async function syncRecovered(
   { disk }: StorePorts,
   directory: string,

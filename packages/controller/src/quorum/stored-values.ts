@@ -16,7 +16,10 @@
 import { type Compression, readUint64, writeUint64 } from "@varve/model";
 import { type Configuration, decodeContent, type Entry, encodeContent, type HardState, type LogEnd } from "@varve/raft";
 
-/** The value of the `state` key, rewritten by every batch. */
+/**
+ * The value of the Raft store's `state` key, which every write batch rewrites. It says where the log ends and
+ * which snapshot is current.
+ */
 export interface StoredState {
   readonly hardState: HardState;
   /** Index of the last entry, else of the snapshot, else 0. */
