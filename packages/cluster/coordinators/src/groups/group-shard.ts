@@ -146,7 +146,7 @@ export class GroupShard {
       : this.#classic.limitedBytes.limitUse(limit, classicGroupBytesMax, holderOf);
   }
 
-  /** Each group's part of `heapBytes`. */
+  /** Yields each group of this shard with its estimated memory. */
   *holders(): Iterable<Holder> {
     for (const { groupId, heapBytes } of [...this.#store.state.values()]) {
       const amount = heapBytes + (this.#classic.get(groupId)?.sizeBytes ?? 0);

@@ -126,7 +126,10 @@ export class Membership {
     return session;
   }
 
-  /** The restores that the group's running members have last reported. */
+  /**
+   * Yields the progress of restoring a stream pipeline's state, as the group's running members have last reported
+   * it.
+   */
   *restoresOf({ groupId, current }: Group): Iterable<PartitionRestore> {
     for (const [memberId, session] of this.#sessions.get(groupId) ?? [])
       if (!session.isPresumedDead && current.get(memberId)?.epoch !== staticLeaveEpoch) yield* session.restores ?? [];
@@ -207,7 +210,10 @@ export class Membership {
     return consumerResponse(group, request, heartbeat.assignmentVersion, config);
   }
 
-  /** Admits the sender, renews its session and moves it toward its target. */
+  /**
+   * Applies a group heartbeat: admits its sender as a member, renews its session and moves it toward its target
+   * assignment.
+   */
   #apply(request: GroupHeartbeatRequest, connection: AbortSignal): Session {
     const { store, context, upgrade } = this.#options;
     const { groupId, memberId } = request;

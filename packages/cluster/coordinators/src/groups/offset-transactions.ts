@@ -12,7 +12,7 @@ export interface OffsetTransaction extends ProducerIdentity {
   readonly transactionNumber: number;
 }
 
-/** The transaction that a commit belongs to. */
+/** The transaction that an offset commit belongs to. */
 export interface CommitTransaction extends ProducerIdentity {
   /**
    * Asks the transaction coordinator whether the transaction is open.
@@ -22,7 +22,7 @@ export interface CommitTransaction extends ProducerIdentity {
   verify(): Promise<number>;
 }
 
-/** A tombstone that deletes nothing: no group has an empty id. */
+/** A group record that changes nothing: a tombstone for the empty group id, which no group has. */
 const noChange: GroupRecord = {
   kind: "pending",
   groupId: "",
@@ -37,7 +37,10 @@ export class OffsetTransactions {
   readonly #store: ReplicatedState<Groups, GroupRecord>;
   /** By producer id, the groups in which it may have pending offsets. */
   readonly #groupIds = new Map<number, Set<string>>();
-  /** The verifications in flight, each with the last marker that arrived meanwhile. */
+  /**
+   * The pending checks with the transaction coordinator that a transaction is open, each with the number of the
+   * last transaction whose marker arrived meanwhile.
+   */
   readonly #verifying = new Set<{ readonly producerId: number; endedNumber: number }>();
   readonly #waiters = new Set<() => void>();
 
@@ -118,7 +121,7 @@ export class OffsetTransactions {
     return [...oldest.values()];
   }
 
-  /** Resolves when `isDone` holds after a marker, or after `waitMs`. */
+  /** Resolves once `isDone` returns true after a transaction marker has arrived, or after `waitMs`. */
   until(isDone: () => boolean, waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const finish = () => {

@@ -112,7 +112,7 @@ export function describeGroup(group: Group): GroupDescription {
   };
 }
 
-/** The field `deadLetterTopic` of a summary or description, or no field. */
+/** Returns the group's dead-letter topic as a field to spread into its summary or description; empty if it has none. */
 export function deadLetterFieldOf({ metadata }: Group): Pick<GroupSummary, "deadLetterTopic"> {
   return metadata?.deadLetterTopic === undefined ? {} : { deadLetterTopic: metadata.deadLetterTopic };
 }

@@ -14,7 +14,10 @@ const sessionsOfConnection = new WeakMap<AbortSignal, Set<Session>>();
 export class Session {
   /** For a classic member: the partitions that it reported in its joins since its last SyncGroup. */
   ownedAtJoin: readonly PartitionId[] | undefined;
-  /** The restores in the member's last heartbeat, at most one for each partition that it owns. */
+  /**
+   * The progress of restoring a stream pipeline's state, as the member's last heartbeat reported it. There is at
+   * most one entry for each partition that it owns.
+   */
   restores: readonly PartitionRestore[] | undefined;
   readonly #clock: Clock;
   readonly #onExpired: (cause: ExpiryCause) => void;
@@ -43,7 +46,7 @@ export class Session {
     return this.#held?.request;
   }
 
-  /** Restarts a deadline, or clears it if `delayMs` is undefined. */
+  /** Restarts the timer that expires the member for `cause`, or clears it if `delayMs` is undefined. */
   setDeadline(cause: ExpiryCause, delayMs: number | undefined): void {
     this.#deadlines.get(cause)?.cancel();
     if (delayMs === undefined) this.#deadlines.delete(cause);

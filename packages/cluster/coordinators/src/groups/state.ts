@@ -77,7 +77,7 @@ export class Groups extends Map<string, Group> {
   }
 }
 
-/** Stands in for every empty map of a group, each of which would take 200 bytes. */
+/** The one empty map that all groups share in place of their own empty maps, each of which would take 200 bytes. */
 const none: ReadonlyMap<never, never> = new Map<never, never>();
 
 export function offsetKey(topicName: string, partition: number): string {

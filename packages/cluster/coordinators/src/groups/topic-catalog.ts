@@ -47,7 +47,7 @@ export class TopicCatalog {
     return this.changelogGroupIds().has(groupId) ? this.named(groupId + changelogSuffix) : undefined;
   }
 
-  /** The group ids for which `changelogOf` finds a topic. */
+  /** The ids of the groups that are stream pipelines, meaning that they have a changelog topic. */
   changelogGroupIds(): ReadonlySet<string> {
     const { topicIds } = this.#image();
     const { groupIds, seen } = this.#changelogs;

@@ -18,11 +18,17 @@ export const queueLimits = {
   registeredDelayedJobsMax: 100_000,
   /** A partition stores its waiting retries in the compact, packed form once this many delayed jobs are not packed. */
   indexedRetriesMax: 10_000,
-  /** The fewest retries for which a block's packed form takes less memory than the index. */
+  /**
+   * The fewest waiting retries in one block of offsets for which the compact, packed form takes less memory than
+   * indexing each job.
+   */
   packedRetriesPerBlockMin: 8,
   /** The number of blocked and delayed jobs, read or not but apart from packed ones, at which a queue partition is full. */
   trackedJobsMax: 2_000_000,
-  /** An overfull queue partition reads its log only while fewer of its jobs are ready or wait for their dead letters. */
+  /**
+   * A queue partition that is far over a limit (`queueFills.overfull`) reads its log only while fewer than this
+   * many jobs are ready or wait for their dead letters.
+   */
   overfullReadyJobsMax: 4_096,
   /**
    * A queue that is ordered by key reads its log slowly when this many jobs wait for earlier jobs, and
@@ -31,8 +37,9 @@ export const queueLimits = {
    */
   blockedJobsMax: 100_000,
   /**
-   * The further jobs of a key are packed once this many wait for that key, if the partition has
-   * `blockedJobsMax` blocked jobs or is short of memory. A backlog takes about as much memory as this many jobs.
+   * Once this many jobs wait for one record key, its further jobs are stored in compact, packed form, if the
+   * partition has `blockedJobsMax` blocked jobs or is short of memory. A key's packed backlog takes about as much
+   * memory as this many jobs.
    */
   keyLineMax: 8,
   /** A leader counts the delayed jobs in its unread records once this many of those records are uncounted. */
@@ -55,8 +62,8 @@ export const queuePartitionsPerShardMax = 50_000;
 /** The multiple of a shard's limit at which it is full for small and new queues too. */
 export const smallQueuesReserve = 1.5;
 /**
- * What happens to a queue at each ratio of its state to a limit. A limit rejects new jobs, and never keeps a
- * queue from reading the jobs that it has accepted. Only a node that is out of memory does.
+ * The thresholds at which a queue is restricted, as ratios of its state to a limit. A limit rejects new jobs, and
+ * never keeps a queue from reading the jobs that it has accepted. Only a node that is out of memory does.
  */
 export const queueFills = {
   warns: 0.8,

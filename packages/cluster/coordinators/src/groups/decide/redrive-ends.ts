@@ -8,8 +8,9 @@ import type { OffsetRecord, RedriveEnd } from "../records/record.ts";
 import type { DecisionContext } from "./context.ts";
 
 /**
- * Checks a commit's redrive targets, and returns them in their stored form.
- * @throws {ClusterError} INVALID_REQUEST; POLICY_VIOLATION if a mirror may have discarded the copies.
+ * Checks the partitions and end offsets to which an offset commit says that dead letters were sent back
+ * (redriven), and returns them in their stored form.
+ * @throws {ClusterError} INVALID_REQUEST; POLICY_VIOLATION if a mirror may have discarded the resent records.
  */
 export function redriveEndsOf(
   { groupId, offsets, redriveTargets }: CommitOffsetsRequest,
@@ -33,14 +34,17 @@ export function redriveEndsOf(
   return merge(redriveTargets.map(({ id, endOffset }) => ({ ...id, endOffset })));
 }
 
-/** Keeps the `RedriveEnd`s of the offset that a commit replaces, unless the commit counts no dead letter as done. */
+/**
+ * Carries over, from the offset that a commit replaces, the list of where dead letters were sent back to. The list
+ * is dropped if the commit counts no dead letter as done.
+ */
 export function withRedriveEnds(commit: OffsetRecord, earlier: readonly RedriveEnd[] | undefined): OffsetRecord {
   const { value } = commit;
   if (earlier === undefined || (value.offset <= 0 && value.metadata === "")) return commit;
   return { ...commit, value: { ...value, redriveEnds: merge([...earlier, ...(value.redriveEnds ?? [])]) } };
 }
 
-/** Whether a redrive may have a copy in the partition at or above `from`. */
+/** Whether a dead letter may have been sent back (redriven) to this partition at or above the offset `from`. */
 export function hasCopiesFrom(ends: readonly RedriveEnd[] | undefined, id: PartitionId, from: Offset): boolean {
   return (ends ?? []).some(
     ({ topicId = id.topicId, partition = id.partition, endOffset }) =>

@@ -18,7 +18,10 @@ import { outputOf } from "./output-starts.ts";
 import { hasCopiesFrom } from "./redrive-ends.ts";
 
 export interface OffsetRewind extends GroupRewind {
-  /** By `partitionKey`, the bounds of the partitions that `inputsToRewind` has returned. */
+  /**
+   * By `partitionKey`, the log start and end offsets of the partitions in which groups must go back, as
+   * `inputsToRewind` has listed them.
+   */
   readonly inputBounds: ReadonlyMap<string, LogBounds>;
   /** The ids of the groups that cannot go back now, since the bounds of an input are unknown. */
   readonly skippedGroups: ReadonlySet<string>;

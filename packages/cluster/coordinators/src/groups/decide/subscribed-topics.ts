@@ -67,7 +67,7 @@ export function nextTopics(group: Group, members: Iterable<Subscription>, contex
   return [...subscribed, ...unsubscribed].slice(0, groupTopicsMax);
 }
 
-/** One phrase for each subscribed topic that was created, extended or deleted. */
+/** Describes each subscribed topic that was created, extended or deleted, in one phrase per topic. */
 export function topicChanges(group: Group, context: DecisionContext): string[] {
   const changes: string[] = [];
   for (const topic of group.topics.values()) {

@@ -7,21 +7,33 @@ import type { OwnedPartition } from "../assignment.ts";
 
 /** A topic that a group's transactions have written to while they advanced its offset in one input partition. */
 export interface OutputStart {
-  /** The output topic. Undefined stands for every topic, in the last entry of a list that is full. */
+  /**
+   * The topic that the group's transactions wrote to. Undefined stands for every topic, in the last entry of a
+   * list that is full.
+   */
   readonly topicId: TopicId | undefined;
-  /** The group's offset before the first of those transactions; 0 if it had none. */
+  /** The group's input offset before its first transaction that wrote to this output topic; 0 if it had none. */
   readonly inputOffset: Offset;
-  /** The last few producers of those transactions, oldest first, each with the epoch of its latest one. */
+  /**
+   * The last few producers whose transactions wrote to this output topic, oldest first, each with the epoch of its
+   * latest transaction.
+   */
   readonly writers: readonly ProducerIdentity[];
 }
 
-/** How far a redrive's copies of dead letters reach in the partition that they were sent to. */
+/**
+ * The end of the records that a redrive (which sends dead letters back to their topic) has written to one
+ * partition.
+ */
 export interface RedriveEnd {
-  /** The copies' topic. Undefined stands for every topic, in a list that is full. */
+  /** The topic to which the dead letters were sent back. Undefined stands for every topic, in a list that is full. */
   readonly topicId: TopicId | undefined;
-  /** The copies' partition. Undefined stands for every partition, in a list that is nearly full. */
+  /**
+   * The partition to which the dead letters were sent back. Undefined stands for every partition, in a list that
+   * is nearly full.
+   */
   readonly partition: number | undefined;
-  /** The offset after the last copy. */
+  /** The offset after the last dead letter that was sent back to the partition. */
   readonly endOffset: Offset;
 }
 
@@ -37,7 +49,10 @@ export interface StoredOffset {
   readonly committer: { readonly memberId: string; readonly sequence: number } | undefined;
   /** The topics that hold transactional output for the records below `offset`, oldest first. */
   readonly outputs?: readonly OutputStart[] | undefined;
-  /** For a redrive's progress, where the dead letters that it counts as done were copied without a transaction. */
+  /**
+   * Where the dead letters below this offset were sent back to without a transaction. Set only on the offsets in
+   * which a redrive, which resends dead letters, stores its progress.
+   */
   readonly redriveEnds?: readonly RedriveEnd[] | undefined;
 }
 

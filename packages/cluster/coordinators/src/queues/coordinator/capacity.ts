@@ -75,8 +75,8 @@ export function usageOf({ groups, ledger }: ShardState, groupId: string): QueueU
 }
 
 /**
- * A shard's total use of a limit, less what single queues have beyond the overfull stage. The other queues must
- * not be held back for that excess.
+ * Returns a coordinator shard's total use of a limit, less what single queues use beyond the ratio
+ * `queueFills.overfull`. The other queues must not be held back for that excess.
  */
 function sharedTotal<Group>(
   total: number,

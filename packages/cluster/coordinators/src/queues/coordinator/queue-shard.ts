@@ -132,7 +132,7 @@ export class QueueShard {
     };
   }
 
-  /** Each group's part of `usage`. */
+  /** Yields each group's id with how much it has of each limited kind of state in this shard. */
   *usages(): Iterable<readonly [string, QueueUsage]> {
     const { state } = this.#replicated;
     for (const groupId of state.groups.keys()) yield [groupId, usageOf(state, groupId)];

@@ -28,7 +28,7 @@ export interface StoredGroup {
   grants?: readonly PermitGrant[] | undefined;
   deletedTopics?: readonly string[] | undefined;
   readonly topics: Map<TopicId, StoredTopic>;
-  /** The group's part of `ShardState.bytes`. */
+  /** The bytes of queue state that the coordinator stores for this group, which count towards `ShardState.bytes`. */
   bytes: number;
 }
 

@@ -40,7 +40,10 @@ export interface Expiry extends LedgerSettings {
 }
 
 const nothing: readonly LedgerRecord[] = [];
-/** How many results one step looks at. With one per step, their deletion would fall behind a busy queue. */
+/**
+ * How many job results one step of cleanup looks at. With one per step, their deletion would fall behind a busy
+ * queue.
+ */
 const resultsPerStep = 64;
 
 /**

@@ -56,7 +56,10 @@ export class JobLedger {
     return this.#keeper.evictedAtMs;
   }
 
-  /** Registers the ids of a leader's newly read jobs. See `JobPeerApi.claimJobs`. */
+  /**
+   * Registers the ids of a leader's newly read jobs, and resolves to the offsets of those that duplicate an
+   * earlier job. Implements `JobPeerApi.claimJobs`.
+   */
   claim(request: JobClaims): Promise<readonly Offset[]> {
     const { groupId, id, stateEpoch } = request;
     const nowMs = this.#nowMs;

@@ -117,8 +117,8 @@ export class LedgerKeeper {
   }
 
   /**
-   * Deletes a partition's expired results ahead of the sweep. Call after storing results. The most results that
-   * a shard has had at once decide how many tombstones its next load reads; see `NoteSlots`.
+   * Deletes a partition's expired job results ahead of the periodic cleanup. Call after storing results. The most
+   * results that a shard has had at once decide how many tombstones its next load reads; see `NoteSlots`.
    */
   resultsStored(key: PartitionKey): void {
     const { clock } = this.#options;

@@ -223,7 +223,8 @@ export class Admission {
   }
 
   /**
-   * Packs the ready jobs of `added` into their key's backlog, if the key has or needs one.
+   * Stores newly read jobs compactly in the backlog of jobs that wait for their record key, if the key has or
+   * needs such a backlog.
    * @returns whether it has one.
    */
   #packBlocked(added: NewJob, admission: JobAdmission, job: Job, rules: JobRules | undefined): boolean {

@@ -9,18 +9,21 @@ const byteFactors = Array.from({ length: wordBytes }, (_, at) => 256 ** at);
 
 /** A min-queue of block numbers. A number that is pushed in ascending order takes a byte or two. */
 export class BlockQueue {
-  /** The distances between the ascending numbers, as varints. */
+  /** The block numbers that were pushed in ascending order, stored as varints of the distances between them. */
   #words: number[] = [];
   /** The byte position in `#words` at which the next distance is read. */
   #readAt = 0;
   #writeAt = 0;
-  /** The lowest and the highest of the ascending numbers, or -1 if there are none. */
+  /**
+   * The lowest and the highest of the queued block numbers that were pushed in ascending order, or -1 if there are
+   * none.
+   */
   #first = -1;
   #last = -1;
   /** The numbers that were pushed out of order, as when delayed jobs fall due. */
   #late: OffsetHeap | undefined;
 
-  /** The approximate heap of the entries. */
+  /** The approximate heap that the queued block numbers take, in bytes. */
   get bytes(): number {
     return 2 * (this.#writeAt - this.#readAt) + 24 * (this.#late?.size ?? 0);
   }

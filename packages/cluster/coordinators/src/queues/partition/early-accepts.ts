@@ -4,7 +4,10 @@ import type { Job } from "./job-rows.ts";
 import type { JobTable } from "./job-table.ts";
 import type { Locks } from "./locks.ts";
 
-/** The members of `JobIndex` that `EarlyAccepts` reads. */
+/**
+ * The view of a queue's jobs and locks that `EarlyAccepts` needs to find a record key's earlier jobs. `JobIndex`
+ * implements it.
+ */
 export interface KeyedJobs {
   readonly table: JobTable;
   readonly locks: Locks;

@@ -403,8 +403,8 @@ export class JobIndex {
   }
 
   /**
-   * Passes over the first job of a key's backlog, which a worker's filter has rejected. The filter may accept the
-   * packed jobs behind it.
+   * Skips a job that a worker's filter has rejected, and that is first in the backlog of jobs waiting for its
+   * record key. The filter may accept the jobs behind it, which are kept in packed form.
    */
   #passOverFront(job: Job): void {
     if (this.keys.isFree(job.keyHash)) this.#refillBehind(job.offset, 1, true);

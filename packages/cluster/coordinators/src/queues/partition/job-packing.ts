@@ -18,11 +18,17 @@ const packedWaitMsMin = 5_000;
  * unfinished job is either packed or in the index, and only a job in the index is changed or finished.
  */
 export class JobPacking {
-  /** While the index has this many jobs that do not wait, due jobs stay packed, and count as delayed. */
+  /**
+   * The number of unpacked jobs that do not wait from which no more due jobs are unpacked. They stay in the
+   * compact form, and count as delayed.
+   */
   dueJobsMax: number = queueLimits.trackedJobsMax;
   /** Whether the queue must not grow. Blocked jobs then count against `dueJobsMax` too. */
   isOutOfMemory = false;
-  /** From this many blocked jobs in the index on, the further jobs of keys with long lines are packed. */
+  /**
+   * The number of unpacked blocked jobs from which further jobs are stored in the compact, packed form if many
+   * already wait for their record key.
+   */
   blockedJobsMax: number = queueLimits.blockedJobsMax;
   readonly #store: JobStore;
   readonly #observer: JobQueueObserver;
@@ -41,7 +47,10 @@ export class JobPacking {
     return this.#hasCapacity ? this.#store.packed.nextDueMs : Number.POSITIVE_INFINITY;
   }
 
-  /** The Unix time from which due jobs stay packed for lack of capacity; Infinity while there is capacity. */
+  /**
+   * The Unix time from which due jobs stay in the compact, packed form, and so undeliverable, for lack of
+   * capacity; Infinity while there is capacity.
+   */
   get heldFromMs(): number {
     return this.#hasCapacity ? Number.POSITIVE_INFINITY : this.#store.packed.nextDueMs;
   }
@@ -81,7 +90,8 @@ export class JobPacking {
   }
 
   /**
-   * Takes a new delayed or blocked job that passes `isPackable`. Call `flush` after the last job of a read.
+   * Stores a new delayed or blocked job in the compact, packed form. The job must pass `isPackable`. Call `flush`
+   * after the last job of a read.
    * @returns whether the caller must register the job at the coordinator now.
    */
   add(job: Job, rules: JobRules | undefined, added: NewJob): boolean {

@@ -134,7 +134,10 @@ export class JobQueue {
     return this.#index.backlogs.size > 0;
   }
 
-  /** The Unix time since which no job of a key with a packed backlog was locked; Infinity for any other key. */
+  /**
+   * The Unix time since which no job of this record key was locked, if so many wait for the key that they are kept
+   * in packed form; Infinity for any other key.
+   */
   stalledSinceMs(keyHash: number): number {
     return this.#index.backlogs.stalledSinceMs(keyHash);
   }

@@ -32,7 +32,7 @@ interface BackedUpKey {
 }
 
 export class KeyBacklogs {
-  /** The approximate heap of the entries in all `Backlog.blocks`. */
+  /** The approximate heap of the block numbers with which all keys' backlogs locate their jobs (`Backlog.blocks`). */
   blockBytes = 0;
   readonly #keys = new Map<number, BackedUpKey>();
   readonly #byFront = new Map<number, Backlog>();
@@ -53,7 +53,7 @@ export class KeyBacklogs {
     return this.#keys.get(keyHash)?.backlogs ?? [];
   }
 
-  /** The backlog whose front is the job at `offset`, if any. */
+  /** Returns the backlog of packed jobs that wait directly behind the job at `offset` for its record key, if any. */
   behind(offset: number): Backlog | undefined {
     return this.#byFront.get(offset);
   }
@@ -69,8 +69,9 @@ export class KeyBacklogs {
   }
 
   /**
-   * Adds a job to its key's backlog, which may be a new one.
-   * @returns true if the job must be packed, and false if it is the front and must be in the index.
+   * Adds a job to the backlog of jobs that wait for its record key, which may be a new one.
+   * @returns true if the job must be packed, and false if it is the backlog's first job and must stay in the job
+   * index.
    */
   add({ offset, keyHash, priority }: Job, nowMs: number): boolean {
     const key: BackedUpKey = this.#keys.get(keyHash) ?? { backlogs: [], servedMs: nowMs };
