@@ -27,7 +27,7 @@ export interface IsrUpdaterOptions {
   readonly logger: Logger;
   readonly lagTimeMaxMs: number;
   readonly changes: Counter;
-  /** Counts the changes that drop a silent follower. */
+  /** The metric that counts the ISR changes which drop a follower because it has stopped responding. */
   readonly silentRemovals?: Counter;
   /**
    * Returns a broker's registered incarnation, which is used for ISR members that have not reported theirs to the

@@ -99,7 +99,10 @@ export class Replication {
     return waits;
   }
 
-  /** Drops these followers from each ISR in which min ISR holds without them. */
+  /**
+   * Sets the followers that have stopped responding, and drops them from each ISR in which min ISR holds without
+   * them.
+   */
   setSilent(followers: readonly NodeId[]): void {
     this.#isrUpdater.setSilent(followers);
   }
@@ -141,7 +144,7 @@ export class Replication {
     else this.#isrUpdater.forget(partition.id);
   }
 
-  /** Call when a partition is removed from this broker. */
+  /** Stops replicating a partition. Call when it is removed from this broker. */
   forget(id: PartitionId): void {
     this.#leaveLink(id);
     this.#isrUpdater.forget(id);

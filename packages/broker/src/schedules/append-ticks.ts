@@ -18,8 +18,8 @@ const searchStepBytes = 262_144;
 const unfinishedSearchesMax = 10_000;
 
 /**
- * How far a search of the log for a batch of ticks got without a match. The log below `from` does not change
- * within a leader epoch.
+ * How far a search of the log for a batch of ticks (the records that schedules write when due) got without a
+ * match. The log below `from` does not change within a leader epoch.
  */
 interface Progress {
   readonly epoch: number | undefined;

@@ -19,7 +19,7 @@ const retryMs = 250;
 const quietFailures = 40;
 
 interface TopicSearch {
-  /** The time of the earliest tick that the catalog does not know to be written. */
+  /** The time of the earliest schedule firing (tick) in this topic that the catalog does not know to be written. */
   sinceMs: number;
   /** By schedule name, the time up to which the schedule's stored progress covers its ticks. */
   readonly cursors: Map<string, number>;
@@ -28,7 +28,10 @@ interface TopicSearch {
 }
 
 export interface SearchEvents {
-  /** Called when a schedule's topic has been searched for copied ticks, so that the schedule may fire. */
+  /**
+   * Called when a schedule's topic has been searched for its records (ticks) that a mirror or restore has copied,
+   * so that the schedule may fire.
+   */
   searched(name: string): void;
   /**
    * Called when the partition of an undelivered batch has been searched. If the partition has the batch already,
@@ -46,7 +49,10 @@ export interface SearchEvents {
 }
 
 export class CopiedTicks {
-  /** Whether the cluster was promoted or restored since its topics were last searched in full for copied ticks. */
+  /**
+   * Whether the cluster was promoted or restored since its topics were last searched in full for schedules'
+   * records (ticks) copied from the source cluster.
+   */
   readonly needsSearch: boolean;
   readonly #context: ScheduleContext;
   readonly #table: HostedTable;
@@ -54,8 +60,8 @@ export class CopiedTicks {
   readonly #searches = new Map<TopicId, TopicSearch>();
   readonly #unsearched = new Set<string>();
   /**
-   * By schedule name, the copied ticks that the search found: one run for each partition that has any, oldest
-   * first.
+   * By schedule name, the schedule's records (ticks) that the search found to be copied from another cluster:
+   * their time range and count for each partition that has any, oldest first.
    */
   readonly #runs = new Map<string, TickRun[]>();
   readonly #calls = new Semaphore(callsMax);
@@ -91,7 +97,10 @@ export class CopiedTicks {
     return this.#unsearched.has(name);
   }
 
-  /** The first run of ticks that a mirror or restore has copied, and that the schedule's progress does not cover. */
+  /**
+   * Returns the first range of a schedule's records (ticks) that a mirror or restore has copied, and that the
+   * schedule's stored progress does not cover.
+   */
   nextRun({ name, spec }: Schedule, progress: Progress): TickRun | undefined {
     return this.#runs.get(name)?.find(({ lastMs }) => lastMs > cursorOf(spec, progress));
   }

@@ -31,7 +31,8 @@ const decoder = new TextDecoder();
 const noBytes = new Uint8Array();
 
 /**
- * Asks a partition's leader for one page of copied ticks, without retries.
+ * Asks a partition's leader for one page of the schedule records (ticks) that a mirror or restore has copied
+ * there, without retries.
  * @throws as `QueuePeerApi.findTicks`
  */
 export function requestTicks(broker: BrokerContext, query: TickQuery, signal: AbortSignal): Promise<TickPage> {
@@ -120,7 +121,10 @@ export async function findTicks(
   return { ticks, nextOffset: read.nextOffset, more: read.nextOffset < end };
 }
 
-/** The ticks of a batch that a scheduler has built. Manual runs and other batches have none. */
+/**
+ * Lists the schedule firings (ticks) in a batch that a scheduler has built. Manual runs and other batches have
+ * none.
+ */
 export function ticksOfBatch({ compression, clock }: BrokerContext, bytes: Uint8Array, at: number): FoundTick[] {
   if (producerIdOf(bytes, at) < 0 || isTransactional(attributesOf(bytes, at))) return [];
   const ticks: FoundTick[] = [];

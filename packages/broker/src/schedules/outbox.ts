@@ -61,7 +61,7 @@ export class Outbox {
     return entry && failureCodec.decode(entry.value);
   }
 
-  /** Whether the outbox has a producer id, so that `intentOf` may be called. */
+  /** Whether a producer id is available, so that `intentOf` may finish a batch of schedule records. */
   get isReady(): boolean {
     return this.#producerId !== undefined;
   }
@@ -182,7 +182,10 @@ export class Outbox {
     this.#context.logger.warn("dropped the ticks of schedules", { ticks: records.length, reason });
   }
 
-  /** Removes the failure that `report` has stored for a partition. Delivering a batch to the partition does so too. */
+  /**
+   * Removes the stored reason why a partition's schedules are blocked (see `report`). Delivering a batch to the
+   * partition does so too.
+   */
   async clearFailure(id: PartitionId): Promise<void> {
     if (this.failureOf(id) !== undefined)
       await this.#table.write([{ kind: "delete", key: failurePrefix + partitionKey(id) }]);

@@ -69,8 +69,8 @@ export const schedulePrefix = "schedule ";
 export const intentPrefix = "intent ";
 export const failurePrefix = "failure ";
 /**
- * The key of the entry that holds the catalog's `promotedEpoch`, once the schedules' progress covers the ticks
- * that were copied before that promotion.
+ * The catalog key that records the last promotion (`promotedEpoch`) whose copied schedule records have been
+ * searched for, and are covered by the schedules' progress.
  */
 export const searchedKey = "searched";
 /** The key of an entry that exists while the cluster's schedules exceed their limits. */

@@ -87,7 +87,8 @@ export class BucketUpkeep {
   }
 
   /**
-   * Runs one due manifest copy, deletion or listing.
+   * Runs one due task on the partition's objects in the bucket: copying its manifest there, deleting objects or
+   * listing them.
    * @returns "more" if it ran one.
    * @throws {ClusterError}
    */

@@ -34,6 +34,9 @@ export interface TieringContext {
   readonly cleanups: Semaphore;
   /** Returns the check that keeps retention from deleting records that queues still need. See `LogStore.gateExpiry`. */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
-  /** Assigns the partition its role again. */
+  /**
+   * Makes the broker decide again whether it leads or follows the partition, as when a new leader has taken over
+   * its remote segments.
+   */
   readonly refreshRole: (id: PartitionId) => void;
 }

@@ -87,7 +87,7 @@ export class Tiering {
     return this.#replicas.get(id)?.leader;
   }
 
-  /** Rejects a topic config that enables tiering, if there is no store. */
+  /** Returns the error for a topic config that enables tiered storage, if this broker has no object store. */
   configFailure(topicName: string, texts: ReadonlyMap<string, string>): Failure | undefined {
     const key = "remote.storage.enable";
     const text = texts.get(key);

@@ -12,7 +12,10 @@ import { readBarrier } from "../metadata/read-barrier.ts";
 interface Hold {
   readonly ended: Promise<void>;
   end(): void;
-  /** The transaction shards whose commits this hold delays. Set once their earlier commits are complete. */
+  /**
+   * The transaction coordinator shards whose commits a backup is holding back. Set once their earlier commits are
+   * complete.
+   */
   shards: ReadonlyMap<number, TransactionShard> | undefined;
 }
 

@@ -154,7 +154,10 @@ export class WriteGate {
   }
 }
 
-/** Runs `step` once `ready` has resolved and the guard's earlier steps have run. */
+/**
+ * Runs `step` once `ready` has resolved and the same producer's earlier steps in this partition have run, which
+ * keeps its batches in order.
+ */
 function enqueue<Value>(guard: ProducerGuard, ready: Promise<Value> | Value, step: (value: Value) => void): void {
   const queue: Promise<void> = Promise.all([ready, guard.queue]).then(([value]) => {
     if (guard.queue === queue) guard.queue = undefined;

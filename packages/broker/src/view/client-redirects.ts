@@ -44,7 +44,7 @@ export class ClientRedirects {
   readonly #listeners: Record<ClientKind, ((reason: string) => void)[]> = { kafka: [], gateway: [] };
   readonly #rejections: Partial<Record<ClientKind, string | undefined>> = {};
   #gatewayRequests = new Set<GatewayRequest>();
-  /** The current time, as the sum of the durations of all ticks. */
+  /** The time in milliseconds since the start, summed over the monitor's periodic checks (ticks). */
   #nowMs = 0;
   #staleMs = 0;
   /** Whether a request has been failed since the broker's metadata last became stale. */

@@ -8,8 +8,8 @@ import { attempt } from "../calls/attempt.ts";
 
 const responseMsMax = 1_000;
 /**
- * The most brokers that a survey asks, besides the controllers. Every broker surveys while the quorum is down, so
- * none asks all others.
+ * The most brokers, besides the controllers, that a broker asks whether its metadata is stale. Every broker asks
+ * while the quorum is down, so none asks all others.
  */
 const brokersMax = 4;
 
@@ -34,7 +34,10 @@ export interface Separation {
   readonly silent: readonly NodeId[];
   /** The unreachable nodes that reject connections: they are stopped, or a firewall is in the way. */
   readonly rejecting: readonly NodeId[];
-  /** Whether the silent controllers alone are a majority. */
+  /**
+   * Whether the controllers that do not respond at all, as opposed to rejecting connections, are a majority by
+   * themselves.
+   */
   readonly isQuorumSilent: boolean;
   /** Whether a majority without this broker needs a node that was down before the separation. */
   readonly isQuorumDepleted: boolean;

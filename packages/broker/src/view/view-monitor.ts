@@ -14,7 +14,10 @@ import { ViewAge } from "./view-age.ts";
  * stall of this process is no evidence.
  */
 export const viewTickMs = 250;
-/** The peers are surveyed once a heartbeat's response is this late, and then at this interval. */
+/**
+ * How late a heartbeat's response must be before the broker asks its peers whether its metadata is stale. It then
+ * asks again at this interval.
+ */
 const heartbeatLateMs = 750;
 
 export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "metrics">, Pick<SurveyOptions, "voters"> {
@@ -42,7 +45,7 @@ export interface Staleness {
    * brokers reach each other, but neither the quorum nor the other brokers.
    */
   readonly kind: "behind" | "cut-off" | "rejected" | "divided";
-  /** The nodes that were silent in the last survey. */
+  /** The nodes that did not respond at all when this broker last asked its peers about the cluster. */
   readonly silent: readonly NodeId[];
   /** Whether the majority has stopped one node after another, which a firewall does not explain. */
   readonly isLastNode: boolean;

@@ -7,7 +7,10 @@ import { type Clock, type Timer, turn } from "@varve/runtime";
 import type { QueuePlace } from "../queue-context.ts";
 import type { QueueSource, Reading } from "./queue-source.ts";
 
-/** The members of `LoadedQueue` that `ExpiryReader` uses. */
+/**
+ * The view of a loaded queue partition that `ExpiryReader` needs to find expired records and turn them into jobs.
+ * `LoadedQueue` implements it.
+ */
 export interface ExpiringQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;

@@ -24,7 +24,7 @@ export class HeldCancels {
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #readOffset: () => number;
-  /** The offset up to which all cancels have been found. */
+  /** The offset up to which the log has been searched for records that cancel a job. */
   #position = 0;
   /**
    * The offsets of the cancel records that are not known to be committed, ascending, by producer id. No list is

@@ -6,7 +6,10 @@ import { fillRatio } from "../../budget/forecast.ts";
 import type { BrokerContext } from "../../context.ts";
 
 const intervalMs = 50;
-/** From this fill of the node's memory budget, a read also waits until no job has started for `workingMs`. */
+/**
+ * The fill ratio of the node's memory budget from which a queue with many blocked jobs reads further records only
+ * once no job has started for `workingMs`.
+ */
 const budgetFillMax = 0.5;
 const workingMs = 1_000;
 

@@ -13,7 +13,7 @@ import {
 } from "./committed-records.ts";
 import type { RecordRun } from "./record-run.ts";
 
-/** The members of `QueuePlace` that `TaggedReads` uses. */
+/** The queue partition for which `TaggedReads` makes a shared log read. `QueuePlace` satisfies it. */
 interface Place {
   readonly partition: Partition;
   readonly leadership: Leadership;

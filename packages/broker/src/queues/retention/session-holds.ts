@@ -21,11 +21,14 @@ import type { LocalFinding } from "../../health-sources.ts";
 
 /** The name of MQTT's own topic. Every subscription reads it, so no session awaits a record while it does not exist. */
 const mqttTopicName = "mqtt";
-/** How long the MQTT sessions' retention holds are cached. One catalog read serves all partitions for this long. */
+/**
+ * How long the offsets that absent MQTT sessions keep from retention are cached. One catalog read serves all
+ * partitions for this long.
+ */
 const freshMs = 1_000;
 /**
- * The timeout for reading the MQTT sessions' retention holds. Every topic's retention waits for the read, so an
- * outage of the catalog must delay it only briefly.
+ * The timeout for reading which offsets absent MQTT sessions keep from retention. Every topic's retention waits
+ * for the read, so an outage of the catalog must delay it only briefly.
  */
 const readTimeoutMs = 2_000;
 const retryAfterMs = 10_000;
@@ -53,7 +56,7 @@ export class SessionHolds {
   readonly #signal: AbortSignal;
   /** The offsets that absent MQTT sessions keep from retention, as of the last catalog read that succeeded. */
   #holds: readonly SessionHold[] = [];
-  /** The error of the last attempt to read the holds from the catalog, if it failed. */
+  /** The error of the last attempt to read from the catalog which offsets MQTT sessions need, if it failed. */
   #failure: Failure | undefined;
   #reading: Promise<void> | undefined;
   #nextReadAtMs = Number.NEGATIVE_INFINITY;

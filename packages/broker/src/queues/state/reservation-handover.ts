@@ -18,7 +18,10 @@ import type { StateWriter } from "./state-writer.ts";
  */
 const lastWriteMsMax = 1_000;
 
-/** The members of `LoadedQueue` that `ReservationHandover` uses. */
+/**
+ * The view of a loaded queue partition that `ReservationHandover` needs to lock and free jobs that may have been
+ * delivered without stored locks. `LoadedQueue` implements it.
+ */
 interface ReservingQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;

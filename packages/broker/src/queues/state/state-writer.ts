@@ -9,7 +9,10 @@ import { takeWrite } from "../routing/state-writes.ts";
 import { GroupCommit } from "./group-commit.ts";
 import type { Reservation } from "./reservation.ts";
 
-/** The members of `LoadedQueue` that `StateWriter` uses. */
+/**
+ * The view of a loaded queue partition whose changes `StateWriter` stores at the coordinator. `LoadedQueue`
+ * implements it.
+ */
 interface WrittenQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
@@ -20,7 +23,10 @@ interface WrittenQueue {
 
 export interface StateWriterOptions {
   readonly stateEpoch: number;
-  /** Applies the group's current settings and fill, which the coordinator returns for every state write. */
+  /**
+   * Applies the coordinator's response to a state write, which has the group's current settings and says how full
+   * the coordinator is.
+   */
   written(response: WrittenQueueState): void;
   unload(reason: unknown): void;
 }
