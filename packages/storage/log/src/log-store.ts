@@ -137,9 +137,12 @@ export interface LogStoreOptions {
   readonly journalFileBytes: number;
   /** Appends wait while this many bytes are queued for the next group commit. */
   readonly journalWaitingBytesMax: number;
-  /** The size of the tail cache, shared by all partitions. */
+  /** The size of the tail cache, which keeps the latest appended batches of all partitions in memory. */
   readonly tailBytesMax: number;
-  /** The factor by which the index cache and the memory for deferred appends are scaled. Default 1. */
+  /**
+   * The factor that scales the size of the index cache, and the memory for appends that wait for their segment's
+   * file to be opened (deferred appends). Default 1.
+   */
   readonly cacheScale?: number;
   /** The most segment files that are kept open for reading. */
   readonly openFilesMax: number;
@@ -156,7 +159,7 @@ export interface LogStoreOptions {
   readonly producerExpiryMs: number;
   /** The most producer entries over all logs. Tests lower it. */
   readonly brokerProducersMax?: number;
-  /** Bytes per second that the background scrub reads; 0 is off. */
+  /** The bytes per second that the background search for corruption (the scrub) reads; 0 turns it off. */
   readonly scrubBytesPerSecond: number;
   /** Overrides the journal's internal constants, for tests. */
   readonly tuning?: Partial<JournalTuning>;

@@ -153,7 +153,8 @@ export interface PartitionLog {
   read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult>;
 
   /**
-   * Like `read`, but also reports which batches were aborted. See `CommittedFilter`.
+   * Reads whole batches as `read` does, and also reports which of them belong to aborted transactions. See
+   * `CommittedFilter`.
    * @param below at most the last stable offset.
    */
   readCommitted(
@@ -163,7 +164,10 @@ export interface PartitionLog {
     memory?: ReadMemory,
   ): CommittedReadResult | Promise<CommittedReadResult>;
 
-  /** Like `read`, but bypasses the tail cache to check what is stored. */
+  /**
+   * Reads whole batches from disk, bypassing the cache of recent batches, to check what is stored. The parameters
+   * are those of `read`.
+   */
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;
 
   /** Whether the records at `from` are not cached, so that `read` would return a promise. */

@@ -24,7 +24,10 @@ const growthFactor = 4;
 /** The journal's files grow to at least this size per log, since reusing a file takes a checkpoint of every log. */
 export const fileBytesPerLogMin = 256;
 
-/** How much journal per log recovery can read in less time than it takes to open the log. So much may stay in use. */
+/**
+ * How many bytes of journal per log recovery can read in less time than it takes to open the log. That much of the
+ * journal may stay in use without being freed.
+ */
 const cheapBytesPerLog = 1_024;
 /** The free journal files that commits need while the oldest file's logs are synced. */
 const spareFilesMin = 3;
@@ -61,7 +64,7 @@ export class Ring {
   readonly isInherited: boolean;
   /** The journal files of an earlier process that are too short to use. `grow` deletes them. */
   readonly #tooShort: string[];
-  /** How many rounds of erasing have begun, each with a call of `expireWritten`. */
+  /** How many times the journal has begun to erase its files, each time with a call of `expireWritten`. */
   #sweeps = 0;
   /** The free file that is being erased, which neither commits nor `grow` may touch. */
   #erasing: RingFile | undefined;
@@ -202,7 +205,10 @@ export class Ring {
   readonly #isExpired = (file: RingFile | undefined): boolean =>
     file?.writtenInSweep !== undefined && file.writtenInSweep < this.#sweeps;
 
-  /** Forgets a partition whose frames are all obsolete for good. On a quiet broker, its files stay in use for long. */
+  /**
+   * Stops a partition from keeping journal files in use, once its frames are all obsolete for good. On a quiet
+   * broker, those files would otherwise refer to it for long.
+   */
   unpin(partition: JournalPartition): void {
     for (const file of this.#used) file.newest.delete(partition);
   }

@@ -28,8 +28,8 @@ interface Commit {
   isRunning: boolean;
   startedMs: number;
   /**
-   * The number of polls before this commit started. Counting polls keeps a paused process from looking like a slow
-   * disk.
+   * How many periodic checks for a disk stall (polls) had run before this commit started. Counting polls keeps a
+   * paused process from looking like a slow disk.
    */
   pollsBefore: number;
 }
@@ -41,7 +41,7 @@ export class StallDetector {
   readonly #totals = { count: 0, durationMs: 0, bytes: 0 };
   #lastEndedMs: number;
   #polls = 0;
-  /** The number of polls since the last one that found a slow commit. */
+  /** The number of periodic checks for a disk stall since the last one that found a slow commit. */
   #healthyPolls = 0;
   #stall: Failure | undefined;
   #timer: Timer | undefined;

@@ -105,7 +105,10 @@ export class EpochCache {
     for (const { epoch, startOffset } of entries) this.note(epoch, startOffset);
   }
 
-  /** Binary search for the last matching entry; -1 if none matches. */
+  /**
+   * Returns the index of the last leader epoch entry for which `isAtOrBefore` holds, by binary search; -1 if there
+   * is none.
+   */
   #find(isAtOrBefore: (entry: EpochStart) => boolean): number {
     let low = 0;
     let past = this.#entries.length;

@@ -300,7 +300,7 @@ export class JournaledLog implements PartitionLog {
     return this.#retention.retain(nowMs, this.#config["remote.storage.enable"] ? undefined : gate);
   }
 
-  /** Whether `compact` may have work. */
+  /** Whether the log may be due for compaction, so that `compact` is worth calling. */
   get isCleanable(): boolean {
     return (
       this.#changes.offline === undefined &&

@@ -1,12 +1,15 @@
 // Serializes changes to a log. Each end has its own mutex, so retention does not block appends.
 
 export class LogLocks {
-  /** Guards the log end. Appends are allowed only while it is free. */
+  /**
+   * The mutex for changes to the log's end, such as a roll or a truncation. Appends are allowed only while it is
+   * free.
+   */
   readonly end: Mutex = new Mutex();
-  /** Guards the log start. */
+  /** The mutex for changes to the log's start, such as deleting old segments. */
   readonly start: Mutex = new Mutex();
 
-  /** Runs `change` holding both mutexes. */
+  /** Runs `change` while holding the mutexes for both the log's start and its end. */
   both<Value>(change: () => Promise<Value>): Promise<Value> {
     return this.end.run(() => this.start.run(change));
   }

@@ -79,7 +79,10 @@ export class LogChanges {
       : this.locks.start.run(() => this.#runAtOneEnd(change, "allow-appends"));
   }
 
-  /** Like `exclusive`, for a caller that has taken the locks. */
+  /**
+   * Runs a change to the log as `exclusive` does, for a caller that already holds the locks on the log's start and
+   * end.
+   */
   async withBothLocksHeld<Value>(change: () => Promise<Value>): Promise<Value> {
     invariant(!this.locks.end.isFree && !this.locks.start.isFree, "a whole-log change runs without both locks");
     this.checkOnline();

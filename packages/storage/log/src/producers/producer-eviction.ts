@@ -109,7 +109,7 @@ export class ProducerBudget implements ProducerUsage {
   readonly #rows = new ProducerRows();
   /** For each row of producer state, the partition's table that owns it. */
   readonly #tables: Table[] = [];
-  /** The row at which `shed` continues. */
+  /** The row of producer state at which `shed`, which evicts idle producers, continues its search. */
   #shedRow = 0;
 
   constructor(entriesMax: number = brokerProducersMax) {

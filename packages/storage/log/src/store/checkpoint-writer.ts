@@ -30,7 +30,7 @@ export class CheckpointWriter {
     this.#savedStarts = opened.starts;
   }
 
-  /** Settles with the last checkpoint that was asked for. */
+  /** A promise that settles when the most recently requested checkpoint has been written or has failed. */
   get latest(): Promise<void> {
     return this.#latest;
   }

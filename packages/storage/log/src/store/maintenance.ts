@@ -71,7 +71,7 @@ export class Maintenance {
   readonly #running = new Set<Promise<void>>();
   /** Running retention checks. */
   readonly #retaining = new Map<JournaledLog, Promise<void>>();
-  /** Running scrub reads. */
+  /** The running background reads that check logs for corruption (the scrub), by log. */
   readonly #scrubbing = new Map<JournaledLog, Promise<void>>();
   #isClosingUnused = false;
   #isClosed = false;
@@ -159,7 +159,7 @@ export class Maintenance {
     return this.#scrub(this.#options.logs()[Symbol.iterator](), undefined);
   }
 
-  /** Scrubs as many logs as one step's bytes allow, and schedules the next step. */
+  /** Checks as many logs for corruption as one step's bytes allow, and schedules the next step. */
   async #scrub(logs: Iterator<JournaledLog>, current: JournaledLog | undefined, isSecondTry = false): Promise<void> {
     let leftBytes = (this.#options.scrubBytesPerSecond * scrubStepMs) / 1000;
     for (let isFirst = true; leftBytes > 0 && !this.#isClosed; isFirst = false) {

@@ -45,7 +45,10 @@ export class SpaceMonitor {
   #appendedBytes = 0;
   /** The free disk space at the last measurement, less what was appended since that began. */
   #freeBytes = 0;
-  /** The bytes appended with the write class "overflow" since user writes were last accepted. */
+  /**
+   * The bytes of dead letters and of records that a leader has accepted (write class "overflow") that were
+   * appended since user writes were last accepted.
+   */
   #overflowBytes = 0;
   #totalBytes = 0;
   #isChecking = false;

@@ -34,7 +34,7 @@ import type { OpenedDirectory } from "./opened-directory.ts";
 import { SpaceMonitor } from "./space-monitor.ts";
 import { StoreShutdown } from "./store-shutdown.ts";
 
-/** Backoff after a deletion hits a transient disk error. */
+/** The backoff before a log's deletion is retried after a transient disk error. */
 const dropRetryMs = 1_000;
 
 export class JournaledLogStore implements LogStore {

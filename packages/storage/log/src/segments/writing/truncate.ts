@@ -165,7 +165,10 @@ async function removeResidue(state: LogState): Promise<void> {
   markDirty(state, state.active.bytes);
 }
 
-/** Records the data to remove as residue, so that an interrupted truncation can be retried. */
+/**
+ * Remembers the segments and other files that a truncation must remove, so that an interrupted truncation can be
+ * retried.
+ */
 function addResidue(state: LogState, segments: readonly { readonly base: Offset; readonly bytes: number }[]): void {
   const known = state.residue?.segments.filter(({ base }) => base !== state.active.base) ?? [];
   state.residue = { activeFileBytes: state.file.size, segments: [...segments, ...known], isDiscardable: true };
