@@ -13,7 +13,10 @@ export function isStaged(image: MetadataImage, mirrorName: string): boolean {
   return settingsOf(image, "mirror-notes", mirrorName).has(stagedNote);
 }
 
-/** Whether a copy may have missed a tombstone, and so may hold a key that its source has deleted. */
+/**
+ * Whether a mirror's copy of a topic may have missed a tombstone, and so may hold a key that its source has
+ * deleted.
+ */
 export function isStale(image: MetadataImage, mirrorName: string, topicId: TopicId): boolean {
   return settingsOf(image, "mirror-notes", mirrorName).has(staleNotePrefix + topicId);
 }

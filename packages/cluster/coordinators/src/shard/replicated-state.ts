@@ -11,7 +11,7 @@ import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./sta
 
 export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
 
-/** Decisions of one event loop turn share a batch up to this size. */
+/** The size up to which a coordinator's writes of one event loop turn share a record batch. */
 const batchBytesTarget = 262_144;
 /** The size of the largest atomic decision, which must fit into one replication message. */
 const batchBytesMax = 8_000_000;
@@ -171,7 +171,7 @@ export class ReplicatedState<State, Record> {
     this.#lifetime.abort(error);
   }
 
-  /** Adds records that must share a batch. */
+  /** Queues records for the coordinator's log, all in the same batch. */
   #enqueue(records: readonly StoredRecord[]): void {
     const { clock } = this.#ports;
     if (this.#builder.sizeBytes + sizeOf(records) > batchBytesTarget) this.#flush();

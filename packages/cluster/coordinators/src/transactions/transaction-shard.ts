@@ -61,7 +61,10 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
 type Decide<Response> = (entry: TransactionEntry | undefined, context: DecisionContext) => Transition<Response>;
 
 const expiryIntervalMsMax = 600_000;
-/** A shard's open transactions may always have this many partitions, so existing producers go on at a full budget. */
+/**
+ * The number of partitions that a shard's open transactions may always have, so that existing producers go on when
+ * the memory budget is full.
+ */
 const assuredPartitionCount = 5_000;
 
 export class TransactionShard {
@@ -115,13 +118,16 @@ export class TransactionShard {
     );
   }
 
-  /** For metrics: when each incomplete transaction began. */
+  /** Returns the Unix time at which each incomplete transaction began, for metrics. */
   startTimesMs(): number[] {
     const { active, entries } = this.#store.state;
     return [...active.values()].map((transactionalId) => activeOf(entries.get(transactionalId))!.startTimeMs);
   }
 
-  /** For health: the incomplete transactions that began by `timeMs`. Does not wait for pending writes. */
+  /**
+   * Describes the incomplete transactions that began by `timeMs`, for health findings. Does not wait for pending
+   * writes.
+   */
   incompleteSince(timeMs: number): TransactionDescription[] {
     const { state } = this.#store;
     return [...state.active.values()]

@@ -159,7 +159,10 @@ export class PackedBlock {
     return base >= deliveryFactor || (width > 0 && this.offsets.some((_, row) => this.deliveryCount(row) > 0));
   }
 
-  /** The Unix time at which a delayed job is due, or a blocked one expires; Infinity if it never does. */
+  /**
+   * The Unix time at which a packed job must be unpacked: when a delayed job is due, or a blocked one expires.
+   * Infinity if neither ever happens.
+   */
   unpackMs(row: number): number {
     return this.#field(row, 0) + (this.isBlocked(row) ? this.#field(row, 3) || Number.POSITIVE_INFINITY : 0);
   }
@@ -172,7 +175,10 @@ export class PackedBlock {
     return Math.floor(this.#field(row, 4) / deliveryFactor);
   }
 
-  /** Whether the job would hold its key if the queue were ordered by key. */
+  /**
+   * Whether the packed job in this row is a retry with a record key, which that key's later jobs would have to
+   * wait for if the queue were ordered by key.
+   */
   isKeyedRetry(row: number): boolean {
     return this.deliveryCount(row) > 0 && this.keyHash(row) !== 0;
   }

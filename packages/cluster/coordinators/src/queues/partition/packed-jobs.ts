@@ -25,19 +25,25 @@ const rewriteCostJobs = 64;
 export class PackedJobs {
   size = 0;
   blockedCount = 0;
-  /** The size of all blocks' bytes. */
+  /**
+   * The total size in bytes of the partition's packed jobs, which are delayed and blocked jobs kept in a compact
+   * form.
+   */
   bytes = 0;
   readonly #blocks = new BlockMap<Block>();
   /** The blocks that are not in `#due`, by when their first jobs must be unpacked. */
   readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.get(block)?.firstUnpackMs === dueMs);
-  /** The blocks in which a job has been found due. */
+  /** The numbers of the blocks (ranges of offsets) in which a packed job has been found due. */
   readonly #due = new BlockMap<true>();
 
   get blockCount(): number {
     return this.#blocks.size;
   }
 
-  /** The Unix time from which `takeDue` may have work; Infinity without jobs. */
+  /**
+   * The Unix time from which a packed job may be due or expired, so that `takeDue` should be called; Infinity
+   * without jobs.
+   */
   get nextDueMs(): number {
     if (this.size === 0) return Number.POSITIVE_INFINITY;
     return this.#due.size > 0 ? 0 : this.#waiting.firstRank;

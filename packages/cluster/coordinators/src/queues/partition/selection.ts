@@ -23,7 +23,10 @@ export interface Selection {
   readonly follows?: { readonly owner: number; readonly offsets: readonly number[] } | undefined;
 }
 
-/** The members of `JobIndex` that `nextFollower` uses. */
+/**
+ * The view of a queue's jobs and locks that is needed to find the next job of a record key that a worker is
+ * already running. `JobIndex` implements it.
+ */
 interface KeyedJobs {
   readonly table: JobTable;
   readonly locks: Locks;
@@ -31,7 +34,10 @@ interface KeyedJobs {
   readonly backlogs: KeyBacklogs;
 }
 
-/** The next job that a request with `follows` may lock, if any. */
+/**
+ * Returns the next job that a worker may lock among those with the same record keys as the jobs that it is running
+ * (`offsets`), if any.
+ */
 export function nextFollower(index: KeyedJobs, { owner, offsets }: NonNullable<Selection["follows"]>): Job | undefined {
   const isOwn = ({ offset }: Job) => index.locks.ownerOf(offset) === owner;
   for (const offset of offsets) {
@@ -42,7 +48,10 @@ export function nextFollower(index: KeyedJobs, { owner, offsets }: NonNullable<S
   return undefined;
 }
 
-/** Whether jobs that were just unpacked have yet to join the key's line, so that its next job is unknown. */
+/**
+ * Whether jobs of this record key were just unpacked from its backlog and are not in its waiting list yet, so that
+ * the key's next job is unknown.
+ */
 function hasReadyBacklog({ backlogs, table }: KeyedJobs, keyHash: number): boolean {
   for (const { frontOffset } of backlogs.ofKey(keyHash)) if (table.get(frontOffset)!.state === "ready") return true;
   return false;

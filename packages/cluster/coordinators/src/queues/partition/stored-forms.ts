@@ -13,10 +13,13 @@ export class StoredForms {
   storesWaits = false;
   /** Whether consecutive jobs that differ only in their offsets are encoded once, with a count. */
   storesRuns = false;
-  /** Whether delayed jobs and the long backlogs of keys are packed. */
+  /**
+   * Whether delayed jobs, and the many jobs that may wait for one record key, are stored in a compact (packed)
+   * form.
+   */
   packsJobs = false;
 
-  /** Turns on the forms of the cluster's feature level. */
+  /** Turns on the storage formats for queue state that the cluster's feature level allows. */
   enable(featureLevel: number): void {
     if (featureLevel >= featureLevels.jobs) this.headVersion = 1;
     this.storesRevoked ||= featureLevel >= featureLevels.jobHandovers;

@@ -80,7 +80,7 @@ export class Timekeeper {
     if (this.isCorrecting) this.#correct(this.#corrections[0]!);
   }
 
-  /** Corrects a bounded number of retries. */
+  /** Moves the due times of a bounded number of retries earlier, after the wall clock has stepped back. */
   #correct(correction: Correction): void {
     const { index, packed } = this.#store;
     const { byMs } = correction;
