@@ -26,7 +26,7 @@ interface WaitingSend {
   readonly deadlineMs: number;
   /** Passes the send on or fails it. Undefined while its records are being prepared. */
   finish: (() => void) | undefined;
-  /** Replaces `finish` by a failure with this error. */
+  /** Makes the waiting send fail with this error when its turn comes, instead of being passed on. */
   readonly fail: (error: unknown) => void;
   /** Schedules `finish`. Repeated calls have no effect. */
   readonly start: () => void;

@@ -87,7 +87,7 @@ export class ClientLog {
 
   /**
    * Logs a handler's failed attempt that no `onError` reports.
-   * @returns whether that makes a warning needless.
+   * @returns whether this logging makes a separate warning needless.
    */
   handlerFailed(record: ConsumerRecord, group: string, attempt: number, error: unknown): boolean {
     const { logger, onWarning } = this.#options;

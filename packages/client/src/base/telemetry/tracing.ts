@@ -35,7 +35,7 @@ export class Tracing {
   #isOn = false;
   #onError: ((error: unknown) => void) | undefined;
   #tracer: { readonly provider: TracerProvider; readonly tracer: Tracer } | undefined;
-  /** The context of each consumed record's latest attempt. */
+  /** The trace context of the latest attempt to handle each consumed record. */
   readonly #attempts = new WeakMap<ConsumerRecord, Context>();
   /** The record that is being passed back to its producer, with its span started. */
   #forwarded: ProducerRecord | undefined;

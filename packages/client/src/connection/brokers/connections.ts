@@ -49,7 +49,7 @@ interface PooledConnection {
   readonly connection: Connection;
   readonly role: Role;
   streams: number;
-  /** Unary calls in flight. */
+  /** The number of unary calls in flight on this connection. */
   calls: number;
   /** When `calls` last rose from zero (monotonic). */
   busySinceMs: number;

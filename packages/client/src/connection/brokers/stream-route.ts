@@ -16,7 +16,10 @@ export interface StreamRouteOptions<Call> {
   readonly backoff: Backoff;
   readonly now: () => number;
   readonly open: (address: string, events: StreamEvents) => Call;
-  /** For acks "none", where lost requests go unnoticed: check that the broker is up before opening. */
+  /**
+   * Whether to check that the broker is up before opening a stream to it. That is needed with acks "none", where
+   * lost requests go unnoticed.
+   */
   readonly needsProbe: boolean;
   /** Called when the stream can take more requests. */
   readonly ready: () => void;

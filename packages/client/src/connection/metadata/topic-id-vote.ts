@@ -75,7 +75,10 @@ export class TopicIdVote {
     return "doubted";
   }
 
-  /** Records a current response. A new id retires the one before. */
+  /**
+   * Records what a response that was judged current says about a topic's id. A new id marks the previous one as
+   * replaced.
+   */
   accept(name: string, claim: Claim, voter: Voter): void {
     const before = this.#incumbents.get(name);
     if (claim === "missing") {

@@ -27,7 +27,7 @@ export class TopicIds {
   readonly #vote = new TopicIdVote();
 
   /**
-   * Judges a lookup's response, and remembers it if it is current.
+   * Decides how far to trust the topic id in a metadata response, and remembers it if it is current.
    * @param cachedId the id that the client uses for this name.
    */
   judge(name: string, cachedId: TopicId | undefined, claim: Claim, origin: Origin): Judgement {

@@ -44,7 +44,7 @@ const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((k
 );
 const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
 
-/** The calls that a cluster with queue objects may still lack, as errors name them. */
+/** The features of `varve.queue` that an older cluster may lack, as error messages name them. */
 export type QueueFeature = "deduplication.maxWaitMs" | "cancel({ tx })";
 const queueFeatures: Record<QueueFeature, number> = {
   "deduplication.maxWaitMs": featureLevels.inheritedWaits,

@@ -59,7 +59,7 @@ export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
   }
 
   /**
-   * What the test helper `fakeJob` reads.
+   * The functions with which the test helper `fakeJob` encodes and decodes this queue's jobs.
    * @internal
    */
   get definition(): FakeJobSource {

@@ -75,7 +75,7 @@ const workOptionNames = ["concurrency", "timeoutMs", "prefetch", "closeTimeoutMs
 export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   readonly name: string;
   /**
-   * What the test helper `fakeJob` reads.
+   * The functions with which the test helper `fakeJob` encodes and decodes this queue's jobs.
    * @internal
    */
   readonly definition: FakeJobSource;

@@ -100,7 +100,10 @@ export class QueueWorker {
   readonly leases: JobLeases;
   readonly warnings: WorkerWarnings;
   readonly buffer: PrefetchBuffer;
-  /** Keeps synchronous handlers from starving acks and renewals. */
+  /**
+   * Tells the worker when to yield to the event loop, so that synchronous handlers do not starve acks and lock
+   * renewals.
+   */
   readonly slicer: TimeSlicer;
   /** Settles when the worker has shut down and sent its last ack. Rejects with the worker's first failure. */
   readonly closed: Promise<void>;

@@ -17,7 +17,10 @@ export interface WarnOptions extends CallOptions {
 }
 
 export interface BalanceOptions extends ChangeOptions {
-  /** Limits what each broker sends, and what each receives; 0 for no limit. Defaults to the running plan's. */
+  /**
+   * Limits the bytes per second that each broker sends, and that each receives, to move replicas; 0 for no limit.
+   * Defaults to the running plan's limit.
+   */
   readonly throttleBytesPerSecond?: number | undefined;
   /** Lets a decommission leave a partition in fewer racks or hosts, instead of failing. */
   readonly allowSharedRacks?: boolean | undefined;

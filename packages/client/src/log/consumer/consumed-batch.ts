@@ -218,7 +218,7 @@ class RecordCursor {
   #at = 0;
   #nextAt = 0;
   #isOpen = false;
-  /** The first unread offset. */
+  /** The first offset that this cursor has not read yet. */
   #first = 0;
   /** The last headers that were decoded, and the offset of their record. */
   #headers: readonly RecordHeader[] = [];

@@ -47,7 +47,8 @@ export class FetchOutcomes {
 
   /**
    * Creates the handler of a consumer's fetch results.
-   * @param leaveFollower sends the next fetch to the leader; false if the last one went there.
+   * @param leaveFollower sends a partition's next fetch to its leader; it returns false if the last one went
+   * there.
    */
   constructor(
     compression: Compression,

@@ -391,7 +391,7 @@ class CountedLease implements ResponseLease {
     if (this.#references === 0) this.#done();
   }
 
-  /** Drops the initial reference, after every batch has taken its own. */
+  /** Drops the initial reference to the fetch response's bytes, after each of its batches has taken its own. */
   dispatched(): void {
     this.release();
   }

@@ -19,7 +19,7 @@ export interface Located {
 
 export interface PlacedPartition extends TopicPartition {
   readonly place: Place;
-  /** Default "read-committed". */
+  /** The isolation level at which the position is looked up. Default "read-committed". */
   readonly isolation?: Isolation | undefined;
 }
 

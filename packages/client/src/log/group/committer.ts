@@ -36,7 +36,7 @@ export class Committer {
     session.signal.addEventListener("abort", () => this.#alarm.cancel(), { once: true });
   }
 
-  /** Commits the partition within the commit interval. */
+  /** Schedules a commit of the partition's offset within the commit interval. */
   queue(partition: OwnedPartition): void {
     this.#queued.add(partition);
     if (!this.#session.signal.aborted) this.#alarm.at(this.#clock.monotonicMs() + this.#intervalMs);

@@ -59,7 +59,7 @@ export class Ownership {
   readonly #releases = new Set<Promise<void>>();
   #isStopped = false;
 
-  /** Joins the group. */
+  /** Starts a new group session, which joins the group, and tracks the partitions assigned in it. */
   constructor(host: OwnershipHost) {
     const { context, options, settings, timeouts } = host;
     this.#host = host;

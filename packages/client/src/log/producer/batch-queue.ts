@@ -361,8 +361,8 @@ export class BatchQueue {
   }
 
   /**
-   * Starts a sequence run if needed.
-   * @returns false while a broken run drains, or if epochs run out.
+   * Starts a new run of consecutive sequence numbers for the partition, if one is needed.
+   * @returns false while batches of a run with a gap are still unsettled, or if the producer epochs are used up.
    */
   #ensureRun(topicId: TopicId, producer: ProducerIdentity | undefined): boolean {
     this.#batches.run ??= new SequenceRun(

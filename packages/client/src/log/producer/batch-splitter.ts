@@ -118,7 +118,7 @@ export class BatchSplitter {
     return parts;
   }
 
-  /** The broker's rejection, reworded for a batch of one record. */
+  /** Returns the broker's rejection, reworded for a batch of one record. */
   explain(batch: PendingBatch, rejection: Failure): Failure {
     if (batch.recordCount > 1) return rejection;
     const limit = sizeLimitOf(rejection);

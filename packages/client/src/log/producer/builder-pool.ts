@@ -9,8 +9,8 @@ const spareBuildersMax = 32;
 /** A builder's initial buffer size, unless the target batch size is smaller. */
 const firstBufferBytesMax = 65_536;
 /**
- * A builder's initial buffer size while more builders are in use than the pool keeps. One record each for many
- * partitions needs no slabs.
+ * A builder's initial buffer size while more builders are in use than the pool keeps. It is small, so that one
+ * record each for many partitions needs no large pooled buffers.
  */
 const smallBufferBytes = 1_024;
 const allocator: BufferAllocator = { take: (length) => slabs.take(length), release };

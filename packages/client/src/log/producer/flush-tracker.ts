@@ -10,11 +10,14 @@ interface Flush {
 
 export class FlushTracker {
   #generation = 0;
-  /** Unsettled items per generation. Entries are removed at zero. */
+  /**
+   * The number of unsettled items in each generation, which is the span between two flushes. Entries are removed
+   * at zero.
+   */
   #counts = new Map<number, number>();
   #flushes: Flush[] = [];
 
-  /** The generation of new items. */
+  /** The generation that new items join. A flush waits for all generations so far, and starts a new one. */
   get generation(): number {
     return this.#generation;
   }

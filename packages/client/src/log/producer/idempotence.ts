@@ -65,7 +65,10 @@ export function isSequenceGap(code: ErrorCode): boolean {
 export type RetryAction =
   /** Send the batch again with the same sequence number. */
   | "resend"
-  /** Send the batch with a sequence number from the next run, since no earlier attempt can be stored. */
+  /**
+   * Send the batch with a new sequence number, in the partition's next run of them, since no earlier attempt can
+   * be stored.
+   */
   | "resequence";
 
 /**
@@ -80,9 +83,12 @@ export class SequenceRun {
   #nextSequence: number;
   /** The last acked batch, and the sequence number after it. */
   #storedEnd: { ordinal: number; sequence: number };
-  /** The ordinal of the first abandoned batch. */
+  /** The position, in the partition's order of batches, of the first batch whose sequence number was abandoned. */
   #brokenAt = Number.POSITIVE_INFINITY;
-  /** The ordinal of the first batch known not to be stored. No later batch can be stored either. */
+  /**
+   * The position, in the partition's order of batches, of the first batch known not to be stored. No later batch
+   * can be stored either.
+   */
   #missingAt = Number.POSITIVE_INFINITY;
   #needsEpochBump = false;
   /** Whether an abandoned batch may be in the log, or may still arrive. */
@@ -102,8 +108,8 @@ export class SequenceRun {
   }
 
   /**
-   * Whether the run follows in-doubt batches and has no ack yet. A gap then does not imply data
-   * loss.
+   * Whether this run of sequence numbers has no ack yet, and follows batches that may or may not be stored. A
+   * sequence gap then does not imply data loss.
    */
   get followsDoubt(): boolean {
     return this.#followsDoubt;
@@ -142,7 +148,7 @@ export class SequenceRun {
     this.#needsEpochBump = true;
   }
 
-  /** Whether the batch follows an abandoned one. */
+  /** Whether the batch follows one whose sequence number was abandoned, which leaves a gap before it. */
   isAfterBreak(batch: PendingBatch): boolean {
     return batch.ordinal > this.#brokenAt;
   }
@@ -154,7 +160,10 @@ export class SequenceRun {
     return this.isAfterBreak(batch) && !batch.isInDoubt ? "resequence" : "resend";
   }
 
-  /** Moves the batch to the next run. Neither it nor any later batch may be in the log. */
+  /**
+   * Ends this run of sequence numbers at the batch, which will get a new number from the next run. Neither it nor
+   * any later batch may be in the log.
+   */
   requeue(batch: PendingBatch): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
     this.#missingAt = Math.min(this.#missingAt, batch.ordinal);

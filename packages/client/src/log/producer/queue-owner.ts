@@ -12,7 +12,10 @@ import type { PartitionName } from "./settlement.ts";
 export interface QueueOptions {
   /** Returns the monotonic time in milliseconds. Read once per new batch. */
   readonly now: () => number;
-  /** The current flush generation. Batches of earlier generations do not linger. */
+  /**
+   * Returns the current flush generation, a number that each flush raises. Batches of earlier generations do not
+   * linger.
+   */
   readonly generation: () => number;
   readonly acks: Acks;
   readonly codec: Codec;

@@ -64,7 +64,7 @@ export class Sender {
   readonly #alarm: Alarm;
   readonly #limits: TopicLimits;
   readonly #routes = new Map<string, Route>();
-  /** Queues to visit in the next drain. */
+  /** The partitions' batch queues that the sender checks for batches in its next pass. */
   #ready = new Set<BatchQueue>();
   /** Queues with unsettled batches. */
   #active = new Set<BatchQueue>();
@@ -134,7 +134,10 @@ export class Sender {
     this.#routes.clear();
   }
 
-  /** Defers the drain, so that records from one event loop turn are sent together. */
+  /**
+   * Schedules a pass over the queues that may have batches to send. It is deferred, so that records from one event
+   * loop turn are sent together.
+   */
   #scheduleDrain(): void {
     if (this.#isScheduled || this.#isClosed) return;
     this.#isScheduled = true;

@@ -37,7 +37,10 @@ export class TopicLimits {
     this.#onLookUp = onLookUp;
   }
 
-  /** Gives the queue the limit, if its next batch needs it. @returns false while it must wait for a lookup. */
+  /**
+   * Tells a partition's queue the topic's batch size limit, if its next batch needs it.
+   * @returns false while the queue must wait for a lookup of that limit.
+   */
   prepare(queue: BatchQueue, hasAcks: boolean): boolean {
     const batch = queue.firstWaiting;
     if (batch === undefined || (hasAcks && batch.sizeBytes <= sharedBatchBytesMax)) return true;

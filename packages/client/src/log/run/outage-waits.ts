@@ -8,7 +8,10 @@ import type { ClientContext } from "../../connection/client-context.ts";
 
 const delayMsMin = 200;
 const delayMsMax = 10_000;
-/** The delay as a share of the outage so far, which is how much longer the work may stop than the outage lasts. */
+/**
+ * The delay before a handler's next attempt, as a share of the outage so far. It bounds how much longer the work
+ * may stop than the outage lasts.
+ */
 const delayShare = 0.25;
 /** An outage is over when no handler call has reported it for this long. */
 const outageGapMs = 30_000;

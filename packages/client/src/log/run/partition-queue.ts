@@ -47,13 +47,13 @@ export class PartitionQueue {
   /** The records that are decoded but unfinished, by ascending offset. */
   readonly #pending = new Map<number, Task>();
   readonly #lastOfKey = new Map<number, Task>();
-  /** Tasks whose predecessor has finished. */
+  /** The records that may start now, because the previous record with their key has finished. */
   readonly #unblocked: Task[] = [];
   /** The first offset that is not decoded, and the leader epoch of the one before it. */
   #cursor: Offset;
   #cursorEpoch: number | undefined;
   #highestEpoch = 0;
-  /** A lower bound of the low watermark. */
+  /** A lower bound on the partition's first unfinished offset. */
   #floor = 0;
   /** The offsets that an earlier owner of the partition has finished. */
   #inherited: FinishedOffsets | undefined;
@@ -93,7 +93,7 @@ export class PartitionQueue {
     else if (keyHash !== undefined) this.#lastOfKey.delete(keyHash);
   }
 
-  /** The low watermark, with the finished offsets above it as metadata. */
+  /** Returns what to commit: the first unfinished offset, with the finished offsets above it as metadata. */
   readonly checkpoint = (): Checkpoint => {
     const first = this.#pending.values().next().value;
     const offset = first?.record.offset ?? this.#cursor;

@@ -36,9 +36,9 @@ export class PipelineAttempts {
   afterAbort: "end" | "rewind" | undefined;
   /** Names the record whose dead letter has failed the current transaction. */
   deadLetterError: HandlerError | undefined;
-  /** Changes what a dead letter holds. */
+  /** Converts a failed record to the record that its dead letter holds. By default it is unchanged. */
   letterOf = (record: ConsumerRecord): ConsumerRecord => record;
-  /** Whether the feed can take back what the failed attempt has done to the state. */
+  /** Whether the failed attempt's changes to the pipeline's state can be rolled back without an abort. */
   canUndo = (): boolean => true;
   readonly #member: Member;
   readonly #handler: PipelineHandler;

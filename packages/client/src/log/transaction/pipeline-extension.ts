@@ -18,7 +18,7 @@ export type TransactionOutcome = "committed" | "aborted" | "unknown";
 export interface Feed {
   /** The record of the handler call in progress. */
   readonly inHand: ConsumerRecord | undefined;
-  /** The record that was in hand when the current transaction timed out. */
+  /** The record that the handler was processing when the current transaction timed out. */
   readonly timedOut: ConsumerRecord | undefined;
   /**
    * Waits until there is input for a transaction.

@@ -16,7 +16,7 @@ const keyHashes = 2 ** 31 - 1;
 interface Run {
   readonly name: string;
   readonly producer: object;
-  /** Resolves when the run before this one has ended. */
+  /** Resolves when the previous group of sends with this key or topic has ended, so that these may start. */
   readonly turn: Promise<void> | undefined;
   sendCount: number;
   ended: PromiseWithResolvers<void> | undefined;
@@ -24,7 +24,10 @@ interface Run {
 
 export class KeyOrder {
   readonly #order: CallOrder;
-  /** The last run of each key. While the client has used only one producer, a run covers a whole topic. */
+  /**
+   * For each key, its latest group of consecutive unsettled sends through one producer. While the client has used
+   * only one producer, a group covers a whole topic.
+   */
   readonly #runs = new Map<string, Run>();
   #firstProducer: object | undefined;
   #isMixed = false;

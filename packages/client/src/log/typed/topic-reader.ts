@@ -13,7 +13,7 @@ import { type Decoded, decodeValue } from "./values.ts";
 export class TopicReader {
   readonly #topics: ReadonlyMap<string, Topic>;
   readonly onInvalid: InvalidRecordOptions["onInvalid"];
-  /** Ends the message of an error that stops the reader. */
+  /** The advice to append to the error for an invalid record that stops the reader. */
   advice: string | undefined;
 
   private constructor(topics: ReadonlyMap<string, Topic>, onInvalid: InvalidRecordOptions["onInvalid"]) {

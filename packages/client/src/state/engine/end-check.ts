@@ -40,7 +40,10 @@ export class EndCheck {
     return false;
   }
 
-  /** One lookup covers every record that has been fetched so far, so a backlog costs one for each fetch. */
+  /**
+   * Looks up the end offsets of these input partitions, to confirm that the empty ones have no earlier records.
+   * One lookup covers every record that has been fetched so far, so a backlog costs one for each fetch.
+   */
   async #confirm(inputs: readonly InputQueue[]): Promise<void> {
     const { context, closing } = this.#member;
     const live = inputs.filter(({ isLive }) => isLive);

@@ -185,7 +185,7 @@ export class PartitionState {
   #savepoint: Savepoint | undefined;
   #writtenEnd: number | undefined;
   #table: TablePass | undefined;
-  /** The `closedMs` of the last committed header. */
+  /** The event time up to which windows counted as closed at the last commit. */
   #storedClosedMs: number;
 
   constructor(store: Store, signature: string) {
