@@ -22,7 +22,10 @@ export async function mapQueues<Result>(
   return results;
 }
 
-/** RabbitMQ's `queue_totals`. Empty unless all queues are counted in time, since clients need the overview to start. */
+/**
+ * Sums the queues' message counts, as RabbitMQ's `queue_totals`. Empty unless all queues are counted in time,
+ * since clients need the overview to start.
+ */
 export async function queueTotalsOf({ context, management }: Call, queues: readonly QueueEntry[]): Promise<object> {
   const timeout = new AbortController();
   const timer = context.gateway.ports.clock.setTimer(totalsMsMax, () => timeout.abort());

@@ -20,7 +20,7 @@ export interface PublishRequest {
 
 type Header = readonly [name: string, value: Uint8Array | null];
 
-/** The clock is read once per this many records. */
+/** How many records are decoded between two checks of the clock. */
 const sliceRecords = 64;
 const errorCharactersMax = 300;
 

@@ -21,7 +21,10 @@ export class Admission {
     this.#clock = clock;
   }
 
-  /** Runs `work` in its turn. @throws {ClusterError} REQUEST_TIMED_OUT if that does not come; the signal's reason. */
+  /**
+   * Runs the `work` of a CONNECT once the node's limit on concurrent CONNECTs allows it.
+   * @throws {ClusterError} REQUEST_TIMED_OUT if that takes too long; the signal's reason.
+   */
   async run<Result>(signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
     if (this.#admitted < admittedMax) this.#admitted += 1;
     else await withDeadline(this.#clock, "other clients were connecting", signal, (within) => this.#wait(within));

@@ -204,7 +204,10 @@ function hasReturnCode(reasonCode: number): boolean {
   return reasonCode === reasonCodes.unsupportedProtocolVersion || reasonCode === reasonCodes.clientIdentifierNotValid;
 }
 
-/** Replaces the codes that a CONNACK cannot have, and the one that would not tell a client to retry. */
+/**
+ * Maps a reason code to one for a CONNACK. It replaces the codes that a CONNACK cannot have, and the one that
+ * would not tell a client to retry.
+ */
 function connackCodeOf(reasonCode: number): number {
   const { unspecifiedError, serverShuttingDown, keepAliveTimeout, serverUnavailable } = reasonCodes;
   const replaced: readonly number[] = [unspecifiedError, serverShuttingDown, keepAliveTimeout];

@@ -41,7 +41,10 @@ export const arbiterGraceMs = 5_000;
  * limit of calls between nodes.
  */
 export const arbiterCallBytes = 524_288;
-/** What an arbiter remembers of a group's changes in one partition, for nodes that are behind. */
+/**
+ * The most bytes of a queue group's membership changes in one partition that a deciding node (arbiter) remembers,
+ * for nodes that are behind.
+ */
 export const groupHistoryBytesMax = 1_048_576;
 /** An arbiter forgets a group after this long without a message; the shorter time applies above `arbiterBytesMax`. */
 export const arbiterMemoryMsMax = 3_600_000;

@@ -21,14 +21,20 @@ export class Run {
   #operations = 0;
   #bytes = 0;
 
-  /** Counts an operation of this size. @returns false if the run is full. */
+  /**
+   * Counts an operation of this size towards a batch of pipelined commands.
+   * @returns false if the batch is full.
+   */
   admit(frameBytes: number): boolean {
     this.#operations += 1;
     this.#bytes += frameBytes;
     return this.#operations < subscriptionRunMax && this.#bytes <= runBytesMax;
   }
 
-  /** Whether a subscription would get one of the run's messages, so that it must not change ahead of them. */
+  /**
+   * Whether a subscription would get one of the messages in this batch of pipelined commands, so that it must not
+   * change ahead of them.
+   */
   reaches(subject: Subject, filter: Subscription["filter"] | undefined): boolean {
     if (filter === undefined || isLiteral(subject)) return this.subjects.has(subject);
     return [...this.subjects].some((sent) => matchesFilter(filter, sent, separator));

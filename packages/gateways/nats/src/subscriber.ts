@@ -39,10 +39,10 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
   #bySubject: SubjectTrie<Subscription> | undefined;
   /** Subscriptions with a queue name that have not ended. */
   #memberCount = 0;
-  /** Messages that wait in the dealer, behind those for queue groups. */
+  /** The number of this connection's messages that wait behind messages for queue groups. */
   #deferredCount = 0;
   #isSocketBehind = false;
-  /** Ended members that have not begun to leave their groups. */
+  /** The ended subscriptions that have not begun to leave their queue groups. */
   readonly #ended: Subscription[] = [];
   #isClosed = false;
 

@@ -66,7 +66,10 @@ export function toMessage(record: ConsumerRecord): Message {
   };
 }
 
-/** Whether the record was published to a later topic than the subscription's, on the same log. */
+/**
+ * Whether the record was published after the subscription's Pub/Sub topic was deleted and created again on the
+ * same Varve topic.
+ */
 export function isOfLaterTopic({ headers }: ConsumerRecord, { topicId, attributes }: Subscription): boolean {
   const header = headers.length === 0 ? undefined : headers.findLast(({ key }) => key === generationHeader);
   if (header === undefined) return false;

@@ -28,7 +28,7 @@ async function checkAlarms({ context, session, signal }: Call, onlyNode: NodeId 
   return alarms.length === 0 ? ok : new FailedCheck({ status: "failed", reason: "a disk is full", alarms });
 }
 
-/** Passes a message through an exclusive queue, which leaves nothing behind. */
+/** Runs the aliveness health check: passes a message through an exclusive queue, which leaves nothing behind. */
 function checkAliveness({ management }: Call, virtualHost: string): Promise<object> {
   return management.inHost(virtualHost, async (session) => {
     const flags = { isDurable: false, isExclusive: true, isAutoDelete: false };

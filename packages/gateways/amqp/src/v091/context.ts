@@ -34,5 +34,5 @@ export interface ConnectionContext {
   channelClosed(channel: number): void;
 }
 
-/** Closes the channel, or the connection if the error calls for that. */
+/** A callback that closes a channel with an error, or the whole connection if the error calls for that. */
 export type FailChannel = (error: unknown, failedMethod: number) => void;

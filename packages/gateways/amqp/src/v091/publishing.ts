@@ -11,7 +11,10 @@ import { methodId } from "./methods.ts";
 import { tableOverheadBytes } from "./tables.ts";
 
 const publishId = methodId("basic.publish");
-/** A confirm for this many messages is written at once, so the client publishes more while the node delivers these. */
+/**
+ * The fewest messages for which a confirm is written at once, so that the client publishes more while the node
+ * delivers these.
+ */
 const flushedConfirmsMin = 64;
 const resolved = Promise.resolve();
 
@@ -26,7 +29,10 @@ export class Publishing {
   #finished = 0;
   #confirmed = 0;
   #isConfirmDue = false;
-  /** After a failure no message is confirmed, since `multiple` would cover the failed one. */
+  /**
+   * Whether a published message has failed. No message is confirmed after that, since `multiple` would cover the
+   * failed one.
+   */
   #hasFailed = false;
   /** The pending messages that have the `mandatory` flag, by their number in `#published`. */
   readonly #mandatory = new Map<number, Publication>();

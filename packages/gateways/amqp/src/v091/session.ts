@@ -17,7 +17,10 @@ import { Output } from "./output.ts";
 import { fieldOf } from "./tables.ts";
 import { frameEnd, frameOverheadBytes, frameStartBytes, frameTypes, Reader, uint16At, uint32At } from "./wire.ts";
 
-/** The mean frame size from which a large read holds no more frames than an ordinary read of the smallest messages. */
+/**
+ * The mean frame size from which the connection asks for large socket reads. Such a read then holds no more frames
+ * than a default-sized read of the smallest messages.
+ */
 const largeFrameBytesMin = 160;
 const shutdownText = "broker forced connection closure with reason 'shutdown'";
 const replyOfClose: Record<CloseReason["kind"], ReplyName> = {

@@ -10,7 +10,7 @@ export const frameOverheadBytes = 8;
 export const frameEnd = 0xce;
 
 const shortStringBytesMax = 255;
-/** Up to this length, a loop is faster than TextEncoder or TextDecoder. */
+/** The longest text that is converted by a loop, which up to this length is faster than TextEncoder or TextDecoder. */
 const loopLengthMax = 40;
 const slabBytes = 16_384;
 const encoder = new TextEncoder();

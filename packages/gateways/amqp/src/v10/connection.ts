@@ -34,7 +34,7 @@ import { Session } from "./session.ts";
 import { Transactions } from "./transactions.ts";
 
 const capabilities = ["ANONYMOUS-RELAY", "DELAYED_DELIVERY", "SHARED-SUBS"];
-/** RabbitMQ's way to name a virtual host in the `hostname` of open. */
+/** The prefix with which a client names a virtual host in the `hostname` of its `open` frame, as on RabbitMQ. */
 const virtualHostPrefix = "vhost:";
 const containerIdLengthMax = 1_024;
 

@@ -42,7 +42,10 @@ export class LettersInFlight {
   readonly #stalledLoad: Load = { letters: 0, bytes: 0 };
   /** The count and size of the dead letters in flight for groups that are not stalled. */
   readonly #load: Load = { letters: 0, bytes: 0 };
-  /** The stalled groups that the filter leaves out. Their later letters wait in the topic, in order. */
+  /**
+   * The share groups whose dead letters make no progress, and that the relay's job filter excludes. Their later
+   * letters wait in the topic, in order.
+   */
   readonly #skipped = new Set<string>();
   #timer: Timer | undefined;
 

@@ -80,7 +80,7 @@ export class Relay implements LoopConsumer {
 
   /**
    * Creates a relay, which routes dead letters to their exchanges until the node stops.
-   * @param topic the staging topic or the waiting topic.
+   * @param topic the topic of new dead letters (staging), or that of letters which await a retry (waiting).
    */
   constructor(topic: string, gateway: Gateway, topology: Topology, deadLetter: DeadLetter, offerLetter: OfferLetter) {
     this.#topic = topic;

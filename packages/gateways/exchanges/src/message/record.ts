@@ -92,7 +92,8 @@ export function recordOf(message: Message, stored?: StoredRules): MessageRecord 
 }
 
 /**
- * The record for one queue. It shares what it can with `record`, so a fan-out encodes its message once.
+ * Builds one queue's copy of a message's record. It shares what it can with `record`, so a fan-out encodes its
+ * message once.
  * @param target a header that names the queue.
  */
 export function copyOf(record: MessageRecord, stored: StoredRules, target?: Header): MessageRecord {

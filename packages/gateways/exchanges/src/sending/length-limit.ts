@@ -35,7 +35,10 @@ export class LengthLimit {
   readonly #measure: () => Promise<QueueSize>;
   #count = 0;
   #bytes = 0;
-  /** When the last measurement began: the monotonic time, and the host's sequence. */
+  /**
+   * When the queue's length was last measured: the monotonic time and the node's latest message number at the
+   * start of that measurement.
+   */
   #measured = { atMs: Number.NEGATIVE_INFINITY, sequence: 0 };
   #inFlight = 0;
   #onIdle: (() => void) | undefined;

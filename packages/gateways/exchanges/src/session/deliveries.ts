@@ -26,7 +26,7 @@ interface Watch {
   readonly ended: (() => void) | undefined;
 }
 
-/** A node in its session's list of unsettled deliveries. */
+/** A delivery that is linked into its session's list of unacknowledged deliveries. */
 class TrackedDelivery implements Delivery {
   readonly owner: Deliveries;
   readonly inner: Delivery;

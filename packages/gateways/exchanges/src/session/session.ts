@@ -38,7 +38,7 @@ import type { LocalConsumers } from "./local-consumers.ts";
 import { descriptionOf } from "./queue-storage.ts";
 import { closedError, type Queues } from "./queues.ts";
 
-/** What the sessions of a node share. */
+/** The state and services that all AMQP and STOMP sessions of a node share. */
 export interface SessionNode {
   readonly model: Model;
   readonly queues: Queues;

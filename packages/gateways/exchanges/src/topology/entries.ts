@@ -136,7 +136,10 @@ export interface SecretValue {
   readonly secret: string;
 }
 
-/** Names the virtual host that came into use last. Only its version matters: see `claimPrefix`. */
+/**
+ * The stored name of the virtual host that came into use last. Each first declaration in a host rewrites it, so
+ * that concurrent ones conflict; see `claimPrefix`.
+ */
 export interface NewestHostValue {
   readonly name: string;
 }

@@ -27,7 +27,10 @@ export function isAbandoned(queue: QueueEntry): boolean {
   return (queue.isExclusive || queue.isCreating === true) && queue.owner === undefined;
 }
 
-/** Deletes the entry if nothing keeps it any longer. */
+/**
+ * Adds the deletion of a stored exchange, queue or other entry to a change (`draft`), if nothing keeps it any
+ * longer.
+ */
 export function collect(draft: Draft, key: string): void {
   const { state } = draft;
   const entry = state.entries.get(key);

@@ -17,7 +17,10 @@ import type { RoutingLeases } from "./routing-leases.ts";
 import type { Tasks } from "./tasks.ts";
 import { type Declaration, UsageTable } from "./usage.ts";
 
-/** The most drafts in one catalog write. A draft has at most five changes and one large value, so this many fit. */
+/**
+ * The most changes of declarations (drafts) in one catalog write. A draft changes at most five entries and has at
+ * most one large value, so this many fit.
+ */
 const draftsPerWriteMax = 100;
 
 /**

@@ -21,7 +21,7 @@ const channelBytesMax = 1_048_576;
 
 const topicReplaced = new ClusterError("UNKNOWN_TOPIC_ID", "the topic was deleted together with the retained copy");
 
-/** What the channels of a node share. */
+/** The services and memory limits that all of a node's MQTT connections share for publishing. */
 export interface ChannelHost extends ThrottleHost {
   readonly writer: RetainedWriter;
   readonly starting: StartingSubscriptions;

@@ -46,7 +46,8 @@ export interface Retained {
    */
   subscribing(filters: readonly SubjectFilter[]): () => void;
   /**
-   * Waits for the quota, stores the retained copy, and calls `writeRecord` in its turn. The caller checks the ACL.
+   * Publishes a retained message: waits for the quota, stores the retained copy, and calls `writeRecord` in the
+   * order in which the copies were stored. The caller checks the ACL.
    * @param writeRecord gets a caller without quotas.
    * @returns the failure of either step, if it is final.
    * @throws {ClusterError} any other; the signal's reason.

@@ -22,7 +22,7 @@ const timedOut = new ClusterError("REQUEST_TIMED_OUT", "another node has not wri
 export interface RecordTurn {
   /** Resolves when the message's record may be written. */
   readonly ready: Promise<unknown>;
-  /** Reports that the node's publisher has the record, and keeps its order from here. */
+  /** Reports that the message's record was handed to the node's publisher, which keeps its order from then on. */
   queued(): void;
   /** Reports that the record is stored, has failed or will not be written. */
   end(): void;

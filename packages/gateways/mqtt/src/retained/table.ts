@@ -38,7 +38,10 @@ export type RetainedChange = Extract<CatalogChange, { kind: "put" | "delete" }>;
 const formatVersion = 1;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** The keys of messages sort after this, since no topic has a NUL. The table's other keys sort before it. */
+/**
+ * The catalog key after which the keys of all retained messages sort, since no topic has a NUL. The table's other
+ * keys sort before it.
+ */
 export const keysStart = "\0~";
 
 /** A change that is part of every write of retained messages, so that its entry has the version of the latest write. */

@@ -48,7 +48,7 @@ export class RetainedUsage {
     return (unit === "messages" ? this.#messages : this.#bytes).limitUse("the cluster");
   }
 
-  /** Counts what the catalog has stored. */
+  /** Updates the users' counts of retained messages with a change that is stored in the catalog. */
   update(key: string, value: Uint8Array | undefined): void {
     if (key > keysStart) this.#set(key, holdingOf(key, value));
   }

@@ -198,7 +198,10 @@ export class RetainedWriter {
     return this.#usage;
   }
 
-  /** Follows a table that has been written, so that neither a restart nor an outage hides a full one from health. */
+  /**
+   * Resumes tracking the usage of the retained messages' table if that has been written, so that neither a restart
+   * nor an outage hides a full table from health.
+   */
   async #resumeFollowing(): Promise<void> {
     if (this.#isResuming) return;
     this.#isResuming = true;

@@ -17,7 +17,7 @@ export interface OrderOwner {
   followed(): readonly Subscription[];
   /** Whether the session awaits this record, if it matches. */
   awaits(position: RecordPosition): boolean;
-  /** Lets the shared subscriptions take the client's capacity. */
+  /** Resumes deliveries from shared subscriptions, as far as the client can take messages. */
   resumeShared(): void;
 }
 
@@ -26,7 +26,10 @@ const pollMsMax = 50;
 export class DeliveryOrder implements BusSubscriber<Subscription> {
   readonly reader: BusReader<Subscription>;
   readonly bypass: Qos0Bypass;
-  /** The version of the retained messages when this connection began, if the last one left any to send. */
+  /**
+   * The catalog version of the latest retained message when this connection began. Set if the session's previous
+   * connection left retained messages to send.
+   */
   resumedVersion = 0;
   readonly #host: SessionHost;
   readonly #outbound: Outbound;

@@ -45,7 +45,7 @@ export class Inbound {
     else this.#open().publish(message, (failure) => this.#published(message.topic, qos, packetId, failure));
   }
 
-  /** Takes a PUBREL. */
+  /** Handles a client's PUBREL, which completes its QoS 2 message. */
   release(packetId: number): void {
     const host = this.#host;
     if (this.#received?.get(packetId) === "writing") throw protocolError("a PUBREL came before its PUBREC");

@@ -53,7 +53,7 @@ export class Outbound {
   #gated: GatedPacket[] | undefined;
   #gatedBytes = 0;
   #isBehind = false;
-  /** Copies of one message for which the window had no capacity. */
+  /** Further copies of one message, for overlapping subscriptions, that wait until the client can take more. */
   #waiting: (readonly [packetId: number, Deliverable])[] | undefined;
 
   constructor(host: SessionHost, { receiveMaximum, topicAliasMaximum = 0 }: Properties, state: SessionState) {
@@ -186,7 +186,7 @@ export class Outbound {
     }
   }
 
-  /** Takes a PUBACK, PUBREC or PUBCOMP. */
+  /** Handles a client's PUBACK, PUBREC or PUBCOMP for a message that was sent to it. */
   acknowledge({ type, packetId, reasonCode }: AckPacket): void {
     const delivery = this.#deliveries?.get(packetId);
     if (type === "pubrec" && reasonCode < reasonCodes.unspecifiedError) {

@@ -46,7 +46,10 @@ export class Qos0Bypass {
     this.#floor = cursor;
   }
 
-  /** Whether the session's own reader must leave out the record's copies at QoS 0. */
+  /**
+   * Whether a record is behind the point up to which QoS 0 messages were sent ahead or skipped, so that the
+   * session's main reader must not send it at QoS 0.
+   */
   hasPassed(position: RecordPosition): boolean {
     return isBefore(position, this.#floor) || (this.#ahead !== undefined && isBefore(position, this.#ahead.cursor()));
   }

@@ -72,11 +72,12 @@ export class Session implements SessionHost, Checkpointed {
   #will: StoredWill | undefined;
   #storedCursor: BusCursor;
   #storedAtMs: number;
-  /** The write in flight, and the one that has not yet read the state. */
+  /** The write of the session's state that is in flight, if any. */
   #saving: Promise<void> | undefined;
+  /** The next write of the session's state, until it has read that state. */
   #nextSave: Promise<void> | undefined;
   #isLastWriteDue = false;
-  /** The last task that held the connection. */
+  /** The latest task for which the connection's input was paused. */
   #request: Promise<void> | undefined;
   /** The session's running tasks, and the controller that aborts them. Undefined while none runs. */
   #tasks: { readonly closed: AbortController; readonly running: Set<Promise<void>> } | undefined;

@@ -14,7 +14,7 @@ export interface Subscription extends TopicFilter, Writable<SubscriptionOptions>
   end: BusCursor | undefined;
   retained: "due" | "sending" | "sent";
   retainedAfter: Subject | undefined;
-  /** The version of the retained messages at SUBACK. Undefined until it is known. */
+  /** The catalog version of the latest retained message at the time of SUBACK. Undefined until it is known. */
   retainedVersion: number | undefined;
   retainedBehind: BusCursor | undefined;
   entries: BusSubscription | undefined;

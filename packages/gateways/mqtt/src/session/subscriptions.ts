@@ -21,7 +21,10 @@ export class Subscriptions implements OrderOwner {
   readonly #host: SessionHost;
   readonly #outbound: Outbound;
   readonly #byText = new Map<Subject, Subscription>();
-  /** Removed or weakened subscriptions, which apply to the backlog up to their `end`. Oldest first. */
+  /**
+   * The subscriptions that were removed or changed to weaker options, oldest first. They still apply to the
+   * backlog up to their `end`.
+   */
   #formers: readonly Subscription[] = [];
   readonly #order: DeliveryOrder;
   /** The session's shared subscriptions. Undefined until it has one. */

@@ -20,7 +20,7 @@ export class SessionMirror {
 
   /**
    * Creates this node's copy of the stored sessions.
-   * @param bytesMax the setting `mqtt.sessions.bytes`.
+   * @param bytesMax the limit on the size of all stored sessions, from `mqtt.sessions.bytes`.
    */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -74,7 +74,7 @@ export class SessionMirror {
     return (this.#bytesByUser.get(user) ?? 0) + bytes <= this.#bytesMax * (1 + sessionReserveShare) - this.#bytes;
   }
 
-  /** @returns the error if the user may not store that much more. */
+  /** Returns an error if the user may not store this many more bytes of sessions. */
   checkGrowth(user: string, bytes: number): ClusterError | undefined {
     if (this.hasCapacity(user, bytes)) return undefined;
     const held = this.#bytesByUser.get(user) ?? 0;

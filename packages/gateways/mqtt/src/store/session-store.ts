@@ -125,13 +125,19 @@ export class SessionStore implements ClaimHost {
     }
   }
 
-  /** The session in an entry, with no longer an expiry than this node now allows. @throws as `decodeSession` */
+  /**
+   * Decodes a stored session, and caps its expiry at what this node now allows.
+   * @throws as `decodeSession`
+   */
   decode(entry: CatalogEntry): StoredSession {
     const session = decodeSession(entry);
     return session.expiryMs > this.#expiryMsMax ? { ...session, expiryMs: this.#expiryMsMax } : session;
   }
 
-  /** The session in an entry that no connection uses. @throws as `decodeSession` */
+  /**
+   * Decodes a stored session that no connection uses.
+   * @throws as `decodeSession`
+   */
   abandoned(entry: CatalogEntry): StoredSession {
     const session = this.decode(entry);
     return { ...session, disconnectedAtMs: session.disconnectedAtMs ?? this.#gateway.ports.clock.wallMs() };

@@ -26,7 +26,7 @@ const runningMax = 500;
 /** The most stored bytes of the sessions that are handled at once. A decoded session takes several times as much. */
 const runningBytesMax = 1_048_576;
 
-/** A will that fails with one of these would fail again. */
+/** The errors after which a will is not retried, since it would fail again. */
 const rejectionCodes: readonly ErrorCode[] = [
   "TOPIC_AUTHORIZATION_FAILED",
   "MESSAGE_TOO_LARGE",
@@ -111,7 +111,7 @@ export class Wills {
   }
 
   /**
-   * The end of every claim: publishes the will if it is due, and stores or deletes the session.
+   * Ends this node's use of a session: publishes the will if it is due, and stores or deletes the session.
    * @throws as `SessionClaim.save`
    */
   async finish(claim: SessionClaim, session: StoredSession): Promise<void> {
@@ -121,7 +121,10 @@ export class Wills {
     await claim.saveOffline(will === undefined && expiresAtMs(session) <= nowMs ? undefined : { ...session, will });
   }
 
-  /** Plans the next step for a key whose entry or claim has changed. */
+  /**
+   * Schedules the will or the expiry of the session with this key, after its stored entry or its holder has
+   * changed.
+   */
   review(key: string, delayMsMin = 0): void {
     this.#timers.get(key)?.cancel();
     this.#timers.delete(key);

@@ -157,7 +157,10 @@ export class Arbiter {
     return rulings;
   }
 
-  /** @returns rulings on as many of the proposals as fit into a response. */
+  /**
+   * Decides queue group membership for as many of the proposals as fit into a response, and returns those
+   * decisions.
+   */
   #rule({ proposals, isFirst }: RuleRequest): readonly Ruling[] {
     const nowMs = this.#gateway.ports.clock.monotonicMs();
     return fillCall(proposals, (proposal) => this.#rulings.rule(proposal, isFirst, nowMs));

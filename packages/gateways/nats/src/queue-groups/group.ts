@@ -93,7 +93,10 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
   readonly #untaken: { readonly message: BusMessage; readonly branches: readonly Branch[] }[] = [];
   #untakenBytes = 0;
   #offered: Promise<void> | undefined;
-  /** The branches that are new in this turn share one call to the arbiters. */
+  /**
+   * The start positions of the group's subjects that are new in this event loop turn. They share one call to the
+   * nodes that decide its membership (arbiters).
+   */
   #starting: { readonly starts: Set<BusCursor>; readonly fixed: Promise<unknown> } | undefined;
   #isResuming = false;
 

@@ -92,7 +92,7 @@ export class QueueGroups {
     this.#groups.get(queue)?.resume();
   }
 
-  /** The node is stopping, so it no longer waits long for another. */
+  /** Shortens the waits for other nodes' agreement on queue group members, because this node is stopping. */
   hurry(): void {
     this.#host.arbiter.hurry();
   }

@@ -29,7 +29,7 @@ export interface Delivery {
 }
 
 const attributeOverheadBytes = 12;
-/** A subscription whose log was deleted is checked this often. */
+/** How often a subscription whose underlying Varve topic was deleted is checked again. */
 const orphanWaitMs = 60_000;
 
 export class Receiver {

@@ -15,7 +15,7 @@ export class AllowedHosts {
 
   /**
    * Creates the list of hosts that push endpoints may name.
-   * @param entries the setting `pubsub.push.allowed.hosts`.
+   * @param entries the allowed hosts, from the setting `pubsub.push.allowed.hosts`.
    */
   constructor(entries: readonly string[]) {
     this.#entries = entries;

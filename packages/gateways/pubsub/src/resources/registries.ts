@@ -46,7 +46,10 @@ export interface TopicAttributes extends WithPolicy {
   readonly generation: number;
   /** Who deleted the topic. Set while its log is kept for its subscriptions and snapshots. */
   readonly deletedBy?: Principal | undefined;
-  /** Whether the log is being deleted, so that no topic may be created on it. */
+  /**
+   * Whether the Varve topic behind a deleted Pub/Sub topic is being deleted, so that no Pub/Sub topic may be
+   * created on it.
+   */
   readonly isPurging?: boolean | undefined;
 }
 

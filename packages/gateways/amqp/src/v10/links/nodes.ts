@@ -50,7 +50,7 @@ export async function deleteTemporary(host: HostSession, queue: string | undefin
   await host.deleteQueue(queue, { ifUnused: false, ifEmpty: false }).catch(amqpErrorOf);
 }
 
-/** Whether the address creates its queue on first use. */
+/** Whether a link to this address creates its queue if that is missing. */
 export function mayCreate(peer: Peer, address: string, queue: string): boolean {
   return !isServerNamed(queue) && (peer.createsQueues || !address.startsWith("/queues/"));
 }

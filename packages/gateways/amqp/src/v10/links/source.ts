@@ -31,7 +31,10 @@ import { type StreamFilters, streamFiltersOf } from "./stream-filters.ts";
 
 export interface OpenSource {
   readonly consumer: Consumer;
-  /** The source for the node's attach. It names only the filters that are applied. */
+  /**
+   * The `source` field of the `attach` frame with which this node responds. It names only the filters that are
+   * applied.
+   */
   readonly field: Field;
 }
 

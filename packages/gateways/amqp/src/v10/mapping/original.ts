@@ -37,8 +37,9 @@ export function encodeOriginal(payload: Uint8Array, sections: Sections, origin: 
 }
 
 /**
- * The message as its sender encoded it, after a new header section.
- * @returns undefined if it came by another protocol, or if its stored encoding is invalid or does not fit its body.
+ * Restores a message's encoding as its AMQP 1.0 sender wrote it, after a new header section.
+ * @returns undefined if it came by another protocol, or if its stored encoding is invalid or does not fit its
+ * body.
  */
 export function restoreOriginal(
   { original, body, properties: { userId } }: Message,

@@ -63,7 +63,7 @@ export function resetPermissions(session: Session): void {
   currentSession.set(session);
 }
 
-/** Makes the visible controls ask again, after a change of ACLs. */
+/** Makes the visible controls check the user's permissions again, after a change of ACLs. */
 export function refreshPermissions(): void {
   currentSession.set({ ...currentSession.value! });
 }

@@ -32,7 +32,7 @@ export interface Section {
   readonly path: string;
   /** The keyboard shortcut that opens the section when it is pressed after `g`. */
   readonly key: string;
-  /** An SVG path in a box of 24 by 24. */
+  /** The section's icon, as an SVG path in a box of 24 by 24. */
   readonly icon: string;
   /** The permissions without which the section shows a denial instead of its screen. */
   readonly needs?: readonly Need[];

@@ -26,7 +26,7 @@ export interface QueueHost {
    * failed.
    */
   isDraining(): boolean;
-  /** Decodes a record once for all its queues. */
+  /** Decodes a record into a message, only once for all the exclusive queues that it is for. */
   messageOf(shared: SharedRecord, queue: Queue): Message;
   /** Runs one step of the task soon, in turn with the node's other work. */
   schedule(task: { step(): void }): void;
