@@ -6,7 +6,10 @@ import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varv
 
 export type { EpochStart };
 
-/** Names a data object and its sidecar within a partition. A listing yields both fields. */
+/**
+ * Names a remote segment's two objects within a partition: its data, and the sidecar with its index and state. A
+ * listing yields both fields.
+ */
 export interface SegmentName {
   /** The segment's first offset. Its first batch holds this offset, and may start below it. */
   readonly baseOffset: Offset;
@@ -181,7 +184,7 @@ export interface Archive {
   describe(id: PartitionId, name: SegmentName, signal: AbortSignal): Promise<Omit<RemoteSegment, "uploadedAtMs">>;
   /** Copies at least one segment of the partition to a topic that exists only in the bucket. Safe to repeat. */
   keep(id: PartitionId, history: BucketManifest, signal: AbortSignal): Promise<KeptHistory>;
-  /** The topics that `keep` has made for the partition. */
+  /** Lists the topics that exist only in the bucket, and to which `keep` has copied segments of this partition. */
   keptTopics(id: PartitionId, signal: AbortSignal): Promise<readonly TopicId[]>;
   delete(id: PartitionId, object: ArchivedObject, signal: AbortSignal): Promise<void>;
   /** Deletes all objects of a topic, manifests first. */

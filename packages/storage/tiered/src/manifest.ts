@@ -13,7 +13,7 @@ export const adoptedEpoch = 0;
 export interface Manifest {
   /** The epoch of the last leader that claimed the manifest. */
   readonly leaderEpoch: number;
-  /** Where the manifest began. It knows nothing of objects below this offset. */
+  /** The offset at which this list of remote segments began. It knows nothing of objects below this offset. */
   readonly originOffset: Offset;
   /** Records below this offset were adopted by a restore. */
   readonly adoptedEnd: Offset;

@@ -74,8 +74,10 @@ export async function keepUnknown(
 }
 
 /**
- * Makes this leader's manifest the newest in the bucket, and deletes the originals of kept segments.
- * Call it once each segment of the survey is in the catalog or kept. @throws {ClusterError}
+ * Makes this leader's manifest the newest in the bucket, and deletes the originals of the segments that were
+ * copied aside to a topic of their own. Call it once each segment found only in the bucket is in the catalog or
+ * copied aside.
+ * @throws {ClusterError}
  */
 export async function supersede(
   tier: Tier,
@@ -95,7 +97,10 @@ export async function supersede(
   for (const segment of kept) await archive.delete(log.id, { kind: "segment", ...segment }, signal);
 }
 
-/** Whether the catalog's segments are all from before the bucket's history went on. */
+/**
+ * Whether the segments that only the bucket knows continue those in the catalog, so that both describe one history
+ * of the partition.
+ */
 function continuesCatalog(current: Manifest, { copy, unknown }: BucketSurvey): boolean {
   if (unknown[0] !== undefined && unknown[0].baseOffset < current.endOffset) return false;
   const last = current.segments.at(-1);

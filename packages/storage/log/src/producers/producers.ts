@@ -52,7 +52,10 @@ const isNew: ProducerCheck = { kind: "new" };
 
 export class ProducerTable {
   readonly id: PartitionId | undefined;
-  /** Each producer's row in the budget, by producer id. Least recent writer first. */
+  /**
+   * The number of each producer's row in the broker-wide store of producer state, by producer id. The least recent
+   * writer is first.
+   */
   readonly #producers = new Map<number, number>();
   /** The id of the producer that wrote last, which is the last key of `#producers` if it is still there. */
   #lastWriter = none;

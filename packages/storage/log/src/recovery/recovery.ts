@@ -258,7 +258,10 @@ async function removeIncomplete(
   }
 }
 
-/** Opens a log at its trusted position and prepares it for redo. */
+/**
+ * Opens a log at the position up to which its segments are known to be correct, and prepares it for the replay of
+ * its journal frames.
+ */
 async function openAt(
   options: RecoveryOptions,
   id: PartitionId,

@@ -91,7 +91,10 @@ function verifiedBatches(
   return batches;
 }
 
-/** Trims a gap batch to the wanted range, since replicas merge removed batches into gaps at different boundaries. */
+/**
+ * Trims a gap batch (an empty batch that stands for offsets removed by compaction) to the wanted range, since
+ * replicas merge removed batches into gaps at different boundaries.
+ */
 function clampGap(state: LogState, batch: Uint8Array, { from, below }: OffsetRange): Uint8Array {
   if (batch.length !== batchHeaderBytes || producerIdOf(batch, 0) >= 0) return batch;
   const header = readBatchHeader(batch);

@@ -27,7 +27,7 @@ const windowBlocksMax = 24;
 /** How many blocks one request prefetches for a fast reader. Fewer requests cost less CPU at both ends. */
 const runBlocksMax = 4;
 const prefetchesMax = 128;
-/** The heap cost of a cache entry, and of an item of a sidecar. */
+/** The estimated heap of one entry in the cache of remote blocks and segment indexes. */
 const entryBytes = 512;
 const itemBytes = 96;
 

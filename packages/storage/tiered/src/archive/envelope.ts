@@ -4,7 +4,10 @@ import { ByteReader, ByteWriter, type Compression, readUint32, writeInt32 } from
 import { crc32c } from "@varve/record";
 import { RemoteObjectError } from "../contract.ts";
 
-/** The largest size of a sidecar or a manifest, which are read whole. */
+/**
+ * The largest size of a sidecar (a remote segment's index and state) or a manifest (a partition's list of remote
+ * segments), which are read whole.
+ */
 export const envelopeBytesMax = 134_217_728;
 const checksumBytes = 4;
 

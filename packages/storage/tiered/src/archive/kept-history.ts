@@ -11,9 +11,10 @@ import type { StoreClient } from "./store-client.ts";
 const historiesMax = 100;
 
 /**
- * The id under which a partition's `index`th unservable history is saved in the bucket. It derives from the
- * topic's id, so that a successor continues an interrupted copy. Each id holds one history of one partition, so
- * its directory gains nothing between an operator's restore and deletion.
+ * The topic id and partition under which the bucket saves the `index`th set of remote segments that a partition
+ * cannot serve, because they do not continue its log. The id derives from the topic's, so that a successor
+ * continues an interrupted copy. Each id holds one such set of one partition, so its directory gains nothing
+ * between an operator's restore and deletion.
  */
 function keptId({ topicId, partition }: PartitionId, index: number): PartitionId {
   const prefix = `kept${index}-${partition}-`;

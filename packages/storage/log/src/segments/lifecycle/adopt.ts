@@ -11,8 +11,8 @@ import { sealIndexes, writeBaseSnapshot } from "../syncing/side-files.ts";
 import { quiesce, truncateLog } from "../writing/truncate.ts";
 
 /**
- * Keeps the valid batches past an opened log's trusted end, and truncates the rest. Implements
- * `SegmentedLog.adoptTail`.
+ * Keeps the valid batches that follow the part of an opened log that is known to be intact, and truncates the
+ * rest. Implements `SegmentedLog.adoptTail`.
  */
 export async function adoptTail(state: LogState): Promise<AdoptedTail> {
   if (state.residue === undefined && !state.unsynced.active)

@@ -45,7 +45,7 @@ export async function createLog(
   return state;
 }
 
-/** Opens an existing log up to its trusted end. See `openSegmentedLog`. */
+/** Opens an existing log, up to the end of the part that is known to be intact (`trusted`). See `openSegmentedLog`. */
 export async function openLog(
   context: SegmentContext,
   directory: string,
@@ -114,7 +114,7 @@ function endsAtSettledPoint({ active, file, residue, snapshots }: LogState, trus
   return active.base === segmentBase && file.size === bytes && snapshots.every((offset) => offset <= active.end);
 }
 
-/** The segment that holds the trusted end. */
+/** The segment in which the part of a log that is known to be intact ends. */
 interface EndSegment {
   readonly base: Offset;
   readonly found: FoundSegment | undefined;
@@ -148,7 +148,10 @@ function setClosed(state: LogState, found: readonly FoundSegment[], end: Offset)
   state.closedBytes = found.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Restores the active segment and the producer state up to the trusted end. */
+/**
+ * Restores the active segment and the producer state, up to the end of the part of the log that is known to be
+ * intact.
+ */
 async function restoreActive(state: LogState, trusted: Trusted, fileBytes: number): Promise<void> {
   const { base } = state.active;
   const offsetMax =

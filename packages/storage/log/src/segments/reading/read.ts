@@ -16,7 +16,7 @@ import { readBatchAt } from "../scanning/skip-corrupt.ts";
 import type { LogState, SegmentView } from "../state/state.ts";
 import { readMapped } from "./read-mapped.ts";
 
-/** Bounds on the size of one disk read, whatever was requested. */
+/** The largest size of one disk read, whatever was requested. */
 export const readBytesMax = 8_388_608;
 const readBytesMin = 4096;
 /** How many later segments to probe when the rest of a segment is unreadable. */
@@ -69,7 +69,7 @@ export function isOnDiskOnly({ logStart, active, tail }: LogState, from: Offset)
 }
 
 /**
- * Like `readLog`, but bypasses the tail cache.
+ * Reads whole batches from the segment files, bypassing the cache of recent batches.
  * @param from in [logStart, logEnd).
  */
 export async function readFromDisk(

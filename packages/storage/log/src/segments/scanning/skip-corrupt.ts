@@ -79,7 +79,10 @@ export async function validBatchAt(
   return { bytes, baseOffset };
 }
 
-/** Like `scanBatches`, but skips a corrupt batch whose length leads to a valid one. */
+/**
+ * Reads and visits a segment's batches in order, as `scanBatches` does, but skips a corrupt batch whose length
+ * leads to a valid one.
+ */
 export async function scanSkippingCorrupt(
   state: LogState,
   segment: SegmentView,

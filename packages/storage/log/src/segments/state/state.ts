@@ -107,7 +107,10 @@ export class LogState {
   rebuilding: Map<Offset, Promise<{ readonly offsets: Uint8Array; readonly times: Uint8Array }>> | undefined;
   /** Snapshots that are being rebuilt, by their offset. Allocated on first use. */
   rebuildingSnapshots: Map<Offset, Promise<ProducerSnapshot>> | undefined;
-  /** The `version` that the indexes and snapshot from the last clean shutdown describe, if they were intact. */
+  /**
+   * The log's fingerprint (`version`) as the indexes and snapshot from the last clean shutdown describe it, if
+   * they were intact.
+   */
   closedVersion: string | undefined;
   /**
    * The range whose epochs come only from the checkpoint, which has no checksum. See

@@ -15,7 +15,10 @@ import type { LogState } from "../state/state.ts";
  */
 const olderSnapshotsKept = 1;
 
-/** Starts `writeCheckpoint` if enough was appended since the last one and none is running. */
+/**
+ * Starts writing the log's indexes and a producer snapshot, if enough was appended since the last time and no such
+ * write is running.
+ */
 export function checkpointWhenDue(state: LogState): Promise<void> | undefined {
   if (state.changing.size > 0 || state.checkpointing !== undefined || !state.file.exists) return undefined;
   if (state.active.bytes - state.checkpointBytes < state.context.checkpointIntervalBytes) return undefined;

@@ -166,7 +166,7 @@ async function removeResidue(state: LogState): Promise<void> {
 }
 
 /**
- * Remembers the segments and other files that a truncation must remove, so that an interrupted truncation can be
+ * Remembers the data past the new log end that a truncation must remove, so that an interrupted truncation can be
  * retried.
  */
 function addResidue(state: LogState, segments: readonly { readonly base: Offset; readonly bytes: number }[]): void {
