@@ -25,7 +25,7 @@ import { SortedMap } from "./sorted-map.ts";
 
 export interface BrokerImage {
   readonly id: NodeId;
-  /** A 22-character UUID, new at each broker start. */
+  /** The id of this run of the broker's process: a 22-character UUID, new at each start. */
   readonly incarnation: string;
   readonly epoch: number;
   /** `host:port` of each gRPC listener; at least one. */
@@ -38,7 +38,10 @@ export interface BrokerImage {
   readonly host: string;
   /** The UUID of the broker's data directory. A new id means that its logs are lost. */
   readonly directoryId: string;
-  /** The start (generation) of the data directory in this incarnation. See `BrokerRecord.generation`. */
+  /**
+   * Identifies which start (generation) of its data directory the broker is running, so that a restored older copy
+   * of the directory is detected. See `BrokerRecord.generation`.
+   */
   readonly generation?: Generation;
   /** Whether the broker is fenced. It then leads no partition and is in no ISR. */
   readonly isFenced: boolean;

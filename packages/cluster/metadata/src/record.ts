@@ -34,7 +34,7 @@ export interface FeatureLevelRecord {
 export interface BrokerRecord {
   readonly kind: "broker";
   readonly brokerId: NodeId;
-  /** A 22-character UUID, new at each broker start. */
+  /** The id of this run of the broker's process: a 22-character UUID, new at each start. */
   readonly incarnation: string;
   /** The broker epoch. Each registration gets one above all earlier ones in the cluster. */
   readonly epoch: number;
@@ -49,7 +49,10 @@ export interface BrokerRecord {
   readonly host: string;
   /** A 22-character UUID created with the data directory. A new id means the logs are lost. */
   readonly directoryId: string;
-  /** The start (generation) of the data directory in this incarnation. Omitted below level 3 and on a single node. */
+  /**
+   * Identifies which start (generation) of its data directory the broker is running, so that a restored older copy
+   * of the directory is detected. Omitted below feature level 3 and on a single node.
+   */
   readonly generation?: Generation;
   /** Whether the broker is fenced. It then leads no partition and is in no ISR. */
   readonly isFenced: boolean;

@@ -105,7 +105,10 @@ export class SortedMap<K extends string | number, V> {
     return runAtOnce(this.withValuesInSteps(change));
   }
 
-  /** Like `withValues`, with a step for each run. */
+  /**
+   * Maps every value as `withValues` does, but yields after each chunk of keys, so that the work can be spread
+   * over time slices.
+   */
   *withValuesInSteps(change: (value: V) => V | undefined): Steps<SortedMap<K, V>> {
     const runs: Run<K, V>[] = [];
     let size = 0;

@@ -87,8 +87,8 @@ export class Followership {
   }
 
   /**
-   * Sets the listener for advances of the secured end (see `securedEnd`) or the log start. After a
-   * group commit it runs synchronously, once all partitions in the commit are updated.
+   * Sets the listener that is called when the log start rises, or the end offset that counts toward commits (see
+   * `securedEnd`). After a group commit it runs synchronously, once all partitions in the commit are updated.
    */
   onSecured(secured: () => void): void {
     this.#onSecured = secured;

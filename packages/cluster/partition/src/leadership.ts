@@ -57,7 +57,7 @@ export class Leadership {
   readonly #advanced: () => void;
   readonly #isr: IsrState;
   readonly #reports = new Map<NodeId, FollowerReport>();
-  /** The reports of the followers in the maximal ISR. */
+  /** The latest reported offsets of each follower that may be in the ISR, including those of pending ISR changes. */
   #isrReports: (FollowerReport | undefined)[] = [];
   #listeners: readonly LeadershipListener[] = [];
   /** Where the log ended at the last checks for lagging followers, oldest first. */

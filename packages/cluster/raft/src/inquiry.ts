@@ -9,7 +9,10 @@ import type { Message, MessageOf } from "./message.ts";
 import { majority } from "./quorum.ts";
 import type { Inquiry, RaftState } from "./state.ts";
 
-/** Request ids start at random below this, so responses to an earlier incarnation do not match. */
+/**
+ * The bound on the random first id of a blank node's requests for its peers' state. The id is random so that
+ * responses to an earlier incarnation do not match.
+ */
 const contextBound = 2 ** 31;
 /**
  * After how many election timeouts a node without state asks its peers again, since members and leader may have
@@ -46,8 +49,9 @@ export function knowsOfLoss(state: RaftState): boolean {
 }
 
 /**
- * Discards all responses and queries again. Also needed when a peer restarts: reported terms must
- * postdate its last message, or they could miss a leader that has since lost its disk.
+ * Discards the peers' responses to a node with a blank disk, and queries them again. Also needed when a peer
+ * restarts: reported terms must postdate its last message, or they could miss a leader that has since lost its
+ * disk.
  */
 export function restartInquiry(state: RaftState, inquiry: Inquiry): void {
   inquiry.context += 1;

@@ -2,7 +2,7 @@
 // entry, then pipeline appends; send a snapshot if the needed entries are compacted.
 
 export interface FlowLimits {
-  /** Limits on unacknowledged appends that carry entries. */
+  /** The most unacknowledged append messages with entries that may be in flight to one follower. */
   readonly inFlightMessagesMax: number;
   readonly inFlightBytesMax: number;
 }

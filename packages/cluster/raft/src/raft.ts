@@ -44,9 +44,12 @@ export type RaftStatus =
 export class Raft {
   readonly #state: RaftState;
   #hardState: HardState;
-  /** The `Ready` that the caller is processing. */
+  /**
+   * The batch of Raft's output (state to store, messages and committed entries) that the caller is processing, if
+   * any.
+   */
   #writing: Ready | undefined;
-  /** Ticks since `#writing` was handed out. */
+  /** The ticks since the batch of output that the caller is still processing was handed out. */
   #writingTicks = 0;
   #hasFailed = false;
 
@@ -98,7 +101,10 @@ export class Raft {
     return this.#state.inquiry !== undefined;
   }
 
-  /** Configurations whose members this node must reach: its own, and those reported to its inquiry. */
+  /**
+   * The quorum configurations whose members this node must reach: its own, and those that peers have reported
+   * while it queries them after starting with a blank disk.
+   */
   get configurations(): readonly Configuration[] {
     const { log, inquiry } = this.#state;
     return [
@@ -107,7 +113,10 @@ export class Raft {
     ];
   }
 
-  /** Whether this node or a peer that responded to its inquiry has unrecovered state. */
+  /**
+   * Whether this node, or a peer that it has queried after starting with a blank disk, has lost Raft state and not
+   * recovered it.
+   */
   get knowsOfLoss(): boolean {
     return knowsOfLoss(this.#state);
   }

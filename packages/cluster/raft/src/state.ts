@@ -82,8 +82,8 @@ export interface Inquiry {
   context: number;
   readonly responses: Map<NodeId, MessageOf<"state-response">>;
   /**
-   * Senders from an established quorum. Members added after bootstrap know this node, but are
-   * missing from its settings.
+   * The nodes whose messages have shown that an established quorum exists, and that a blank node must therefore
+   * query too. Members added after bootstrap know this node, but are missing from its settings.
    */
   readonly activeSenders: Set<NodeId>;
   elapsedTicks: number;

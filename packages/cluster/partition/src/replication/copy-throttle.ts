@@ -64,8 +64,8 @@ interface Lane {
   readonly waiting: Set<Entry>;
   copies: number;
   /**
-   * What was copied and written since `startMs`. `heldMs` is the time for which a copy waited here, as sampled by
-   * the rechecks.
+   * The bytes that were copied to the follower, and written by producers, since `startMs`. `heldMs` is the time
+   * for which a copy waited for the throttle, as sampled by the rechecks.
    */
   window: { readonly startMs: number; copiedBytes: number; writtenBytes: number; heldMs: number };
   outpaced: OutpacedCopies | undefined;
@@ -76,7 +76,10 @@ interface Entry {
   readonly lane: Lane;
   /** The bytes charged in advance for the read in progress; 0 without one. */
   grantBytes: number;
-  /** The part of `copy.appendedBytes` that a window has counted. */
+  /**
+   * The part of `copy.appendedBytes` that has already been counted in comparing the copy's progress with what
+   * producers write.
+   */
   countedBytes: number;
 }
 
@@ -123,7 +126,7 @@ export class CopyThrottle {
     return 0;
   }
 
-  /** Charges what the admitted read returned, which is at least one batch. */
+  /** Charges the bytes that a read allowed by `admit` has returned, which is at least one batch, to the throttle. */
   settle(copy: Copy, bytes: number): void {
     const entry = this.#entries.get(copy);
     if (entry === undefined || entry.grantBytes === 0) return;
@@ -148,7 +151,10 @@ export class CopyThrottle {
     this.#recheckTimer?.cancel();
   }
 
-  /** Puts the copy into the lane of its current rates; undefined if it is not throttled. */
+  /**
+   * Files a partition's copy with the other copies that have its follower and current rates, and returns its
+   * throttle state; undefined if it is not throttled.
+   */
   #entryOf(copy: Copy): Entry | undefined {
     const { rates } = copy;
     const lane = rates && this.#laneOf(copy.follower, rates);

@@ -44,14 +44,20 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
   /** The bytes that were received and not yet appended or dropped. They count in the memory until the stream closes. */
   #heldBytes = 0;
   readonly #fetchers = new PartitionMap<ReplicaFetcher>();
-  /** Unsent "position" and "leave" entries, in order. */
+  /**
+   * The entries that wait to be sent to the leader, in order. A "position" starts replicating a partition from
+   * this follower's log end, and a "leave" stops it.
+   */
   #outbox: FollowerEntry[] = [];
   readonly #secured = new Set<ReplicaFetcher>();
   /** The bytes of credit that the leader has not been granted yet. The link window limits each grant. */
   #creditBytes = replicationWindowBytes;
   /** The bytes of credit that the leader was granted and has not used yet. */
   #unusedBytes = 0;
-  /** The last number issued for a "position" entry of any partition. */
+  /**
+   * The last sequence number given to a "position" entry, with which this follower tells the leader where a
+   * partition's log ends.
+   */
   #generation = 0;
   /** Whether the transport's buffer is full. */
   #isFull = false;
@@ -171,7 +177,10 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
     for (const fetcher of this.#fetchers.values()) fetcher.end();
   }
 
-  /** Flushes in a microtask, so that all partitions of a group commit share one message. */
+  /**
+   * Sends the pending entries to the leader in a microtask, so that all partitions of a group commit share one
+   * message.
+   */
   #scheduleFlush(): void {
     if (this.#isFlushScheduled || this.#isFull || this.#isClosed) return;
     this.#isFlushScheduled = true;

@@ -38,9 +38,12 @@ export const replicationMessageBytesMax = 262_144;
 export const replicationEntriesMax = 1_000;
 /** The most concurrent disk reads per replication stream, including results not yet sent. */
 export const coldReadsMax = 4;
-/** The cap on a follower's accumulated credit. */
+/** The most credit (bytes that the leader may send) that a follower can accumulate. */
 export const replicationCreditBytesMax = 67_108_864;
-/** The cap on unsent responses, against a follower that sends positions but never reads. */
+/**
+ * The most unsent responses on one replication stream. The limit guards against a follower that keeps sending its
+ * log positions but never reads.
+ */
 export const replicationResponsesMax = 200_000;
 /** How long a watermark update waits for a batch to carry it. */
 export const watermarkDelayMs = 50;
@@ -62,7 +65,7 @@ export interface LeaderStreamOptions {
 export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderStream {
   readonly #options: LeaderStreamOptions;
   readonly #senders = new PartitionMap<ReplicaSender>();
-  /** Unsent responses, at most one per position. */
+  /** The unsent responses to the log positions that the follower has sent, at most one per position. */
   #responses: LeaderEntry[] = [];
   /** Senders with an entry in the pending message. */
   #message: ReplicaSender[] = [];
@@ -273,7 +276,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     }
   }
 
-  /** Flushes at the end of the event loop turn, to coalesce its appends. */
+  /** Sends the pending replication message at the end of the event loop turn, so that the turn's appends share it. */
   #scheduleFlush(): void {
     if (this.#isFlushScheduled || this.#isFull) return;
     this.#isFlushScheduled = true;

@@ -7,7 +7,10 @@ import { type Clock, keep, type Logger, releaseAll, sleep, type Timer } from "@v
 import type { Truncation } from "../divergence.ts";
 import type { Followership } from "../followership.ts";
 
-/** Bounds of the exponential backoff before a rejected position is sent again. */
+/**
+ * The bounds of the exponential backoff before a follower sends its log position again, after the leader has
+ * rejected it.
+ */
 export const positionRetryMsMin = 10;
 const positionRetryMsMax = 1_000;
 /** A log blocked for this long drops its buffered batches, since all partitions share their credit. */
@@ -22,10 +25,13 @@ const failuresBeforeWarning = 9;
 export interface FetcherStream {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Returns the number for a new "position" entry, which is larger than any before. */
+  /**
+   * Returns a new, higher sequence number for a "position" entry, with which the follower tells the leader where
+   * its log ends.
+   */
   nextGeneration(): number;
   send(entry: FollowerEntry): void;
-  /** Schedules a progress report. */
+  /** Schedules a report to the leader of how far this partition's log has advanced. */
   secured(fetcher: ReplicaFetcher): void;
   /** Returns credit for batches that were appended or dropped. */
   consumed(bytes: number): void;
@@ -36,9 +42,12 @@ type Batches = Extract<LeaderEntry, { kind: "batches" }>;
 export class ReplicaFetcher {
   readonly followership: Followership;
   readonly #stream: FetcherStream;
-  /** The number of the last "position" entry sent; 0 before the first. */
+  /**
+   * The sequence number of the last "position" entry, which told the leader where this follower's log ends; 0
+   * before the first.
+   */
   #generation = 0;
-  /** Whether the leader's entries for the last position sent are accepted. */
+  /** Whether the follower accepts the leader's entries that respond to the log position which it sent last. */
   #isActive = false;
   /** Batches buffered under backpressure, bounded by the stream's credit. Their chunks are retained. */
   #buffered: Batches[] = [];
@@ -69,7 +78,10 @@ export class ReplicaFetcher {
     return this.#generation;
   }
 
-  /** Builds a progress report; undefined while inactive. */
+  /**
+   * Builds the entry that tells the leader how far this follower's log has advanced; undefined while it is not
+   * replicating.
+   */
   takeProgress(): FollowerEntry | undefined {
     if (!this.#isActive || this.followership.isEnded) return undefined;
     const { logEnd, durableEnd, logStart, cleanedOffset } = this.followership.position;
@@ -123,7 +135,7 @@ export class ReplicaFetcher {
     return { id: this.followership.id, leaderEpoch: this.followership.leaderEpoch, generation: this.#generation };
   }
 
-  /** Sends the position once pending truncations finish. */
+  /** Tells the leader where this follower's log ends, once pending truncations have finished. */
   async #sendPosition(): Promise<void> {
     while (this.followership.pendingTruncation !== undefined) await this.followership.pendingTruncation;
     if (this.#isEnded || this.followership.isEnded) return;
@@ -205,7 +217,7 @@ export class ReplicaFetcher {
     wait.then(resume, resume);
   }
 
-  /** Leaves the stream until the log may have capacity. */
+  /** Stops replicating this partition on the stream until its log may have capacity for appends again. */
   #suspend(): void {
     this.#stream.send({ kind: "leave", ...this.#subject });
     this.#stop();
@@ -246,7 +258,7 @@ export class ReplicaFetcher {
     this.#retry = this.#stream.clock.setTimer(retryMs(this.#failures), () => void this.#sendPosition());
   }
 
-  /** Drops buffered batches and ignores the leader until the next position is sent. */
+  /** Drops the buffered batches, and ignores the leader's entries until this follower next sends its log position. */
   #stop(): void {
     this.#isActive = false;
     this.followership.suspendReads();

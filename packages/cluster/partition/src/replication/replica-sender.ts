@@ -116,7 +116,10 @@ export class ReplicaSender implements LeadershipListener, Copy {
     );
   }
 
-  /** Moves the pending batches and current watermarks into an entry. */
+  /**
+   * Builds this partition's entry for the next replication message, from its pending batches, which it clears, and
+   * its current watermarks.
+   */
   takeEntry(): LeaderEntry {
     const { chunks, byteLength } = this;
     const { highWatermark, cleaning } = this.leadership;

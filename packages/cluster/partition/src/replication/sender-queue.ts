@@ -12,7 +12,10 @@ export const awaitedBytesMax = 1_048_576;
 export class SenderQueue {
   readonly #awaited = new Set<ReplicaSender>();
   readonly #catchingUp = new Set<ReplicaSender>();
-  /** The bytes sent for awaited followers since a follower that is only catching up last had a turn. */
+  /**
+   * The bytes sent for partitions whose commits wait for the follower, since one that is only catching up last had
+   * a turn.
+   */
   #awaitedBytes = 0;
 
   get size(): number {
