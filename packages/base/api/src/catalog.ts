@@ -161,8 +161,9 @@ export interface HostedTable {
    */
   write(changes: readonly CatalogChange[]): Promise<CatalogWriteResult>;
   /**
-   * Resolves once all that was read is committed, and this broker is known to have led the shard at
-   * the time of the call. Await it, or a write, before acting on an entry. @throws as `write`
+   * Resolves once everything read from the table is committed, and this broker is known to have led the shard at
+   * the time of the call. Await it, or a write, before acting on an entry.
+   * @throws as `write`
    */
   confirm(): Promise<void>;
 }

@@ -65,7 +65,10 @@ export interface BrokerHeartbeat {
   readonly problem: string | undefined;
   /** The named listeners of the broker's registration, repeated because they are not stored at feature level 1. */
   readonly listeners?: readonly NamedListener[];
-  /** The last of the registration's `generations`, repeated because it is not stored below its feature level. */
+  /**
+   * Identifies the current start of the broker's data directory: the last of the registration's `generations`.
+   * Heartbeats repeat it because it is not stored below its feature level.
+   */
   readonly generation?: Generation;
   /** Brokers that are late to respond to this one. The controller starts to probe them. */
   readonly overdueBrokers?: readonly NodeId[];

@@ -102,7 +102,10 @@ export interface GroupHeartbeatRequest {
   readonly waitMs: number;
   /** Why the member leaves, for the rebalance history. */
   readonly reason: string | undefined;
-  /** The restores that a pipeline's member is running. The coordinator shows them until the next heartbeat. */
+  /**
+   * The progress of the state restores that a stream pipeline's member is running. The coordinator shows them
+   * until the next heartbeat.
+   */
   readonly restores?: readonly PartitionRestore[] | undefined;
   /**
    * Where the member writes dead letters. The group stores it if the member is joining, or if it has
@@ -149,12 +152,12 @@ export interface CommitOffsetsRequest {
   readonly user?: string | undefined;
 }
 
-/** A partition to which a redrive has copied dead letters. */
+/** A partition to which a redrive, which sends dead letters back to their topic, has copied some. */
 export interface RedriveTarget {
   readonly id: PartitionId;
-  /** The leader epoch in which the first copy was acknowledged. */
+  /** The leader epoch in which the partition acknowledged the first dead letter that was sent back to it. */
   readonly leaderEpoch: number;
-  /** The offset after the last copy. */
+  /** The offset after the last dead letter that was sent back to the partition. */
   readonly endOffset: Offset;
 }
 

@@ -173,17 +173,23 @@ export interface MirrorChange {
   readonly copied: readonly CopiedChange[];
   readonly topics: readonly MirroredTopicSpec[];
   readonly pauses: readonly { readonly topicId: TopicId; readonly cause: string }[];
-  /** The partitions that get a new leader epoch, also during a promotion. */
+  /** The mirrored partitions whose leader epoch the controller must raise. This also works during a promotion. */
   readonly renewals: readonly PartitionId[];
   readonly movedGroups: readonly string[];
-  /** New values for the `TornRange` of partitions, each of which must still be in `leaderEpoch`. */
+  /**
+   * For each listed partition, the new range of offsets in which its copy must not end, because the source's
+   * compaction has made it inconsistent there (see `TornRange`). The partition must still be in `leaderEpoch`.
+   */
   readonly tornRanges: readonly {
     readonly id: PartitionId;
     readonly leaderEpoch: number;
     readonly startOffset: Offset;
     readonly endOffset: Offset;
   }[];
-  /** Keys to add to the mirror's notes. From feature level 7. */
+  /**
+   * Keys to add to the mirror's notes, which are facts about its progress that the metadata keeps. From feature
+   * level 7.
+   */
   readonly notes: readonly string[];
   readonly action: MirrorAction | undefined;
   /**
@@ -272,7 +278,7 @@ export interface GroupRewind {
 /** The calls between brokers that mirrors need. */
 export interface MirrorPeerApi extends MirrorSupervision {
   /**
-   * Gives a broker a mirror's copy limits.
+   * Tells a broker how far it may copy a mirror's partitions.
    * @returns a report on each of the mirror's partitions that the broker leads.
    */
   pollMirror(poll: MirrorPoll, signal: AbortSignal): Promise<readonly CopyReport[]>;

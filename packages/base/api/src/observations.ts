@@ -53,7 +53,7 @@ export type DemotionObstacle =
   /** `auto.demotion.enable` is false. */
   | "disabled"
   | "feature-level"
-  /** Counting this broker, the troubled nodes would be no minority. */
+  /** Too many nodes seem degraded: with this broker, they would not be a minority. */
   | "no-minority"
   /** Load, distance or a common cause may explain the evidence, so an operator decides. */
   | "inconclusive";

@@ -44,7 +44,10 @@ export interface QueueStateQuery {
 
 export interface WrittenQueueState {
   readonly config: QueueConfig;
-  /** How full the coordinator is for this queue. See `queueFills` for its stages. 0 from an older node. */
+  /**
+   * How full the coordinator is for this queue, as a ratio to its limits. See `queueFills` for the thresholds. 0
+   * from an older node.
+   */
   readonly fill: number;
 }
 

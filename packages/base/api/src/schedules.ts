@@ -4,7 +4,7 @@
 import type { Offset, PartitionId } from "@varve/model";
 import type { Outcome } from "./outcome.ts";
 
-/** When a schedule ticks. It has either `cron` or `everyMs`. */
+/** The times at which a schedule fires (its ticks). It has either `cron` or `everyMs`. */
 export interface ScheduleTiming {
   /** A cron expression: five fields, six with seconds first, or a name such as `@daily`. */
   readonly cron?: string | undefined;
@@ -127,7 +127,10 @@ export interface ScheduleApi {
   deleteSchedule(name: string, signal: AbortSignal): Promise<void>;
   /** Writes a schedule's record now, in any state, and changes no tick or counter. Not safe to repeat. */
   runSchedule(name: string, signal: AbortSignal): Promise<ScheduledRecord>;
-  /** The next ticks of a timing. Stores nothing. @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Returns the next times at which a schedule with this timing would fire. Stores nothing.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
   previewSchedule(timing: ScheduleTiming, tickCount: number, signal: AbortSignal): Promise<readonly number[]>;
 }
 

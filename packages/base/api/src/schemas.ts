@@ -337,5 +337,5 @@ export class SchemaError extends ClusterError {
   }
 }
 
-/** Bounds the erased schemas whose fingerprints the registry keeps. Tests scale it down. */
+/** Bounds how many permanently deleted schemas the registry keeps a fingerprint of. Tests scale it down. */
 export const erasedIdLimits = { idsPerPage: 500, pagesMax: 500 } as const;

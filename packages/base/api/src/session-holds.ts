@@ -16,7 +16,10 @@ export type HeldOffsets = ReadonlyMap<string, readonly number[]>;
 
 export interface SessionHold {
   readonly nodeId: NodeId;
-  /** The nodes over which the absent MQTT sessions were spread, ascending. This hold covers the share of `nodeId`. */
+  /**
+   * The nodes over which the absent MQTT sessions were spread, ascending. The offsets that this entry keeps from
+   * retention are those that the sessions of `nodeId` need.
+   */
   readonly nodes: readonly NodeId[];
   readonly offsets: HeldOffsets;
 }

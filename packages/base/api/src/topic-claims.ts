@@ -34,8 +34,9 @@ export function decodeTopicClaim({ value }: CatalogEntry): TopicClaim {
 }
 
 /**
- * Notes in a topic's claim that a new queue uses the topic. Call it once the queue's share group or registry entry
- * is stored. A deletion that has not seen that queue then starts over, unless the result is "deleting".
+ * Notes that a new queue uses a topic, in the catalog entry (claim) that decides whether gateways delete the topic
+ * with its last queue. Call it once the queue's share group or registry entry is stored. A deletion that has not
+ * seen that queue then starts over, unless the result is "deleting".
  * @returns undefined if the topic has no claim.
  */
 export async function joinTopic(
