@@ -5,7 +5,7 @@ import { pulsarNodeOf, serveBinary } from "./server.ts";
 
 export const start: StartProtocol = (context) => serveBinary(pulsarNodeOf(context));
 
-/** The same gateway with its admin API, for a node that has `pulsar.http.listener`. */
+/** Loads the Pulsar gateway together with its admin API, for a node that has `pulsar.http.listener`. */
 export function loadWithAdmin(): Promise<{ readonly start: StartProtocol }> {
   return import("./admin/index.ts");
 }

@@ -20,7 +20,10 @@ import { Requests } from "./requests.ts";
 import { type Command, protocolVersion } from "./wire/commands.ts";
 import { decodeFrame, encodeCommand, type Frame, frameBytesOf } from "./wire/frames.ts";
 
-/** The mean frame size from which a large read holds no more frames than an ordinary read of the smallest sends. */
+/**
+ * The mean frame size from which the connection asks for large socket reads. Such a read then holds no more frames
+ * than a default-sized read of the smallest sends.
+ */
 const largeFrameBytesMin = 512;
 const logIntervalMs = 10_000;
 /** The supported authentication methods. With any other, a client logs in as if it had no credentials. */

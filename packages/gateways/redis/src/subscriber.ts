@@ -47,8 +47,8 @@ export class Subscriber implements BusSubscriber<Subscription> {
   }
 
   /**
-   * Applies a run's changes, then replies to its commands and publishes its messages in their order.
-   * A command that has a denied or invalid name changes nothing.
+   * Applies the subscription changes in a batch of pipelined commands, then replies to the commands and publishes
+   * their messages in order. A command that has a denied or invalid name changes nothing.
    * @param started called once the new subscriptions get every later message.
    */
   async run(steps: readonly Step[], started: () => void): Promise<void> {

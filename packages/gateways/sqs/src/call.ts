@@ -16,7 +16,7 @@ import type { Input } from "./wire/input.ts";
 
 export interface SqsNode {
   readonly ports: SqsPorts;
-  /** The setting `sqs.strict`. */
+  /** Whether the gateway imitates AWS's restrictions and error wording exactly, from the setting `sqs.strict`. */
   readonly isStrict: boolean;
   readonly topicOf: Gateway["topicOf"];
   readonly permissionsOf: Gateway["permissionsOf"];
@@ -46,7 +46,7 @@ export interface Call {
   readonly region: string;
   /** The request's X-Amzn-Trace-Id. */
   readonly traceHeader: string | undefined;
-  /** Aborts when the HTTP request's own signal does. */
+  /** Aborts when the HTTP client leaves. */
   readonly signal: AbortSignal;
   readonly draining: AbortSignal;
 }

@@ -67,7 +67,10 @@ export const snsHeldRetentionMs = 345_600_001;
 export const snsLockWaitMsMax = 20_000;
 /** The most concurrent publishes to FIFO topics on one node. Each takes two of the 1,000 streams between two nodes. */
 export const snsLockCallsMax = 400;
-/** How long a publish waits for a subscribed queue, before it leaves the copy to the outbox. */
+/**
+ * How long an SNS publish waits for a subscribed queue, before it stores that queue's copy in the outbox for a
+ * later retry.
+ */
 export const snsDeliveryWaitMsMax = 3_000;
 /**
  * The most SNS copies that may wait for their queues in the whole cluster. They leave space in the outbox, even if

@@ -12,7 +12,7 @@ export interface StompNode {
   readonly ports: GatewayPorts;
   readonly exchanges: Exchanges;
   readonly ignoredOptions: Gateway["ignoredOptions"];
-  /** The `server` header. */
+  /** The value of the `server` header, by which clients learn the broker's name. */
   readonly server: string;
   readonly hostHeaders: HostHeaders;
   readonly transactionMemory: FairPool;

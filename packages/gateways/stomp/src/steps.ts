@@ -44,7 +44,10 @@ export class Steps {
     return this.#first === undefined;
   }
 
-  /** Adds a step that overlaps with its neighbours. */
+  /**
+   * Registers a frame's work that may overlap with that of the frames around it.
+   * @returns the function that ends it.
+   */
   add(receipt: string | undefined): Finish {
     const step = this.#append(receipt);
     return (error) => this.#finish(step, error);

@@ -38,9 +38,9 @@ const idleReadBytes = 64;
 export class InputBacklog {
   readonly #node: BacklogNode;
   readonly #connection: Connection;
-  /** Checks since the last sign of unread input. */
+  /** The number of periodic checks since the last sign that the kernels hold unread input from the client. */
   #calmChecks = calmChecksMin;
-  /** Checks since the command began to wait. */
+  /** The number of periodic checks since an outgoing command began to wait for the client's input to be read. */
   #checks = 0;
   /** Whether a large read has arrived since the last check. */
   #hasFullRead = false;

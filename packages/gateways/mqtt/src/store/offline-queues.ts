@@ -109,7 +109,10 @@ export class OfflineQueues {
     return this.#offline.size === 0 && !this.#mayFindHolds;
   }
 
-  /** Whether a turn is waiting to start or to end, so that the next pass should come soon. */
+  /**
+   * Whether an offline session waits for its turn at reading the log to start or to end, so that the next `pass`
+   * should come soon.
+   */
   get isCrowded(): boolean {
     return this.#isCrowded && this.#offline.size > 0;
   }
@@ -274,7 +277,10 @@ export class OfflineQueues {
     return { place: `node ${this.#gateway.nodeId}`, used: bytes, max: Math.floor(max) };
   }
 
-  /** Ends the oldest turns. Their sessions continue later from their stored cursors. */
+  /**
+   * Stops the longest-running log readers of offline sessions. Those sessions continue later from their stored
+   * cursors.
+   */
   #shed(): void {
     this.#space.shrink();
     const fits = () => !this.#space.isFull || this.#queues.size <= 1;

@@ -44,7 +44,7 @@ export class ReaderSpace {
     this.#bytesMax = this.#bytesLimit;
   }
 
-  /** The heap within which readers start. */
+  /** The heap limit below which the node starts further log readers for offline sessions. */
   get startingBytesMax(): number {
     const budgetBytes = this.bytes + this.#memory.spareBytes("lasting");
     return Math.max(followedBytesMin, Math.min(startingShare * this.#bytesMax, budgetBytes));
@@ -69,7 +69,7 @@ export class ReaderSpace {
     return bytes <= followedBytesMin || bytes <= this.bytes + this.#memory.spareBytes("brief");
   }
 
-  /** How much has to be released for these readers to fit. */
+  /** The heap and filter levels that must be freed before offline sessions' readers of this size fit. */
   excessWith({ bytes, levels }: Size): { bytes: number; levels: number } {
     return {
       bytes: this.bytes + bytes - this.startingBytesMax,

@@ -12,7 +12,7 @@ interface Backlog {
 }
 
 interface PartitionStats extends ConnectedClients {
-  /** The log's end. */
+  /** The partition's log end offset. */
   readonly end: number;
   /** The partition's backlog for each subscription. */
   readonly backlogs: Map<string, Backlog>;

@@ -28,7 +28,7 @@ export interface SubscriptionActions extends Pick<Receiver, "seek" | "unsubscrib
   authorize(): void;
 }
 
-/** The dispatcher, as its consumers see it. */
+/** What a consumer needs from the dispatcher, which distributes the messages of a subscription's partition. */
 export interface ConsumerHost {
   wake(): void;
   acknowledge(consumer: Consumer, offsets: readonly number[]): Promise<void>;

@@ -77,7 +77,7 @@ export class QueuePartition {
     unwrap((await this.#subscription.hold({ ...this.#terms, generation, received: [[]] }))![0]);
   }
 
-  /** Ends the wait of `take`. */
+  /** Ends the wait of a pending request for jobs (`take`). */
   interrupt(): void {
     this.#subscription.interrupt();
   }

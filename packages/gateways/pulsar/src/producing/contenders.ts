@@ -15,7 +15,7 @@ export interface Contender {
   readonly hasSent: boolean;
 }
 
-/** The holder of a partition, then its waiters in order. */
+/** The producer that has exclusive access to a partition, followed by those that wait for it, in order. */
 export type Queue = readonly Contender[];
 
 export function contenderOf({ request, hasSent }: ProducerClaim): Contender {

@@ -66,7 +66,7 @@ export class PartitionAccess {
     return claim;
   }
 
-  /** Admits a waiter. The partition must have no holder. */
+  /** Gives a waiting producer exclusive access to the partition. No other producer may have it. */
   promote(waiter: ProducerClaim): void {
     this.waiting.delete(waiter);
     this.admitted.add(waiter);

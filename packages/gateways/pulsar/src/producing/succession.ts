@@ -18,7 +18,10 @@ interface QueueRequest {
 const service = "pulsar.first-partition";
 /** How long a waiter's request for partition 0 may be under way. After that it counts as wanting only this one. */
 const arrivalMsMax = 5_000;
-/** How long a partition is kept for the holder of partition 0. Source: the clients' longest backoff. */
+/**
+ * How long a partition is reserved for the producer that has exclusive access to partition 0. Source: the clients'
+ * longest backoff.
+ */
 const reservationMsMax = 60_000;
 const deadlockCheckMs = 15_000;
 const backoffMsMin = 20;
@@ -72,7 +75,10 @@ export class Succession {
     this.schedule(Math.min(Math.max(vacantMs / 4, backoffMsMin), backoffMsMax));
   }
 
-  /** Admits the waiter that is foremost on partition 0, unless a better one may still come. */
+  /**
+   * Gives exclusive access to the waiting producer that is foremost in partition 0's line, unless one that is
+   * further ahead may still come.
+   */
   #promote(first: Queue, vacantMs: number): void {
     const sinceFailureMs = this.#partition.gateway.ports.clock.monotonicMs() - this.#failedAtMs;
     const ranked = Array.from(this.#access.waiting, (claim) => {
@@ -88,7 +94,10 @@ export class Succession {
     if (next !== undefined) this.#access.promote(next.claim);
   }
 
-  /** @returns partition 0's queue, which is empty if its leader does not respond. */
+  /**
+   * Asks partition 0's leader which producers have and await exclusive access there. The result is empty if it
+   * does not respond.
+   */
   async #askFirstPartition(queue: Queue | undefined): Promise<Queue> {
     const { gateway, broker, place, id } = this.#partition;
     const { clock } = gateway.ports;

@@ -45,7 +45,7 @@ export interface ErasedPageEntry {
   readonly kind: "erased";
   /** The page's key. A later page with the same slot replaces it. */
   readonly slot: number;
-  /** Counts the pages that were written before. */
+  /** The number of pages of erased schema ids that were written before this one. */
   readonly sequence: number;
   readonly lowestId: number;
   readonly highestId: number;

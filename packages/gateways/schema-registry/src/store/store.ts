@@ -120,7 +120,10 @@ export class Store {
     }
   }
 
-  /** Packs erased ids in the background, one page between other writes. */
+  /**
+   * Merges the entries of permanently deleted schemas into compact pages of ids, in the background, one page
+   * between other writes.
+   */
   #packIfDue(): void {
     const hasPages = this.#options.catalog.featureLevel >= featureLevels.erasedSchemaPages;
     if (!hasPages || !this.#index.erased.canPack) return;

@@ -81,7 +81,7 @@ export class Deduplication {
     );
   }
 
-  /** The claim as it is to be confirmed, once its record is stored. */
+  /** Adds the position of a message's stored record to the claim on its deduplication id, ready for `confirm`. */
   withPosition(claim: Claim, { partition, offset }: RecordPosition): Claim {
     const position = partition > 0 && this.#storesPurges ? { partition, offset } : { offset };
     return { ...claim, value: { ...claim.value, ...position } };

@@ -15,12 +15,18 @@ import { redeliver } from "./redelivery.ts";
 /** Looks up an entry's subscription. Resolves with undefined if it was deleted. */
 type DeliveryOf = (entry: Pending) => Promise<Delivery | undefined>;
 
-/** A copy is dead-lettered within this share of its log's retention, while its original can still be read. */
+/**
+ * The fraction of an SNS topic's retention within which an undelivered copy is dead-lettered, while its original
+ * can still be read.
+ */
 const retentionShare = 0.75;
 
-/** A younger copy is not dead-lettered for its age, since its publisher may still be delivering it. */
+/**
+ * The least age at which an undelivered SNS copy may be dead-lettered for its age, since its publisher may still
+ * be delivering it.
+ */
 const waitMsMin = 10_000;
-/** How often the sweeper applies the limits. */
+/** How often the limits on the age and number of undelivered SNS copies are applied. */
 export const limitCheckMs = 30_000;
 
 const copiesIn = (entries: readonly Pending[]): number => entries.reduce((sum, one) => sum + one.originals.length, 0);

@@ -45,11 +45,17 @@ export class GroupSequencer {
   readonly #broker: LocalBroker;
   /** Keeps this node's publishes in their order of arrival, since calls between nodes may overtake each other. */
   readonly #arrivals = new KeyedMutex();
-  /** This node's attempts, by ticket. */
+  /**
+   * This node's FIFO publishes that have requested the locks of their message groups, by the id of that request
+   * (ticket).
+   */
   readonly #attempts = new Map<string, Attempt<unknown>>();
-  /** The locks that this node grants. */
+  /** The locks of FIFO message groups that this node grants to publishes. */
   readonly #locks = new KeyedMutex();
-  /** For each term in which this node has granted locks, the end of the earlier terms' publishes. */
+  /**
+   * For each leader epoch in which this node has granted message group locks, a promise that the publishes of
+   * earlier epochs have ended.
+   */
   readonly #drains = new Map<string, Promise<unknown>>();
   readonly #serving: Disposable;
 

@@ -37,7 +37,7 @@ export interface Pending {
   readonly originals: readonly Original[];
 }
 
-/** What an entry takes from a message that was just written. */
+/** The fields of a just-written SNS message that are kept in the outbox, the table of copies that await delivery. */
 interface Source extends Omit<Original, "partition" | "offset">, Pick<Pending, "origin" | "region"> {
   readonly position: RecordPosition;
 }
@@ -110,7 +110,11 @@ export class Outbox {
     return { key, groupId, version: entry?.version ?? 0, claims: entry === undefined ? [] : parse(entry) };
   }
 
-  /** Stores the entries and heads of one topic atomically. @throws {SqsError} if a head has changed since it was read. */
+  /**
+   * Atomically stores one SNS topic's undelivered copies (`entries`) and the last publish of each FIFO group
+   * (`heads`).
+   * @throws {SqsError} if a head has changed since it was read.
+   */
   async add(entries: readonly Pending[], heads: readonly GroupHead[], signal: AbortSignal): Promise<void> {
     const expiresAtMs = Math.ceil(this.#clock.wallMs()) + sqsDeduplicationMs;
     const put = (key: string, value: object) => ({ kind: "put", key, value: utf8(JSON.stringify(value)) }) as const;

@@ -20,7 +20,10 @@ export class Stalls {
     this.#clock = clock;
   }
 
-  /** Starts the wait of one publish. Once it is over, that publish's further deliveries run without being awaited. */
+  /**
+   * Returns the function with which one SNS publish tries its deliveries, and starts that publish's time limit.
+   * After the limit, its further deliveries run without being awaited.
+   */
   forPublish(): Attempt {
     const untilMs = this.#clock.monotonicMs() + snsDeliveryWaitMsMax;
     return async (subscription, deliver) => {
