@@ -16,7 +16,7 @@ import type { Input } from "./wire/input.ts";
 
 export interface SqsNode {
   readonly ports: SqsPorts;
-  /** Whether the gateway imitates AWS's restrictions and error wording exactly, from the setting `sqs.strict`. */
+  /** Whether the gateway applies AWS's further checks and its error codes, from the setting `sqs.strict`. */
   readonly isStrict: boolean;
   readonly topicOf: Gateway["topicOf"];
   readonly permissionsOf: Gateway["permissionsOf"];
