@@ -3,7 +3,7 @@
 import { ClusterError, type ErrorDetails, type Failure } from "@varve/model";
 import { describe, expect, test } from "vitest";
 import { connectionFailure, fromTrailers, toTrailers } from "../src/node/trailers.ts";
-import { decodeProduceResponse, encodeProduceResponse } from "../src/produce/produce-codec.ts";
+import { decodeProduceResponse, encodeProduceResponse } from "../src/produce/response-codec.ts";
 import { ConnectionQuotaError } from "../src/wire/access-errors.ts";
 import { errorStatus, fromStatus } from "../src/wire/status.ts";
 

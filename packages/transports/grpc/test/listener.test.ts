@@ -6,7 +6,7 @@ import type { MessageConnection } from "@varve/runtime";
 import { openGatekeeper } from "@varve/security";
 import { expect, test } from "vitest";
 import { adminRequestBytesMax, defaultGrpcLimits, serveGrpc, unaryCallMsMax } from "../src/index.ts";
-import { decodeProduceResponse } from "../src/produce/produce-codec.ts";
+import { decodeProduceResponse } from "../src/produce/response-codec.ts";
 import { encodeTheirs } from "./contract.ts";
 import { batches, onStage, RecordedStream, type Stage, stored, topicBytes, topicId } from "./rig.ts";
 

@@ -6,13 +6,8 @@ import type { OutgoingMessage } from "@varve/runtime";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { entriesMax } from "../src/limits.ts";
-import {
-  decodeProduceRequest,
-  decodeProduceResponse,
-  encodeProduceRequest,
-  encodeProduceResponse,
-  type ProduceResponse,
-} from "../src/produce/produce-codec.ts";
+import { decodeProduceRequest, encodeProduceRequest } from "../src/produce/produce-codec.ts";
+import { decodeProduceResponse, encodeProduceResponse, type ProduceResponse } from "../src/produce/response-codec.ts";
 import { attachedBytesMin } from "../src/wire/wire-writer.ts";
 import {
   batchBytes,

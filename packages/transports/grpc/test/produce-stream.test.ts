@@ -5,7 +5,7 @@ import { produceMethod } from "@varve/proto";
 import type { MessageConnection } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { initialCreditBytes, messageBytesMax, produceInFlightMax, produceWindowBytesMax } from "../src/limits.ts";
-import { decodeProduceResponse, type ProduceAnswer } from "../src/produce/produce-codec.ts";
+import { decodeProduceResponse, type ProduceAnswer } from "../src/produce/response-codec.ts";
 import { encodeTheirs } from "./contract.ts";
 import { onStage, RecordedStream, stored, topicBytes } from "./rig.ts";
 

@@ -4,7 +4,7 @@ import { fetchMethod, produceMethod } from "@varve/proto";
 import { expect, test } from "vitest";
 import { decodeFetchResponse } from "../src/fetch/fetch-codec.ts";
 import { throttledFetchMsMax } from "../src/limits.ts";
-import { decodeProduceResponse } from "../src/produce/produce-codec.ts";
+import { decodeProduceResponse } from "../src/produce/response-codec.ts";
 import { batches, RecordedStream, stored } from "./rig.ts";
 import { basic, fetchRequest, onSecureStage, produceRequest } from "./secure-rig.ts";
 

@@ -5,7 +5,7 @@ import { loginMessageBytesMax, loginMsMax, sessionTokenMs } from "@varve/securit
 import { expect, test } from "vitest";
 import { unaryCallMsMax } from "../src/limits.ts";
 import { adminOperations } from "../src/operations/admin.ts";
-import { decodeProduceResponse } from "../src/produce/produce-codec.ts";
+import { decodeProduceResponse } from "../src/produce/response-codec.ts";
 import { sessionMethods } from "../src/server/methods.ts";
 import { RecordedStream, stored } from "./rig.ts";
 import { basic, fetchRequest, onSecureStage, produceRequest } from "./secure-rig.ts";

@@ -3,7 +3,8 @@
 import type { QueuePartitionStatus } from "@varve/api";
 import type { Varve } from "@varve/client";
 import { ClusterError, type Offset, offsetZero, toOffset } from "@varve/model";
-import type { JobCounts, Named, ResetTarget } from "./contract.ts";
+import type { Named } from "./named-entity.ts";
+import type { JobCounts, ResetTarget } from "./pull-contract.ts";
 
 /** Counts, purges and rewinds the jobs of one named queue. It checks no ACL, so authorize the caller first. */
 export class Backlog {

@@ -2,7 +2,8 @@
 
 import type { TopicId } from "@varve/client";
 import { topicClaimKey } from "../topic-names.ts";
-import type { GroupSettings, Named, NewTopic, Row } from "./contract.ts";
+import type { NewTopic, Row } from "./contract.ts";
+import type { GroupSettings, Named } from "./named-entity.ts";
 import { namedLengthMax } from "./limits.ts";
 
 export interface StoredGroup {

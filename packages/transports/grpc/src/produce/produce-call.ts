@@ -6,7 +6,8 @@ import { produceMethod } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
 import { type DataCall, type DataCallEvents, DataCallStream } from "../client/data-call.ts";
 import { callerProduceInFlightMax, initialCreditBytes, messageBytesMax, uploadBytesPerMsMin } from "../limits.ts";
-import { decodeProduceResponse, encodeProduceRequest, type ProduceResponse } from "./produce-codec.ts";
+import { encodeProduceRequest } from "./produce-codec.ts";
+import { decodeProduceResponse, type ProduceResponse } from "./response-codec.ts";
 
 /**
  * Called once per request, with one result per entry or a stream error (the outcome is then

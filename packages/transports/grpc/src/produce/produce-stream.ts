@@ -8,7 +8,8 @@ import type { MemoryShare, StreamStatus } from "@varve/runtime";
 import { produceInFlightMax, resultsPerResponseMax } from "../limits.ts";
 import { DataStream, type DataStreamOptions, failures } from "../server/data-stream.ts";
 import { toClusterError } from "../wire/status.ts";
-import { decodeProduceRequest, encodeProduceResponse, type ProduceAnswer } from "./produce-codec.ts";
+import { decodeProduceRequest } from "./produce-codec.ts";
+import { encodeProduceResponse, type ProduceAnswer } from "./response-codec.ts";
 
 export class ProduceStream extends DataStream {
   readonly borrowsMessages = true;

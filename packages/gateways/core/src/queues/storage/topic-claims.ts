@@ -7,7 +7,7 @@ import { decodeTopicClaim, encodeTopicClaim, exchangesTable, type TopicClaim, to
 import type { TopicId } from "@varve/client";
 import { featureLevels } from "@varve/model";
 import type { Routes } from "../../bus/routes.ts";
-import type { TopicRef } from "../../named-queues/contract.ts";
+import type { TopicRef } from "../../named-queues/named-entity.ts";
 import type { GatewayOptions } from "../../options.ts";
 import { topicClaimKey } from "../../topic-names.ts";
 
