@@ -1,4 +1,4 @@
-// Measures each unsupported use of Node alone, on against off, in counts and CPU time. Linux only.
+// Measures the unsupported uses of Node that are meant to gain speed, on against off, in counts and CPU time. Linux only.
 // Usage: node bench/internals/main.ts [NAME…]. docs/internals/node-internals.md has the results.
 
 import { execFile } from "node:child_process";
@@ -41,7 +41,7 @@ const cases: Readonly<Record<string, readonly [BrokerLoad | ClientLoadName, stri
   "zlib-pieces": ["decompress", "batch"],
 };
 
-/** Longer than a broker waits before it tunes its heap, or trims it. */
+/** Longer than a broker waits before it tunes its heap, or first trims it. A later trim may free more. */
 const quietMs = 2_500;
 
 async function startBroker(environment: Environment, extraFlags: readonly string[] = []) {
@@ -105,7 +105,7 @@ for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys
   const [load, unit] = cases[name]!;
   const off: Environment =
     name === "renewed" ? { BENCH_WITHOUT_RENEWED: "true" } : { VARVE_DISABLE_NODE_INTERNALS: name };
-  for (const [side, environment] of Object.entries({ on: {}, off })) {
+  for (const [side, environment] of Object.entries({ on: { VARVE_DISABLE_NODE_INTERNALS: "false" }, off })) {
     const measured = await (typeof load === "string"
       ? measureClient(load, environment)
       : measureBroker(load, environment));

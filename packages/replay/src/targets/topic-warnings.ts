@@ -26,7 +26,10 @@ export const jobWarnings: Readonly<Record<JobWarning, string>> = {
 /** The most queues that are checked for workers on a replay's target. */
 const checkedQueuesMax = 100;
 
-/** Warns if a queue has workers on the target. They may reach a copied job before the record that cancels it is copied. */
+/**
+ * Warns if a queue has workers on the target when a replay ends, or if that cannot be checked. Workers may have
+ * reached a copied job before the record that cancels it was copied.
+ */
 export async function workerWarnings({ varve, signal }: Context, target: string): Promise<string[]> {
   const warning = (workers: string) => [
     `The replay has copied records that cancel jobs, and ${workers}. A worker runs a job that it reaches before ` +

@@ -33,7 +33,7 @@ export const tokenEndpointCases: readonly TokenEndpointCase[] = [
     name: "takes either method, but not both at once",
     methods: both,
     accepts: (authorization, form) =>
-      authorization === undefined ? hasForm(form) : hasEncodedBasic(authorization) && !form.has("client_id"),
+      authorization === undefined ? hasForm(form) : hasEncodedBasic(authorization) && !form.has("client_secret"),
     rejection: [400, { error: "invalid_request" }],
   },
   {

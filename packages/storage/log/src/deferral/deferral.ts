@@ -121,7 +121,8 @@ export class Deferral {
    *   the ballast is growing: ask again once it resolves.
    */
   admitAppend(path: string, bytes: number): boolean | Promise<void> {
-    if (this.writes.hasCapacity(path, bytes)) return true;
+    // A serving store with few logs has a ballast of 0 bytes, and so no capacity.
+    if (this.writes.requestCapacity(path, bytes)) return true;
     if (this.#state.kind === "recovering" || bytes > deferredFileBytesMax) return false;
     return this.#state.ballast.awaitedGrowth ?? false;
   }

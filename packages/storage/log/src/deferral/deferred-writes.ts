@@ -54,7 +54,8 @@ export class DeferredWrites {
     return this.#ranges.get(path);
   }
 
-  hasCapacity(path: string, bytes: number): boolean {
+  /** Whether memory and the ballast allow this append. It calls `onDemandChange`, which may start to grow the ballast. */
+  requestCapacity(path: string, bytes: number): boolean {
     const range = this.#ranges.get(path);
     const deferredBytes = range === undefined ? 0 : range.end - range.position;
     if (deferredBytes + bytes > deferredFileBytesMax || this.#memoryBytes + bytes > this.#memoryBytesMax) return false;

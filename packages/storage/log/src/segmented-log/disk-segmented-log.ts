@@ -121,11 +121,11 @@ class DiskSegmentedLog implements SegmentedLog {
     this.#state.config = config;
   }
 
-  checkWritable(bytes: number, isJournaled: boolean): true | Promise<void> {
+  checkWritable(bytes: number, hasFrame: boolean): true | Promise<void> {
     const { file, context } = this.#state;
     if (file.isOpen) return true;
     // Reopening a file whose sync has failed reports that failure.
-    const mayDefer = isJournaled && !file.hasFailed;
+    const mayDefer = hasFrame && !file.hasFailed;
     return (mayDefer && context.deferral.admitAppend(file.path, bytes)) || file.reopen();
   }
 

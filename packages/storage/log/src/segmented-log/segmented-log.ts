@@ -46,10 +46,10 @@ export interface SegmentedLog {
   readonly sealedFiles: number;
   /**
    * Whether `appendStamped` can take this many bytes now, into the active segment's file or as a deferred append.
-   * @param isJournaled whether the journal has the bytes or will get them. Only then may the append be deferred.
+   * @param hasFrame whether the journal has the bytes or will get them. Only then may the append be deferred.
    * @returns true, or a promise after which to ask again. The promise may reject with a `DiskError`.
    */
-  checkWritable(bytes: number, isJournaled: boolean): true | Promise<void>;
+  checkWritable(bytes: number, hasFrame: boolean): true | Promise<void>;
   /** Whether bytes past the log end must be adopted or truncated before the next append. */
   readonly hasResidue: boolean;
   /** Whether any segments lie wholly below `logStart`, so that `deleteBelowStart` would delete them. */

@@ -13,7 +13,10 @@ const withoutSharing = 0x1000_0000;
 const attemptsMax = 10;
 const backoffMs = 50;
 
-/** @returns undefined if this process or another one holds the lock; "unavailable" if the caller must use another lock. */
+/**
+ * Locks the file at `path` by holding it open without sharing.
+ * @returns undefined if this process or another one holds the lock; "unavailable" if the caller must use another lock.
+ */
 export async function lockByExclusiveOpen(path: string): Promise<DiskLock | "unavailable" | undefined> {
   // Bun and Deno might ignore libuv's flag.
   if (!isNode() || isDisabled("windows-lock")) return "unavailable";
@@ -24,7 +27,13 @@ export async function lockByExclusiveOpen(path: string): Promise<DiskLock | "una
     descriptor = tryOpen(path);
   }
   // The probe: a second open succeeds only if Node ignores the flag.
-  const second = tryOpen(path);
+  let second: number | undefined;
+  try {
+    second = tryOpen(path);
+  } catch (error) {
+    closeSync(descriptor);
+    throw error;
+  }
   if (second !== undefined) {
     closeSync(second);
     closeSync(descriptor);

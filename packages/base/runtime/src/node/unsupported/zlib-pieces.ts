@@ -28,7 +28,7 @@ interface ZlibInternals {
 
 let isWorking: boolean | undefined;
 
-/** Whether `zlibPieces` may be called. The first call decompresses a sample with it. */
+/** Whether `zlibPieces` may be called. The first call decompresses a gzip sample with it. */
 export function hasZlibPieces(): boolean {
   isWorking ??= !isDisabled("zlib-pieces") && probe();
   return isWorking;
@@ -44,7 +44,10 @@ function probe(): boolean {
   }
 }
 
-/** @throws {DecompressionError} on corrupt input or trailing bytes. */
+/**
+ * Yields the decompressed content of gzip or zstd `bytes`, in pieces of up to 256 KiB.
+ * @throws {DecompressionError} on corrupt input or trailing bytes.
+ */
 export function* zlibPieces(
   codec: string,
   createStream: () => Transform,
