@@ -73,7 +73,8 @@ function cycleProblems(directory: string, graph: Graph, allowed: number): string
   if (count < allowed) return [`${directory}: only ${count} entries are still in cycles; lower its row of knownCycles`];
   if (count === allowed) return [];
   return cyclesIn(graph.keys(), (entry) => graph.get(entry) ?? []).map(
-    (cycle) => `${directory}: ${cycle} is a cycle, of ${count} entries in cycles where ${allowed} are known; move what these share into the lowest of them`,
+    (cycle) =>
+      `${directory}: ${cycle} is a cycle, of ${count} entries in cycles where ${allowed} are known; move what these share into the lowest of them`,
   );
 }
 

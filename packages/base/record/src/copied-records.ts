@@ -15,7 +15,7 @@ import {
 import { BatchFilter } from "./compacted-batch.ts";
 import { attributesOf, batchSize, isControl } from "./header.ts";
 import { surelyLacksHeaders } from "./header-search.ts";
-import { type LogRecord } from "./read-records.ts";
+import type { LogRecord } from "./read-records.ts";
 import { type RecordHeader, RecordReader } from "./record-reader.ts";
 import { redriveMarkOf } from "./redrive-mark.ts";
 

@@ -29,11 +29,11 @@ export type { InterestEntry, InterestTable, ParseInterest } from "./interest/int
 export * from "./limits.ts";
 export type { GatewayFinding, LocalBroker, ProducerTail } from "./local-broker.ts";
 export type * from "./named-queues/contract.ts";
+export * from "./named-queues/limits.ts";
 export type * from "./named-queues/named-entity.ts";
 export type * from "./named-queues/pull-contract.ts";
-export type * from "./named-queues/write-contract.ts";
-export * from "./named-queues/limits.ts";
 export { decodeReceipt as decodeNamedReceipt } from "./named-queues/receipts.ts";
+export type * from "./named-queues/write-contract.ts";
 export type { LinkHandler, NodeLinks } from "./node-links.ts";
 export type { GatewayOptions, GatewayPorts, KnownTopic } from "./options.ts";
 export type { ProtocolContext, StartProtocol } from "./protocol.ts";

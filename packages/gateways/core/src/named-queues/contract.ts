@@ -7,9 +7,9 @@
 import type { CatalogQuery, CatalogTable } from "@varve/api";
 import type { TopicSpec } from "@varve/client";
 import type { BusCaller } from "../bus/contract.ts";
+import type { GroupSettings, Named, TopicRef } from "./named-entity.ts";
 import type { NamedPulls } from "./pull-contract.ts";
 import type { NamedWrites } from "./write-contract.ts";
-import type { GroupSettings, Named, TopicRef } from "./named-entity.ts";
 
 /**
  * Gives a gateway its cluster-wide storage: tables of JSON values, and registries of the queues and

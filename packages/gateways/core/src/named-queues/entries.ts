@@ -9,12 +9,12 @@ import { claimTopic, requireClaim, topicClaimKey } from "../topic-names.ts";
 import { hasAccess, requireAccess, requireCopy, requireCreation } from "./access.ts";
 import { audited } from "./audit.ts";
 import type { Listing, NamedChange, NamedSpec, NewGroup, NewTopic } from "./contract.ts";
-import type { Named } from "./named-entity.ts";
 import type { EntryNames } from "./entry-names.ts";
 import { foreignGroupError, groupSettingsOf, restoreGroup } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
 import type { CatalogJsonTable } from "./json-table.ts";
 import { namedLengthMax, unfinishedChangeMs } from "./limits.ts";
+import type { Named } from "./named-entity.ts";
 import { Reconciler } from "./reconciler.ts";
 import {
   claimKeysOf,

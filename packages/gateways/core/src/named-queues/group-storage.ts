@@ -3,9 +3,9 @@
 import { ClusterError } from "@varve/model";
 import { hasCode } from "../error-codes.ts";
 import type { GroupSpec } from "../queues/storage/queue-groups.ts";
-import type { GroupSettings } from "./named-entity.ts";
 import { type NamedHost, ownerOf, pinOf } from "./host.ts";
 import { namedLocksMax } from "./limits.ts";
+import type { GroupSettings } from "./named-entity.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 
 type Exists = () => Promise<boolean>;

@@ -8,10 +8,10 @@ import { hasCode } from "../error-codes.ts";
 import { shuttingDown } from "../node-client.ts";
 import { type Poll, PullQueue } from "../queues/pull-queue.ts";
 import { hasAccess, requireAccess } from "./access.ts";
-import type { Named } from "./named-entity.ts";
-import type { PulledJob, PullOptions, Settlement, SettleResult } from "./pull-contract.ts";
 import type { Entries } from "./entries.ts";
 import { type NamedHost, ownerOf, pinOf } from "./host.ts";
+import type { Named } from "./named-entity.ts";
+import type { PulledJob, PullOptions, Settlement, SettleResult } from "./pull-contract.ts";
 import { decodeReceipt, encodeReceipts } from "./receipts.ts";
 import { storedOf } from "./stored-entry.ts";
 

@@ -3,8 +3,8 @@
 import type { TopicId } from "@varve/client";
 import { topicClaimKey } from "../topic-names.ts";
 import type { NewTopic, Row } from "./contract.ts";
-import type { GroupSettings, Named } from "./named-entity.ts";
 import { namedLengthMax } from "./limits.ts";
+import type { GroupSettings, Named } from "./named-entity.ts";
 
 export interface StoredGroup {
   readonly id: string;

@@ -7,9 +7,9 @@ import { gatewayDeliveryMs } from "../limits.ts";
 import type { Destination, PublishFailure } from "../publishing/contract.ts";
 import { publishFailure } from "../publishing/pending-message.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
+import type { NamedHost } from "./host.ts";
 import type { TopicRef } from "./named-entity.ts";
 import type { NamedRecord, NamedWriter, NamedWrites } from "./write-contract.ts";
-import type { NamedHost } from "./host.ts";
 
 const sweepSizeMin = 64;
 /**

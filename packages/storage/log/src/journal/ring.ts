@@ -2,7 +2,7 @@
 // frames are obsolete.
 
 import { invariant } from "@varve/model";
-import { DiskError } from "@varve/runtime";
+import type { DiskError } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import { alignCommit, commitAlignmentBytes } from "./frame.ts";
 import type { JournalPartition } from "./journal-partition.ts";

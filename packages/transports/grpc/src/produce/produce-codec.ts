@@ -2,7 +2,7 @@
 // leaves topic-level validation to the API.
 
 import type { Acks, ProduceEntry, ProduceRequest, TransactionalWrite } from "@varve/api";
-import { appended, ClusterError, type Failure, toFailure, type TopicId, type TopicIds } from "@varve/model";
+import { appended, ClusterError, type Failure, type TopicId, type TopicIds, toFailure } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, produceTimeoutMsDefault, produceTimeoutMsMax } from "../limits.ts";
 import { invalid, repeatedPartition } from "../server/request-validation.ts";
