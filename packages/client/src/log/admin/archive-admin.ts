@@ -186,7 +186,7 @@ export class ArchiveAdmin {
   ): Promise<ArchivedPartition> {
     const { brokers, ports, requestTimeoutMs } = this.#context;
     const what = `restoring partition ${id.partition}`;
-    for (let turn = id.partition, failures = 0; ; ) {
+    for (let turn = id.partition, failures = 0, copiedBytesMax = 0; ; ) {
       try {
         const live = (await brokers.describeCluster(what, signal)).brokers;
         const brokerId = live[turn % live.length]?.id ?? -1;
@@ -200,6 +200,8 @@ export class ArchiveAdmin {
           signal,
           (within) => brokers.call(address, ({ admin }) => admin.restorePartition(request, within)),
         );
+        // Only progress counts as recovery, since the next broker starts the copy again.
+        if (copiedBytes > copiedBytesMax) [failures, copiedBytesMax] = [0, copiedBytes];
         onProgress(copiedBytes);
         if (restored !== undefined) return restored;
       } catch (error) {
