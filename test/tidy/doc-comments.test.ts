@@ -1,25 +1,13 @@
 // An editor shows a doc comment alone, so each comment covers one declaration and names its subject.
 
 import { expect, test } from "vitest";
-import { isSource, planted, repository, sources, type Tree } from "./tree.ts";
+import { isSource, partOf, planted, repository, sources, type Tree } from "./tree.ts";
 
 /** Matches a comment that also speaks for the following fields, even if its line wraps. */
 const sharedComment = /\bThis[\s*/]+and[\s*/]+the[\s*/]+next\b/g;
 
 /** Matches a doc comment whose first word refers to something that the comment has not named. */
 const missingSubject = /\/\*\*[\s*]*(?:It|Its|Of|Those|These|They|Their|Them|Both|Otherwise|Likewise)\s/g;
-
-/** The directories whose doc comments must name their subjects. */
-const checkedDirectories = [
-  "packages/backup/src/",
-  "packages/broker/src/backup/",
-  "packages/broker/src/mirror/",
-  "packages/broker/src/queues/",
-  "packages/client/src/",
-  "packages/cluster/coordinators/src/queues/",
-  "packages/gateways/core/src/queues/",
-  "packages/mirror/src/",
-];
 
 /** Returns `path:line` for each match of `pattern` in the files. */
 function matchesIn(tree: Tree, paths: readonly string[], pattern: RegExp): string[] {
@@ -35,7 +23,7 @@ function sharedComments(tree: Tree): string[] {
 }
 
 function commentsWithoutSubject(tree: Tree): string[] {
-  const paths = sources(tree).filter((path) => checkedDirectories.some((directory) => path.startsWith(directory)));
+  const paths = sources(tree).filter((path) => partOf(path) === "src" && !path.endsWith(".gen.ts"));
   return matchesIn(tree, paths, missingSubject);
 }
 
@@ -45,12 +33,8 @@ test("no comment describes the fields that follow its own", () => {
   expect(sharedComments(tree), "give each field its own comment").toEqual([]);
 });
 
-test("doc comments in the SDK, queue, mirror and backup code name their subjects", () => {
+test("the doc comments of all packages name their subjects", () => {
   expect(commentsWithoutSubject(tree), "start with what the declaration is or does").toEqual([]);
-});
-
-test.each(checkedDirectories)("the checked directory %s exists", (directory) => {
-  expect(tree.paths.some((path) => path.startsWith(directory))).toBe(true);
 });
 
 test.each([" ", "\n// "])("a shared comment is found with %j between its words", (gap) => {

@@ -20,8 +20,8 @@ export function isCancel({ rules }: { readonly rules: readonly RecordHeader[] })
 }
 
 /**
- * Separates the cancel records of a log read from its jobs. The result ends before a job whose id one of the
- * cancels names, because that job is no duplicate only once the cancel has been stored.
+ * Splits the records of a log read into jobs and cancel records. It stops before a job that reuses an id which was
+ * cancelled earlier in this read: until that cancel is stored, the job would be mistaken for a duplicate.
  */
 export function separateCancels(read: Omit<SeparatedRead, "cancels">): SeparatedRead {
   const runs: RecordRun[] = [];

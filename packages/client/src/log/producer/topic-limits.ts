@@ -61,8 +61,10 @@ export class TopicLimits {
   }
 
   /**
-   * Looks up a topic's batch size limit and caches it.
-   * @param compressibleBytes the size of the batch that waits, if its producer compresses.
+   * Looks up and caches a topic's batch size limit. If the waiting batch could fit only once compressed, it may
+   * also check whether the cluster allows any compression ratio.
+   * @param compressibleBytes the uncompressed size of the batch that waits for this limit, if its producer
+   * compresses.
    */
   async #lookUp(topic: string, compressibleBytes: number): Promise<void> {
     const asOfMs = this.#clock.monotonicMs();

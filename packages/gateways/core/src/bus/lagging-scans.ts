@@ -34,8 +34,8 @@ export class LaggingScans {
   }
 
   /**
-   * Adds a lagging reader to the catch-up scan at `offset`, which is created if needed.
-   * @param offset before that of the readers that keep up.
+   * Adds a lagging reader to the catch-up scan at `offset`, and creates that scan if needed.
+   * @param offset must be lower than the offset of the readers that are caught up.
    */
   join(track: Track, offset: number): void {
     const scans = this.#ascending;

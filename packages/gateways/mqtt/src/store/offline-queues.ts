@@ -141,8 +141,9 @@ export class OfflineQueues {
   }
 
   /**
-   * Spreads the adopted sessions over the MQTT nodes, stores their progress, gives turns to those that wait,
-   * and updates this node's hold on retention.
+   * Runs one round of upkeep for offline sessions. It spreads them over the MQTT nodes, stores their progress,
+   * starts readers for those that are due, and updates the offsets that retention must keep for this node's
+   * sessions.
    */
   async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
     const nodes = await this.#servingNodes(signal);

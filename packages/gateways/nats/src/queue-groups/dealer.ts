@@ -27,7 +27,7 @@ export interface DealerOptions {
   ask(questions: readonly Question[]): Promise<readonly AgreedViews[]>;
 }
 
-/** One group's messages from one partition, in one batch. */
+/** The offset range of one partition's messages for one NATS queue group, within a `Batch` of deliveries. */
 interface Range {
   readonly queue: string;
   readonly topicId: string;
