@@ -180,9 +180,9 @@ test("below level 8, a queue's redrive and purge say how to start it in its recr
 });
 
 test.each<[string, (queues: QueueAdmin) => Promise<unknown>]>([
-  ["a purge", (queues) => queues.purge("q")],
-  ["a purge by state", (queues) => queues.purge("q", { states: ["ready"] })],
-  ["emptying", (queues) => queues.empty("q", { force: true })],
+  ["a purge", (queues: Queues) => queues.purge("q")],
+  ["a purge by state", (queues: Queues) => queues.purge("q", { states: ["ready"] })],
+  ["emptying", (queues: Queues) => queues.empty("q", { force: true })],
 ])("%s drops the jobs in a queue object's recreated topic", async (_, drop) => {
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
   const varve = await cluster.connect();
@@ -197,10 +197,12 @@ test.each<[string, (queues: QueueAdmin) => Promise<unknown>]>([
   expect(queue).toMatchObject({ partitions: [{ status: { startOffset: 1 } }], counts: { depth: 0 } });
 });
 
+type Queues = import("@varve/client").Varve["admin"]["queues"];
+
 test.each([
-  ["a purge", (queues) => queues.purge("q")],
-  ["a purge by state", (queues) => queues.purge("q", { states: ["ready"] })],
-  ["emptying", (queues) => queues.empty("q", { force: true })],
+  ["a purge", (queues: Queues) => queues.purge("q")],
+  ["a purge by state", (queues: Queues) => queues.purge("q", { states: ["ready"] })],
+  ["emptying", (queues: Queues) => queues.empty("q", { force: true })],
 ])("%s drops the jobs in one recreated topic of a queue that has several", async (_, drop) => {
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
   const varve = await cluster.connect();

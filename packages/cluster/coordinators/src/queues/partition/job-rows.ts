@@ -45,7 +45,7 @@ export const states: readonly JobState[] = ["ready", "locked", "delayed", "block
  */
 export const stride = 4;
 /** The multiplier that packs a job's priority and flags into one number, above the 32 bits of its key hash. */
-export const traitsFactor = 2 ** 32;
+export const traitsFactor: number = 2 ** 32;
 export const stateShift = 8;
 export const excusedShift = 11;
 export const countShift = 14;
