@@ -94,6 +94,7 @@ const forwardedRows: readonly Row[] = [
       config,
       members: [member],
       partitions: [ok(status), failed].map((each) => ({ id, topicName: "mail", status: each })),
+      deletedTopics: ["old-mail"],
     },
   ],
   ["queues", "deleteQueue", ["g", undefined, undefined], undefined],
