@@ -40,7 +40,8 @@ async function* exportsOf(tree: string) {
 }
 
 async function* flagsOf(tree: string) {
-  const file = ["definition/tree.ts", "tree.ts"].map((name) => join(tree, "packages/cli/src", name)).find(existsSync)!;
+  const names = ["commands/tree.ts", "definition/tree.ts", "tree.ts"];
+  const file = names.map((name) => join(tree, "packages/cli/src", name)).find(existsSync)!;
   for (const { path, alias, flags } of (await load(file)).tree) {
     for (const words of alias === undefined ? [path] : [path, path.with(-1, alias)]) yield `command ${words.join(" ")}`;
     for (const [name, { short }] of Object.entries<{ short?: string }>(flags)) {
