@@ -10,7 +10,7 @@ export interface Usage {
   readonly youngCollections: number;
   readonly fullCollections: number;
   readonly pageFaults: number;
-  /** It includes garbage, until a full collection. */
+  /** The size of V8's old generation, which includes garbage until a full collection. */
   readonly oldGenerationMb: number;
   readonly residentMb: number;
   readonly peakResidentMb: number;

@@ -5,7 +5,9 @@
 
 import { basename } from "node:path";
 import { packageOf } from "../tidy/tree.ts";
-import { fastStage, type Part, parts } from "./stages.ts";
+import { parts } from "./parts.ts";
+import type { Part } from "./stage.ts";
+import { fastStage } from "./stages.ts";
 import { filesAbout, usesTestCode } from "./tiers.ts";
 import { allItems, type Item } from "./work.ts";
 

@@ -3,11 +3,13 @@
 import { parseFlags } from "../support/flags.ts";
 import { partsAffectedBy, partsWithin } from "./affected.ts";
 import { changesOrExit } from "./changes.ts";
+import { parts } from "./parts.ts";
 import { PassRecord } from "./pass-record.ts";
 import { cores, runItems, runNpmTest, tallyOf } from "./run-items.ts";
 import { finish } from "./run-program.ts";
+import type { Part, Stage } from "./stage.ts";
 import { formatStageReport } from "./stage-report.ts";
-import { ciBudgetSeconds, fastStage, type Part, parts, type Stage, stages } from "./stages.ts";
+import { ciBudgetSeconds, fastStage, stages } from "./stages.ts";
 import { allItems, expectedSeconds } from "./work.ts";
 
 const partNames = parts.map(({ name }) => name);

@@ -3,7 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { runQueue } from "./queue.ts";
-import type { Load } from "./stages.ts";
+import type { Load } from "./stage.ts";
 
 /** Starts a queue on two cores whose jobs end when the test says so. Each job is named by its seconds. */
 function startQueue(loads: Record<number, Load>) {

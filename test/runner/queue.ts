@@ -4,7 +4,7 @@
 // other's timeouts expire. They therefore share a fixed capacity, and simulated jobs, which run at a low priority,
 // take the CPU time that is left.
 
-import type { Load } from "./stages.ts";
+import type { Load } from "./stage.ts";
 
 export interface Queued {
   readonly stage: { readonly load: Load };

@@ -1,7 +1,7 @@
 // Formats the time of each stage against its budget.
 
 import { type Result, tallyOf } from "./run-items.ts";
-import type { Stage } from "./stages.ts";
+import type { Stage } from "./stage.ts";
 import { recordedDuration } from "./times.ts";
 import { secondsOf } from "./work.ts";
 

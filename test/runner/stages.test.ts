@@ -2,8 +2,9 @@
 
 import { expect, test } from "vitest";
 import { repository } from "../tidy/tree.ts";
+import { parts } from "./parts.ts";
 import { firstSeeds, laterSeeds } from "./seeds.ts";
-import { fastStage, parts, stageOf, stages } from "./stages.ts";
+import { fastStage, stageOf, stages } from "./stages.ts";
 import { testFiles, tierOf } from "./tiers.ts";
 import { allItems, jobsOf } from "./work.ts";
 

@@ -1,8 +1,10 @@
 // Lists the test files and programs of all stages, and packs a selection of them into the jobs of the queue.
 
 import type { Duration } from "./cpu-time.ts";
+import { parts } from "./parts.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
-import { fastStage, parts, type Stage, stageOf, stages } from "./stages.ts";
+import type { Stage } from "./stage.ts";
+import { fastStage, stageOf, stages } from "./stages.ts";
 import { testFiles } from "./tiers.ts";
 import { recordedDuration } from "./times.ts";
 
