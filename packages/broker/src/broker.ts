@@ -71,7 +71,7 @@ import { Tiering } from "./tiering/tiering.ts";
 import { createTransactions, type Transactions } from "./transactions/transactions.ts";
 import { brokerView } from "./view/broker-view.ts";
 
-/** How long startup waits for missing logs to be created. */
+/** How long a starting broker waits for the logs of its assigned partitions to be created. */
 export const firstLogsMsMax = 10_000;
 
 export function createBroker(

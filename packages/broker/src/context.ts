@@ -62,7 +62,7 @@ export interface BrokerContext {
   readonly metadata: Pick<AppliedMetadata, "image" | "index" | "waitImage">;
   readonly link: ControllerLink;
   readonly membership: Membership;
-  /** The brokers that this one watches, and that have not responded for `broker.silence.timeout.ms`. */
+  /** Returns the peer brokers that this one pings, and that have not responded for `broker.silence.timeout.ms`. */
   readonly silentBrokers: () => readonly NodeId[];
   readonly peers: PeerLinks;
   readonly producerIds: ProducerIds;

@@ -1,4 +1,4 @@
-// What a node gives its broker, and what it gets.
+// The options with which a node creates its broker, and the interface that the broker offers to the node.
 
 import type {
   BrokerApi,
@@ -106,7 +106,10 @@ export interface Broker {
   addHealthSource(source: HealthSource): void;
   readonly memory: StateMemory & { summary(): MemorySummary };
   readonly limits: LimitWatcher;
-  /** The catalog calls that other brokers make to the shards that this broker leads. */
+  /**
+   * Serves other brokers' calls to the partitions of the catalog (the internal key-value store) that this broker
+   * leads.
+   */
   readonly catalogPeerApi: CatalogPeerApi;
   readonly transactionPeerApi: TransactionPeerApi;
   readonly queuePeerApi: QueuePeerApi;
@@ -141,11 +144,11 @@ export interface Broker {
   /** Hands leaderships to other brokers, if there are any, waiting at most `graceMs`. */
   drain(graceMs: number): Promise<void>;
   /**
-   * After draining and announcing shutdown, waits briefly to be fenced, so that no write waits for
-   * this broker.
+   * Waits briefly until the controller has fenced this stopping broker, so that no write waits for its replicas.
+   * Call after draining and announcing the shutdown.
    */
   waitForRelease(): Promise<void>;
-  /** Ends pending requests. The caller closes the logs. */
+  /** Stops the broker and ends its pending requests. The caller closes the logs. */
   close(): void;
   /**
    * Why this broker is read-only, if the controllers have lost the metadata that it followed. See
@@ -162,7 +165,7 @@ export interface Broker {
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   /** The recent deliveries per second of a queue that this broker coordinates. Empty if they are unknown. */
   queueRatesOf(groupId: string, topicName: string): QueueRates;
-  /** The applied metadata, and the index of its last entry. */
+  /** The metadata image that this broker has applied. `imageIndex` is the index of its last metadata log entry. */
   readonly image: MetadataImage;
   readonly imageIndex: number;
   /** Resolves when `image` is next replaced. @throws the signal's reason. */

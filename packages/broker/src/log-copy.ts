@@ -72,8 +72,8 @@ export class LogCopy {
   }
 
   /**
-   * Lists the tables in which applications have stored something from the offset `start` on. The partition must
-   * belong to the catalog's topic.
+   * Lists the tables of the catalog (the internal key-value store) in which applications have stored something
+   * from the offset `start` on. The partition must belong to the catalog's topic.
    */
   lastingTablesFrom(start: Offset): Promise<string[]> {
     const { partition, leadership } = this;

@@ -36,7 +36,7 @@ export interface LocalReplicasOptions {
   readonly logger: Logger;
   /** Returns the latest metadata image. */
   readonly image: () => MetadataImage;
-  /** Returns the topic config that applies on this broker. */
+  /** Returns a topic's config as it applies on this broker, which may keep records longer than the topic asks for. */
   readonly configOf: (topic: TopicImage) => TopicConfig;
   /** Called for each new partition, to assign its role. */
   readonly onCreated: (partition: Partition) => void;
@@ -46,7 +46,7 @@ export interface LocalReplicasOptions {
   readonly removed: (topicIds: readonly TopicId[]) => void;
 }
 
-/** Partition numbers by topic, bounded by the metadata. */
+/** A set of partitions, stored as partition numbers by topic id. The cluster's metadata bounds its size. */
 type PartitionSet = Map<TopicId, Set<number>>;
 
 export class LocalReplicas {
@@ -145,8 +145,9 @@ export class LocalReplicas {
   }
 
   /**
-   * Creates or reconfigures a partition's log. A failure defers the rest of the topic to the next retry.
-   * @returns whether it succeeded.
+   * Creates or reconfigures a partition's log. After a failure, the topic's other partitions wait for the next
+   * retry.
+   * @returns whether the disk operation succeeded.
    */
   async #create(id: PartitionId): Promise<boolean> {
     if (this.#halted.has(id.topicId)) {
@@ -234,7 +235,7 @@ export class LocalReplicas {
     else this.#taskFinished(topicId);
   }
 
-  /** After a topic's last task, clears its error and reports any completed deletion. */
+  /** Clears a topic's disk error once its last log task has finished, and reports its deletion if that is complete. */
   #taskFinished(topicId: TopicId): void {
     if (this.#hasTasks(topicId) || this.#failed.has(topicId)) return;
     this.#options.partitions.clearFailure(topicId);

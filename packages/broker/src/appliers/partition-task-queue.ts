@@ -18,11 +18,11 @@ export interface PartitionTaskQueueOptions {
 
 interface Task {
   readonly id: PartitionId;
-  /** Called when the task succeeds, fails or is cancelled. */
+  /** The callbacks to run when this disk task succeeds, fails or is cancelled. */
   readonly onFinished: (() => void)[];
   /**
-   * Whether this task's turn came while the partition's previous task was running. It then starts when that one
-   * ends.
+   * Whether this task reached the front of the queue while the partition's previous task was still running. It
+   * then starts when that one ends.
    */
   isHeld: boolean;
 }
@@ -63,8 +63,8 @@ export class PartitionTaskQueue {
   }
 
   /**
-   * Queues a task, merging it with one already queued for the partition, but not with a running
-   * one.
+   * Queues a disk task for a partition. The task is merged with one that is already queued for that partition, but
+   * not with a running one.
    */
   add(id: PartitionId, onFinished?: () => void): void {
     const key = partitionKey(id);

@@ -15,7 +15,7 @@ export interface RemovalReportsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly link: Pick<ControllerApi, "confirmRemoval">;
-  /** Aborts when the broker closes. Unsent reports are sent after the next start. */
+  /** Aborts when the broker closes. Topic deletions that were not yet confirmed are confirmed after the next start. */
   readonly closeSignal: AbortSignal;
 }
 

@@ -1,4 +1,4 @@
-// Turns the parts of the metadata that a backup holds into pages. Brokers, and their own settings, are no part of it.
+// Exports, in pages, the metadata that a backup holds. Brokers and their own settings are not exported.
 
 import { type ExportedTopic, exportTopicsCursor, type MetadataExport } from "@varve/api";
 import {

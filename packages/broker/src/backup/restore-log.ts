@@ -32,7 +32,7 @@ export async function restoreBatches(
     return logEnd;
   }
   if (startOffset > logEnd) copy.reject(`its log ends at ${logEnd}, before its start ${startOffset}`);
-  // No coordinator had decided to commit an open transaction at the cut, so it has committed nowhere.
+  // A transaction that was open at the backup's end offsets had no commit decision, so it has committed nowhere.
   await copy.detach();
   await copy.raiseStart(startOffset);
   await copy.whenDeleted(startOffset);

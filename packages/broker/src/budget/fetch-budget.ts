@@ -110,8 +110,8 @@ export class FetchBudget {
   }
 
   /**
-   * Reserves bytes for cached reads until the end of the turn. The wait never depends on the disk
-   * and has no deadline, so that fetches which expire together still get their records.
+   * Reserves bytes for a fetch's cached reads until the end of this event loop turn. The wait never depends on the
+   * disk and has no deadline, so that fetches which expire together still get their records.
    * @returns false if `signal` aborts first.
    */
   reserveTurn(bytes: number, signal: AbortSignal): boolean | Promise<boolean> {
@@ -130,7 +130,7 @@ export class FetchBudget {
     this.#releaseAfterTurn(bytes);
   }
 
-  /** Whether `reserveDisk` would succeed at once. */
+  /** Whether `bytes` can be reserved for a fetch's disk read now, without waiting. */
   hasDisk(bytes: number): boolean {
     return this.#disk.has(bytes);
   }
@@ -143,7 +143,10 @@ export class FetchBudget {
     return this.#disk.take(bytes, waitLimit);
   }
 
-  /** Releases a disk reservation at the end of this turn, once the transport has the response. */
+  /**
+   * Releases the bytes reserved for a disk read at the end of this event loop turn, once the transport has the
+   * response.
+   */
   releaseDisk(bytes: number): void {
     this.#diskBytes += bytes;
     this.#defer();

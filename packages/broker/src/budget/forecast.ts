@@ -10,7 +10,7 @@ export type NodeRole = "broker" | "controller";
 /** The kinds of state (memory owners) of which every node may hold a copy. */
 export const copiedOwners: readonly string[] = ["metadata", "catalog"];
 
-/** The kinds of state (memory owners) that a broker loads with its own logs. */
+/** The kinds of in-memory state that a broker builds when it opens its own logs. */
 const logOwners: readonly string[] = ["segments", "producers"];
 
 /** How full one node's memory budget is, now or after one broker fails. Each node has two budgets: heap and total. */
@@ -18,7 +18,10 @@ export interface Forecast {
   readonly nodeId: NodeId;
   /** The role of the node. It is set only for a peer whose role may differ from that of the local node. */
   readonly role?: NodeRole;
-  /** Set if the node no longer reports its memory. The forecast is then of what it would load on its return. */
+  /**
+   * Set if the node has stopped reporting its memory. The forecast then estimates what the node would load on its
+   * return.
+   */
   readonly isAbsent?: true;
   /** The broker whose failure the forecast assumes, if any. */
   readonly failedId: NodeId | undefined;
@@ -36,7 +39,7 @@ export interface Forecast {
   readonly localOwners: ReadonlySet<string> | undefined;
 }
 
-/** A peer's memory report, with the size of the local node's resident state at the time when the report arrived. */
+/** A peer's memory report, with the local node's state sizes (apart from led partitions) when the report arrived. */
 export interface PeerReport extends MemoryReport {
   readonly localResident: readonly OwnedMemory[];
 }
@@ -51,8 +54,9 @@ export interface Succession {
 }
 
 /**
- * Predicts who would succeed a partition's leader: the first other ISR member that may lead. A new leader loads
- * nothing below min ISR. So three brokers of which one is down reserve no space for a second failure.
+ * Predicts which broker would succeed a partition's leader: the first other ISR member that may lead. There is no
+ * successor if the ISR would fall below min ISR, because a new leader then loads no state. So three brokers of
+ * which one is down reserve no memory for a second failure.
  */
 export function successionOf({ topics, brokers }: MetadataImage, id: PartitionId): Succession {
   const topic = topics.get(id.topicId);
@@ -75,8 +79,9 @@ export function bytesOf(bound: Forecast["bound"], use: { heapBytes: number; buff
 }
 
 /**
- * Forecasts memory use, fullest first, for every case in which the local broker's state counts: the present, the
- * failure of each peer that it would succeed, and its own failure for each of its successors.
+ * Forecasts how full the memory budgets are in every case that involves the local broker's state: now, after it
+ * takes over from each peer that could fail, and after each of its successors takes over from it. The fullest
+ * forecast comes first.
  */
 export function forecasts(
   local: MemoryReport,
@@ -158,7 +163,10 @@ function growthOf(
   return Array.from(owners, (owner) => ownedBy(owner, (sum) => sum(now) - sum(before)));
 }
 
-/** Computes the heap and buffer bytes of one kind of state, neither below 0, from its sums in several lists. */
+/**
+ * Computes the heap and buffer bytes of one kind of state (`owner`), neither below 0. `compute` combines that
+ * kind's totals in several memory reports.
+ */
 function ownedBy(owner: string, compute: (sum: (entries: readonly OwnedMemory[]) => number) => number): OwnedMemory {
   const bytes = (key: "heapBytes" | "bufferBytes") =>
     compute((entries) => entries.reduce((total, entry) => total + (entry.owner === owner ? entry[key] : 0), 0));

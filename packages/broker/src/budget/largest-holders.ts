@@ -25,8 +25,9 @@ export class HolderSearch {
   }
 
   /**
-   * Returns a health finding that names the largest holders of `subject`. The finding is separate from the warning
-   * about the limit, since a caller who may not describe these entities must still see that the limit is near.
+   * Returns a health finding that names the entities (such as topics or queues) that use the most of a memory
+   * budget or limit. The finding is separate from the warning about the limit, since a caller who may not describe
+   * these entities must still see that the limit is near.
    */
   async findings(
     subject: { readonly text: string; readonly remedy: string; readonly resources?: readonly AclResource[] },

@@ -55,7 +55,10 @@ export class LimitMonitor implements LimitWatcher {
     return findings;
   }
 
-  /** How full each watched limit is at its fullest place. The fullest limit comes first. */
+  /**
+   * Returns how full each state limit is in the partition or broker where it is fullest. The fullest limit comes
+   * first.
+   */
   #fills(): Fill[] {
     return Array.from(this.#readers, ([limit, readers]) => {
       let fill: Fill = { limit, ratio: 0, fullest: undefined };

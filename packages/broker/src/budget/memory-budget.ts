@@ -1,4 +1,5 @@
-// A broker's budget for long-lived state: it adds up the owners' estimates, and decides which may grow.
+// A broker's memory budget for long-lived state. It adds up the estimates of each kind of state (an owner, such as
+// "queues"), and decides which may grow.
 
 import { type LedMemory, ledMemoryEntriesMax, type MemoryReport, type MemorySummary } from "@varve/api";
 import type { Failure, NodeId, PartitionId } from "@varve/model";
@@ -75,11 +76,11 @@ export interface Assessment {
    */
   readonly forecasts: readonly Forecast[];
   /**
-   * The forecasts for the peers that copy the metadata and catalog, fullest first. See `copyForecasts` and
-   * `absentForecasts`.
+   * How full the memory budgets are of the peers that keep copies of the metadata and the catalog, fullest first.
+   * See `copyForecasts` and `absentForecasts`.
    */
   readonly copies: readonly Forecast[];
-  /** The fullest forecast for this broker's own budget. */
+  /** How full this broker's own memory budget is in the worst case: now, or after it takes over from a failed peer. */
   readonly own: Forecast;
 }
 
@@ -95,13 +96,13 @@ export class MemoryBudget implements StateMemory {
   readonly #requests: RequestMemory;
   #latest: Assessment | undefined;
   /**
-   * For each kind of state, the memory use from which its growth is counted. Loading or unloading one of its
-   * partitions resets the baseline.
+   * For each kind of state, the memory use from which its growth is counted. The baseline is reset when this
+   * broker loads or unloads a partition with that kind of state.
    */
   readonly #baselines = new Map<MemoryOwner, Required<MemoryUse> & { readonly ledCount: number }>();
   /**
-   * By user, the essential dependencies, such as dead-letter topics, added since the budget began to reject new
-   * entities.
+   * The topics that existing work needs, such as dead-letter topics, which were let in although the memory budget
+   * rejects new entities. Their names and bytes are kept by user.
    */
   readonly #dependencies = new Map<string, { bytes: number; readonly names: Set<string> }>();
 
@@ -143,13 +144,16 @@ export class MemoryBudget implements StateMemory {
     return Math.min(...own.map(({ budgetBytes, usedBytes }) => ratio * budgetBytes - usedBytes));
   }
 
-  /** Stores a peer's memory report, which takes effect at the next assessment. */
+  /** Stores a peer's memory report, which takes effect when the memory forecasts are next computed. */
   receive(report: MemoryReport): void {
     const localResident = this.current.report.resident;
     this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs(), localResident });
   }
 
-  /** The latest assessment of the memory budget, which is computed again if the local state has changed much since. */
+  /**
+   * This node's memory use and the forecasts of how full its budget is. They are cached, and computed again once
+   * the local state has changed by `reassessmentShare` of the budget.
+   */
   get current(): Assessment {
     if (this.#latest === undefined) return this.assess();
     const { use, report, copies } = this.#latest;
@@ -276,8 +280,8 @@ export class MemoryBudget implements StateMemory {
   }
 
   /**
-   * Adds up the memory of led partitions that move to another broker together, each group under the id of its
-   * first.
+   * Shortens a memory report by adding up the led partitions that a failover would move to the same broker. Each
+   * sum is listed under the id of its first partition.
    */
   #merged(led: readonly LedMemory[]): LedMemory[] {
     const groups = Map.groupBy(led, ({ id, owner }) => {

@@ -1,4 +1,5 @@
-// Runs a node's memory budget: exchanges reports with its peers, sheds, logs, and serves metrics and health.
+// Runs a node's memory budget: exchanges reports with its peers, shrinks caches, logs warnings, and serves metrics
+// and health.
 
 import type { MemoryReport } from "@varve/api";
 import { failureOf, featureLevels, type NodeId } from "@varve/model";
@@ -25,7 +26,7 @@ import { ShardLoads } from "./shard-loads.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
-/** While nothing changes, a broker exchanges memory reports with all nodes once per this many assessments. */
+/** While nothing changes, a broker exchanges memory reports with all nodes once per this many checks of its budget. */
 const assessmentsPerRound = 10;
 /**
  * A broker exchanges memory reports with all nodes at once if its state or budget has changed by this fraction of
@@ -61,8 +62,8 @@ export class MemoryMonitor {
    */
   #hasReported = false;
   /**
-   * The number of assessments since the last exchange of memory reports with all nodes, and this node's figures
-   * then.
+   * The number of memory budget checks since the last exchange of reports with all nodes, and this node's memory
+   * use and budget at that exchange.
    */
   #round = { age: assessmentsPerRound, usedBytes: 0, budgetBytes: 0 };
 
@@ -121,7 +122,7 @@ export class MemoryMonitor {
 
   async findings(): Promise<LocalFinding[]> {
     const { nodeId, role, clock } = this.#options;
-    // A successor's budget is this broker's concern only if this broker adds to its largest owner.
+    // A failover target's budget is this broker's concern only if this broker adds to the largest kind of state there.
     const forecast = this.budget.assess().forecasts.find((one) => one.localOwners?.has(largestOwner(one)) ?? true)!;
     const ratio = fillRatio(forecast);
     if (ratio < limitWarningRatio) return [];

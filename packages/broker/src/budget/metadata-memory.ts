@@ -1,4 +1,4 @@
-// Counts the metadata and the local replicas in the memory budget, and admits the changes that enlarge them.
+// Counts the metadata and the local replicas in the memory budget, and rejects metadata changes that do not fit.
 
 import type { ControllerApi, NewTopic, Outcome, PartitionTarget } from "@varve/api";
 import { effectiveSetting, type MetadataImage, topicByName } from "@varve/metadata";
@@ -114,7 +114,7 @@ export class MetadataMemory implements MetadataChanges {
     const { controller, metadata, broker } = this.#options;
     // An existing queue or group needs its dead-letter topic to go on. Clients create each one by itself.
     const deadLetters = topics.length === 1 && isDeadLetterTopic(topics[0]!) ? topics[0] : undefined;
-    // A user's flood of names must not stop its own queues either, so those are counted apart.
+    // A user's flood of `dlq.` topics must not stop that user's real queues, so the two are counted separately.
     const isOfQueue =
       deadLetters && this.#gate.wouldReject("growth") && (await this.#isNamedByQueue(deadLetters, signal));
     const rejectionOf = (what: string, own: MemoryUse, total: MemoryUse) => {

@@ -1,4 +1,4 @@
-// The rules of a memory budget that fills up, and the words for them. Pure.
+// Decides what a nearly full memory budget rejects, and builds the warning texts. Pure.
 
 import { type MemoryOwner, type MemoryUse, totalUse } from "@varve/runtime";
 import { bytesOf, type Forecast, type NodeRole } from "./forecast.ts";
@@ -14,15 +14,16 @@ export const sheddingRatio = 0.9;
  */
 export const closedRatio = 1.05;
 /**
- * The fill ratio of the memory budget at which existing entities stop growing. The space from `closedRatio` up to
- * here is their reserve. One kind of state gets more of it only while it has taken less than is free. So a flood
- * of one kind takes half, and leaves the rest to the others.
+ * The fill ratio of the memory budget at which existing entities, such as queues and groups, stop growing. The
+ * memory between `closedRatio` and this ratio is reserved for their growth. A kind of state may use more of that
+ * reserve only while it has used less than remains free, so a flood of one kind takes half and leaves the rest to
+ * the others.
  */
 export const exhaustedRatio = 1.15;
 /**
- * The fraction of the memory budget that essential additions, clients, and any growth that only a failover would
- * not hold may always take. An upgrade or an election can use up the reserve at once, and that alone must not stop
- * existing work.
+ * The fraction of the memory budget by which state may always grow in three cases: essential additions such as
+ * small settings, client connections, and growth that would overflow only after a failover. An upgrade or an
+ * election can fill the budget at once, and that alone must not stop existing work.
  */
 const assuredGrowthShare = 0.03;
 /**
@@ -30,7 +31,7 @@ const assuredGrowthShare = 0.03;
  * while other growth is rejected.
  */
 export const dependencyShare = 0.01;
-/** A kind of state that takes less than this fraction of the memory budget is never rejected or shed. */
+/** A kind of state that takes less than this fraction of the memory budget may always grow, and keeps its caches. */
 export const harmlessShare = 0.02;
 
 const remedies: Readonly<Record<MemoryOwner, string>> = {
@@ -47,7 +48,10 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
 
 export interface Addition {
   readonly kind: "new" | "growth" | "essential";
-  /** The memory of a new entity, if it can take megabytes. */
+  /**
+   * The estimated memory of the entity to add. It is given only for entities that can take megabytes, such as
+   * topics.
+   */
   readonly use: MemoryUse | undefined;
   /** By how much each kind of local state has grown since the budget began to reject new entities. */
   readonly grown: ReadonlyMap<MemoryOwner, MemoryUse>;

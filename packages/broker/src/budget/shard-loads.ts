@@ -1,6 +1,7 @@
-// Keeps a broker from loading more shards than its memory holds. The budget has space for one failed
-// peer, but after a restart of the whole cluster the first broker up can lead every shard. It then
-// loads what fits, and the rest waits until the preferred leaders have their shards back.
+// Keeps a broker from loading more coordinator shards (the state of one internal topic partition) than its memory
+// holds. The budget has space for one failed peer, but after a restart of the whole cluster the first broker up
+// can lead every shard. It then loads what fits, and the rest waits until the preferred leaders have their shards
+// back.
 
 import type { NodeId, PartitionId } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
@@ -9,7 +10,10 @@ import { bytesOf, type Forecast, fillRatio } from "./forecast.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import { exhaustedRatio, harmlessShare } from "./pressure.ts";
 
-/** A generous estimate of a coordinator shard's memory for each byte of its log. It only limits concurrent loads. */
+/**
+ * A generous estimate of the memory that a coordinator's state takes for each byte of its log. It only limits how
+ * many partitions of an internal topic load at once.
+ */
 const memoryPerLogByte = 8;
 const pollMs = 100;
 
@@ -22,7 +26,7 @@ export interface ShardLoadsOptions {
 
 export class ShardLoads {
   readonly #options: ShardLoadsOptions;
-  /** The estimated memory of the coordinator shards that are loading, which the budget does not count yet. */
+  /** The estimated memory of the coordinator state that is being loaded, which the memory budget does not count yet. */
   #loadingBytes = 0;
   readonly #waiting = new Set<PartitionId>();
 
@@ -31,8 +35,8 @@ export class ShardLoads {
   }
 
   /**
-   * Waits until there is memory to load a coordinator shard.
-   * @returns the function to call once, when the budget counts the shard or its load has failed.
+   * Waits until there is memory to load a shard (the coordinator state in one partition of an internal topic).
+   * @returns the function to call once, when the memory budget counts the shard or its load has failed.
    * @throws the signal's reason.
    */
   async begin(id: PartitionId, logBytes: number, signal: AbortSignal): Promise<() => void> {
@@ -66,8 +70,9 @@ export class ShardLoads {
   }
 
   /**
-   * Whether a shard's load must wait because the memory budget is exhausted. A broker that leads only the shards
-   * for which it is the preferred leader loads them all, since no election would free memory.
+   * Whether loading the coordinator state of this partition must wait because the memory budget is exhausted. A
+   * broker that leads only partitions for which it is the preferred leader loads them all, since no election would
+   * free memory.
    */
   #isDeferred(id: PartitionId): boolean {
     const { nodeId, budget, preferredLeaderOf } = this.#options;

@@ -1,5 +1,5 @@
-// Expires pending requests in one periodic sweep. Most writes finish in about a millisecond, so a
-// timer per request would be wasteful.
+// Expires pending requests in one periodic check. Most writes finish in about a millisecond, so a timer per
+// request would be wasteful.
 
 import { type Failure, renewedSet } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";

@@ -6,7 +6,7 @@ import { type Holder, type LimitUse, type MemoryUse, totalUse } from "@varve/run
 import type { BrokerContext } from "../context.ts";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 
-/** Adds up the memory of the catalog entries that one watch has delivered to its reader. */
+/** Adds up the memory of the entries that one watch on the catalog (the internal key-value store) has delivered. */
 class CopyTotals {
   heapBytes = 0;
   bufferBytes = 0;
@@ -46,8 +46,8 @@ export class CatalogBudget {
   readonly #host: ShardHost<CatalogShard>;
   readonly #copies = new Set<CopyTotals>();
   /**
-   * The catalog tables that writes have declared, by name. Only the gateways' code declares tables, so there are
-   * few.
+   * The definitions, with their limits, of the catalog's key-value tables that were written to, by name. Only the
+   * gateways' code defines tables, so there are few.
    */
   readonly #declared = new Map<string, CatalogTable>();
 

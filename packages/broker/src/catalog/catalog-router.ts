@@ -9,14 +9,17 @@ import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 
 /**
- * The timeout of one call to a catalog shard. It is longer than a stalled follower takes to leave the ISR by
- * default, so that a commit which waits for that still succeeds.
+ * The timeout of one call to the leader of a partition of the catalog (the internal key-value store). It is longer
+ * than a stalled follower takes to leave the ISR by default, so that a commit which waits for that still succeeds.
  */
 const callTimeoutMs = 15_000;
-/** The most catalog calls in flight for one table, so that a busy table cannot fill the peer connections. */
+/**
+ * The most calls in flight for one table of the catalog (the internal key-value store), so that a busy table
+ * cannot fill the peer connections.
+ */
 const callsMax = 64;
 const waitingCallsMax = 65_536;
-/** How long a catalog call is retried. This covers the failover of a broker that hangs. */
+/** How long a call to the catalog (the internal key-value store) is retried. This covers a hung broker's failover. */
 const retryMsMax = 20_000;
 const [firstBackoffMs, backoffMsMax] = [5, 200];
 
@@ -38,7 +41,7 @@ export class CatalogRouter {
   readonly #local: CatalogPeerApi;
   readonly #readBarrier: () => Promise<void>;
   readonly #closeSignal: AbortSignal;
-  /** The semaphores that limit the calls in flight, by table name. */
+  /** The semaphores that limit the calls in flight to each catalog table, by table name. */
   readonly #limiters = new Map<string, Semaphore>();
 
   constructor(
@@ -84,7 +87,7 @@ export class CatalogRouter {
     return anySignal([signal, this.#closeSignal]);
   }
 
-  /** Calls the leader of a catalog shard once, with a timeout and without retries. */
+  /** Calls the leader of one partition of the catalog's topic once, with a timeout and without retries. */
   call<T>(
     { partition }: PartitionId,
     signal: AbortSignal,

@@ -1,4 +1,5 @@
-// A broker's part in the catalog: it hosts the shards that it leads, and calls the leaders of all.
+// A broker's part in the catalog, the cluster's internal key-value store. Each partition of its topic holds one
+// shard. The broker hosts the shards that it leads, and calls the leaders of the others.
 
 import type { Catalog, CatalogPeerApi } from "@varve/api";
 import { CatalogShard, catalogOwnerOf, type HostedService } from "@varve/coordinators";
@@ -21,7 +22,10 @@ export interface BrokerCatalog {
   readonly api: Catalog;
   readonly peerApi: CatalogPeerApi;
   start(metadata: AppliedMetadata): void;
-  /** Unloads this broker's catalog shards. Calls to the shards of other brokers work until `closeSignal` aborts. */
+  /**
+   * Unloads the partitions of the catalog (the internal key-value store) that this broker leads. Calls to other
+   * brokers' partitions work until `closeSignal` aborts.
+   */
   close(): void;
 }
 

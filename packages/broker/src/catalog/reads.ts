@@ -46,8 +46,8 @@ export async function listEntries(
 }
 
 /**
- * Merges one page from each catalog shard in key order. The result ends at the first key after which a shard has
- * more, since that shard's next keys are unknown.
+ * Merges pages of key-value entries, one from each partition of the catalog, in key order. The result ends at the
+ * first key after which a partition has more, since that partition's next keys are unknown.
  */
 export function mergePages(pages: readonly CatalogPage[], limit: number): CatalogPage {
   const [lastKey] = pages.flatMap(({ entries, more }) => (more ? [entries.at(-1)!.key] : [])).sort();

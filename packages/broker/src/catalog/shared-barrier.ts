@@ -5,9 +5,9 @@ import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 
 /**
- * Creates the catalog's read barrier, with which concurrent reads share one round trip to the controller. A call
- * succeeds only through a round trip that began after it. But it fails with the one in flight, so that it does not
- * wait out two timeouts.
+ * Creates a function that waits until this broker's metadata is current, for reads of the catalog (the internal
+ * key-value store). Concurrent calls share one round trip to the controller. A call succeeds only through a round
+ * trip that began after it, but fails with the one already in flight, so that it does not wait out two timeouts.
  */
 export function sharedBarrier(context: BrokerContext, closeSignal: AbortSignal): () => Promise<void> {
   let running: Promise<void> | undefined;

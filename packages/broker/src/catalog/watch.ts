@@ -16,7 +16,10 @@ import type { CatalogRouter } from "./catalog-router.ts";
 
 type Events<Result> = AsyncGenerator<CatalogWatchEvent, Result>;
 
-/** Streams a snapshot of a catalog table, and then its updates. Implements `CatalogApi.watch`. */
+/**
+ * Streams a snapshot of one table of the catalog (the internal key-value store), and then its updates. Implements
+ * `CatalogApi.watch`.
+ */
 export async function* watchEntries(
   router: CatalogRouter,
   table: CatalogTable,
@@ -44,7 +47,10 @@ export async function* watchEntries(
   }
 }
 
-/** One run of a catalog watch: a snapshot followed by updates. It ends if updates are lost, and a new run starts. */
+/**
+ * Follows the keys with one prefix in a table of the internal key-value store: a snapshot, and then updates. If
+ * updates are lost, it ends and the caller starts a new one.
+ */
 class Watch {
   readonly #router: CatalogRouter;
   readonly #table: CatalogTable;
@@ -62,7 +68,7 @@ class Watch {
   }
 
   /**
-   * Yields the snapshot and then the updates, and returns if updates were lost.
+   * Yields the watched keys' current entries and then their updates, and returns if updates were lost.
    * @throws {ClusterError} UNKNOWN_TOPIC_ID if the catalog's topic was deleted.
    */
   async *follow(): Events<void> {
@@ -97,8 +103,8 @@ class Watch {
   }
 
   /**
-   * Yields one shard's entries, page by page, while the table changes. Pages omit the entries written since the
-   * start, which then arrive as updates, so a key's versions only increase.
+   * Yields the watched entries of one partition of the catalog, page by page, while the table changes. Pages omit
+   * the entries written since the start, which then arrive as updates, so a key's versions only increase.
    * @returns the revision that the reader has reached; undefined if updates were lost.
    */
   async *#snapshot(id: PartitionId): Events<number | undefined> {

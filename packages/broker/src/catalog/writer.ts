@@ -12,9 +12,12 @@ import type { BrokerContext } from "../context.ts";
 import type { CatalogRouter, Retry } from "./catalog-router.ts";
 
 const creationTimeoutMs = 15_000;
-/** The errors which prove that this attempt at a catalog write was not applied. */
+/** The errors which prove that one attempt at a write to the catalog (the internal key-value store) was not applied. */
 const unappliedCodes: readonly ErrorCode[] = ["COORDINATOR_LOAD_IN_PROGRESS", "COORDINATOR_NOT_AVAILABLE"];
-/** The errors with which a catalog shard says that no attempt at the write was or will be applied. */
+/**
+ * The errors which prove that no attempt at a write to the catalog (the internal key-value store) was or will be
+ * applied.
+ */
 const verdictCodes: readonly ErrorCode[] = ["POLICY_VIOLATION", "STALE_BROKER_EPOCH"];
 
 export class CatalogWriter {
@@ -31,7 +34,10 @@ export class CatalogWriter {
     this.#ensureTopic = ensureTopic;
   }
 
-  /** Sends a write to its catalog shard, with retries. Implements `CatalogApi.write`. */
+  /**
+   * Sends a write to the leader of the catalog partition that holds its keys, with retries. Implements
+   * `CatalogApi.write`.
+   */
   async write(
     table: CatalogTable,
     given: readonly CatalogChange[],

@@ -18,7 +18,7 @@ export const searchMsMax = 10_000;
 export const idempotentTimeoutMs = 2_000;
 /** The timeout for controller requests that are not idempotent, and for all requests to the in-process controller. */
 export const requestTimeoutMs = 30_000;
-/** The backoff between passes over all controllers. */
+/** The range of the backoff after a request has tried every controller without success. */
 const [backoffMsMin, backoffMsMax] = [20, 500];
 
 export type ControllerCall<Result> = (api: ControllerApi, signal: AbortSignal, controllerId: NodeId) => Promise<Result>;
@@ -75,7 +75,7 @@ export class ActiveController {
     );
   }
 
-  /** The controller that last responded, or the next to try. */
+  /** The controller that is presumed active: the one that last responded, or else the next to try. */
   get guess(): KnownController {
     return this.#guess;
   }
@@ -99,7 +99,7 @@ export class ActiveController {
     });
   }
 
-  /** Tests the connection with a read, because a write on a dead connection has an unknown outcome. */
+  /** Tests the connection to a controller with a read, because a write on a dead connection has an unknown outcome. */
   async #probe(controller: KnownController, signal: AbortSignal): Promise<void> {
     try {
       await this.#sendRepeatable(controller, (api, within) => api.committedIndex(within), signal);

@@ -44,8 +44,8 @@ export const probeTimeoutMs = 1_000;
 type InSyncOutcome = Outcome<{ readonly partitionEpoch: number }>;
 
 /**
- * Turns a retry's INELIGIBLE_REPLICA into an unknown outcome. An earlier attempt may still be in
- * flight, and succeed once the replica is eligible again.
+ * Turns INELIGIBLE_REPLICA from a retried ISR change into a timeout, whose outcome is unknown. An earlier attempt
+ * may still be in flight, and succeed once the replica is eligible again.
  */
 export function outcomeAfterRetry(outcome: InSyncOutcome): InSyncOutcome {
   if (outcome.kind === "ok" || outcome.failure.code !== "INELIGIBLE_REPLICA") return outcome;
@@ -66,7 +66,7 @@ export interface ControllerLink extends ControllerApi {
    * observations.
    */
   heartbeat(heartbeat: BrokerHeartbeat | (() => BrokerHeartbeat), signal: AbortSignal): Promise<BrokerHeartbeatResult>;
-  /** The last known active controller, or the next to try. */
+  /** The id of the controller that is presumed active: the last one known to be, or else the next to try. */
   readonly likelyId: NodeId;
   /**
    * Set once the controllers have lost the metadata that this broker followed. Controller requests then fail with
@@ -74,7 +74,7 @@ export interface ControllerLink extends ControllerApi {
    */
   readonly orphaned: Failure | undefined;
   /**
-   * Probes all controllers in parallel.
+   * Asks all controllers in parallel, and returns which are up and which one is active.
    * @throws the signal's reason.
    */
   probeQuorum(
@@ -101,7 +101,7 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
 
   async function committedIndex(signal: AbortSignal): Promise<number> {
     const known = metadata.committedIndex;
-    // The lost log commits nothing more, so read barriers pass.
+    // The metadata log that the controllers lost gets no more commits, so read barriers pass.
     if (quorum?.failure !== undefined) return known;
     const reported = await sendIdempotent((api, within) => api.committedIndex(within), signal);
     quorum?.checkIndex(known, reported);
@@ -115,8 +115,8 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
 
   /**
    * Sends a metadata change to the active controller, and waits until it applies locally.
-   * @param footprint allows a safe retry if the active controller is deposed meanwhile. Without one, the outcome
-   * is then unknown.
+   * @param footprint selects the metadata that the change writes, which allows a safe retry if the active
+   * controller is deposed meanwhile. Without it, the outcome is then unknown.
    */
   async function sendChange<Result>(
     call: ControllerCall<Result>,
@@ -177,7 +177,10 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     return sendChange(call, signal);
   }
 
-  /** Waits up to `applyTimeoutMs` for the change acknowledged by `by` to apply locally. */
+  /**
+   * Waits up to `applyTimeoutMs` until this broker has applied the metadata change that the controller `by`
+   * acknowledged.
+   */
   async function waitUntilApplied(by: KnownController, signal: AbortSignal): Promise<void> {
     try {
       await attempt(clock, applyTimeoutMs, signal, async (within) => {

@@ -1,6 +1,5 @@
-// An active controller of an older version rejects gated topic configs and security changes as
-// unknown, and ignores manual replica assignments. These requests fail with an error that names the
-// feature level instead.
+// An active controller of an older version rejects newer topic configs and security changes as unknown, and
+// ignores manual replica assignments. These requests fail with an error that names the feature level instead.
 
 import type { ConfigChange, NewTopic, Outcome, ReplicaAssignments, SettingsChange, TopicSummary } from "@varve/api";
 import {

@@ -1,4 +1,4 @@
-// Decides when a coordinator's log is compacted early, so that its next load follows the live state.
+// Decides when a coordinator's log is compacted early, so that its load time stays in proportion to the live state.
 
 /** The smallest coordinator log that is compacted early. Loading a smaller one takes a few milliseconds. */
 const logBytesMin = 262_144;
@@ -17,7 +17,10 @@ const quietBytesMax = 65_536;
  */
 export class CompactionAdvice {
   #checkedLogBytes = 0;
-  /** The smallest log and the largest live state since the last advice to compact. */
+  /**
+   * The smallest size of the coordinator's log since compaction was last advised. `#liveBytesHigh` is the largest
+   * size of its live state in that time.
+   */
   #logBytesLow = 0;
   #liveBytesHigh = 0;
 

@@ -23,8 +23,8 @@ export function isInternal(image: MetadataImage, topicName: string): boolean {
 }
 
 /**
- * The error for a client that reads the catalog's topic while access control is on. The catalog holds messages for
- * all topics, so a grant on its own topic would bypass their ACLs.
+ * The error for a client that reads the topic of the catalog (the internal key-value store) while access control
+ * is on. The catalog holds messages for all topics, so a grant on its own topic would bypass their ACLs.
  */
 export function readDenial({ metadata, settings }: BrokerContext, topicName: string): Failure | undefined {
   if (topicName !== catalogTopicName || settings["access.control"] === "off") return undefined;

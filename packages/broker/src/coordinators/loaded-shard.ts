@@ -7,7 +7,8 @@ const loadWaitMsMax = 2_000;
 const loadPollMs = 20;
 
 /**
- * Returns a coordinator's shard, after a short wait if it is loading.
+ * Returns the coordinator state (shard) of one partition of an internal topic, after a short wait if it is
+ * loading.
  * @throws as `ShardHost.shard`; the signal's reason.
  */
 export async function loadedShard<Shard extends HostedShard>(

@@ -1,5 +1,5 @@
-// Hosts a coordinator shard for each partition of an internal topic that this broker leads: loads it
-// on election, unloads it when the leadership ends, and tells it about metadata changes.
+// Hosts a shard (a coordinator's in-memory state) for each partition of an internal topic that this broker leads:
+// loads it on election, unloads it when the leadership ends, and tells it about metadata changes.
 
 import type { CoordinatorAddress } from "@varve/api";
 import { type CoordinatorLog, partitionForId } from "@varve/coordinators";
@@ -27,28 +27,40 @@ import { unloadableFinding } from "./state-findings.ts";
 import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";
 
 export interface HostedShard {
-  /** Aborts when the shard closes, for whatever reason. The host then loads it again. */
+  /**
+   * Aborts when this shard (one partition's coordinator state) closes, for whatever reason. If the broker still
+   * leads the partition, it then loads the shard again.
+   */
   readonly signal: AbortSignal;
-  /** Called after the shard has loaded, and when a topic or partition was created or deleted. */
+  /**
+   * Called after this partition's coordinator state has loaded, and when a topic or partition was created or
+   * deleted.
+   */
   topicsChanged?(): void;
-  /** Called after the shard has loaded, and when a broker registered, changed its state or was removed. */
+  /**
+   * Called after this partition's coordinator state has loaded, and when a broker registered, changed its state or
+   * was removed.
+   */
   brokersChanged?(): void;
   close(reason: string): void;
 }
 
 export interface ShardSource<Shard> {
   readonly topic: StateTopic;
-  /** The plural noun by which log lines name a shard's contents, such as "groups". */
+  /** The plural noun by which log lines name what the coordinator stores, such as "groups". */
   readonly entries: string;
   count(shard: Shard): number;
-  /** The approximate size of a shard's state. If given, a log that is mostly garbage is compacted early. */
+  /**
+   * Returns the approximate size of one partition's coordinator state. If this method is given, a log that is
+   * mostly garbage is compacted early.
+   */
   liveBytes?(shard: Shard): number;
   load(log: CoordinatorLog, place: { readonly partition: number; readonly leaderEpoch: number }): Promise<Shard>;
 }
 
 /**
- * The backoff before a failed load of a coordinator shard, or a failed reassignment of its partition, is tried
- * again.
+ * The backoff before retrying a failed load of a partition's coordinator state, or a failed reassignment of that
+ * partition.
  */
 const retryBackoffMs = 2_000;
 
@@ -62,10 +74,16 @@ export class ShardHost<Shard extends HostedShard> {
   readonly #logger: Logger;
   readonly #source: ShardSource<Shard>;
   readonly #lifetime = new AbortController();
-  /** One abort controller for each hosted shard, which unloads that shard. */
+  /**
+   * One abort controller for each partition whose coordinator state is loading or loaded. Aborting it unloads the
+   * state.
+   */
   readonly #unloads = new Set<AbortController>();
   readonly #slots = new Map<Partition, Slot<Shard>>();
-  /** The error of the latest failed shard load, by leadership. It is kept while a retry is loading. */
+  /**
+   * The error of the latest failed load of a partition's coordinator state, by leadership. It is kept during a
+   * retry.
+   */
   readonly #failures = new WeakMap<Leadership, Failure>();
   #creation: Promise<TopicImage> | undefined;
   #isReassigning = false;
@@ -82,7 +100,10 @@ export class ShardHost<Shard extends HostedShard> {
     return stateTopicOf(this.#context.metadata.image, this.#source.topic.name);
   }
 
-  /** Starts loading and unloading shards as this broker gains and loses their leaderships, until `close`. */
+  /**
+   * Starts loading and unloading coordinator state as this broker gains and loses the leadership of the internal
+   * topic's partitions, until `close`.
+   */
   start(metadata: AppliedMetadata): void {
     this.#context.health.add(() => this.#findings());
     this.#follow(metadata).catch(failureOf);
@@ -102,7 +123,8 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Finds the broker that coordinates `id`. Creates the internal topic if it is missing.
+   * Finds the broker that coordinates `id`, such as a group id or a transactional id. Creates the internal topic
+   * if it is missing.
    * @throws {ClusterError}
    */
   async find(id: string, listener: ListenerId): Promise<CoordinatorAddress> {
@@ -116,7 +138,7 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Returns the loaded shard for a partition of the internal topic.
+   * Returns the loaded coordinator state (shard) of a partition of the internal topic.
    * @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE
    */
   shard(partition: number): Shard {
@@ -134,13 +156,16 @@ export class ShardHost<Shard extends HostedShard> {
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
   }
 
-  /** Returns the loaded shard for a partition of the internal topic, or undefined where `shard` would throw. */
+  /**
+   * Returns the coordinator state (shard) of a partition of the internal topic, or undefined if it is not loaded
+   * here.
+   */
   loadedShard(partition: number): Shard | undefined {
     const slot = this.#ensureSlot(partition);
     return slot?.kind === "loaded" ? slot.shard : undefined;
   }
 
-  /** Why the partition's loaded shard cannot write at present, if it cannot. */
+  /** Why the coordinator of a partition of the internal topic cannot write to its log at present, if it cannot. */
   writeProblem(partition: number): string | undefined {
     const slot = this.#ensureSlot(partition);
     return slot?.kind === "loaded" ? slot.log.unwritable?.message : undefined;
@@ -162,12 +187,15 @@ export class ShardHost<Shard extends HostedShard> {
     return this.loaded().map(([, shard]) => shard);
   }
 
-  /** The loaded shards, each with its partition. */
+  /** The loaded coordinator state (shard) of each internal topic partition that this broker leads, with its number. */
   loaded(): [number, Shard][] {
     return [...this.#slots].flatMap(([{ id }, slot]) => (slot.kind === "loaded" ? [[id.partition, slot.shard]] : []));
   }
 
-  /** Counts the loaded shards in the memory budget, here and on the brokers that would inherit them. */
+  /**
+   * Counts the loaded coordinator state in the memory budget of this broker, and of the brokers that would inherit
+   * it in a failover.
+   */
   reportMemory(
     owner: MemoryOwner,
     use: (shard: Shard) => MemoryUse,
@@ -185,7 +213,7 @@ export class ShardHost<Shard extends HostedShard> {
     });
   }
 
-  /** Reports each loaded shard's use of a limit to metrics and health, under the name of the shard's partition. */
+  /** Reports to metrics and health how much of a limit each loaded partition of the internal topic uses. */
   watchLimit(limit: StateLimitName, use: (shard: Shard) => Omit<LimitUse, "place">): void {
     this.#context.limits.watch(limit, () =>
       this.loaded().map(([partition, shard]) => ({ place: `${this.#source.topic.name}-${partition}`, ...use(shard) })),
@@ -212,8 +240,8 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Tells the loaded shards that brokers or topics have changed. This is not part of `#follow`, whose suspended
-   * frame would keep the last shard in memory after it is unloaded.
+   * Tells each loaded partition's coordinator that brokers or topics have changed. This is not part of `#follow`,
+   * whose suspended frame would keep the last coordinator's state in memory after it is unloaded.
    */
   #notifyShards(before: MetadataImage, { brokers, topicIds, partitionCount }: MetadataImage): void {
     if (brokers !== before.brokers) for (const shard of this.shards()) shard.brokersChanged?.();
@@ -222,8 +250,8 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Brings the hosted shards in line with the metadata. A shard loads without waiting for a request, since its
-   * timeouts and expiry must run anyway.
+   * Loads the coordinator state of each internal topic partition that this broker leads, and adds missing
+   * replicas. The state loads without waiting for a request, since its timeouts and expiry must run anyway.
    */
   #reconcile(): void {
     const { metadata, nodeId, link } = this.#context;
@@ -251,8 +279,8 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Returns the state of a partition's shard, and starts loading it if needed. Undefined if this broker does not
-   * lead the partition.
+   * Returns whether a partition's coordinator state is loaded, loading or failed, and starts loading it if needed.
+   * Undefined if this broker does not lead the partition.
    */
   #ensureSlot(partition: number): Slot<Shard> | undefined {
     const { partitions } = this.#context;
@@ -267,7 +295,10 @@ export class ShardHost<Shard extends HostedShard> {
     return this.#slots.get(led.partition);
   }
 
-  /** Loads the coordinator shard of a partition that this broker leads, and keeps it until it is unloaded. */
+  /**
+   * Loads the coordinator state of a partition that this broker leads, and keeps it until the leadership ends or
+   * the coordinator closes.
+   */
   async #host(partition: Partition, leadership: Leadership): Promise<void> {
     const fields = { partition: partition.id.partition, leaderEpoch: leadership.leaderEpoch };
     const { entries, count, liveBytes } = this.#source;

@@ -52,7 +52,7 @@ export class GroupFindings {
     );
   }
 
-  /** Whether time alone may have changed the findings. */
+  /** Whether these health findings may be out of date just because time has passed. */
   get isOutdated(): boolean {
     const nowMs = this.#clock.wallMs();
     return nowMs >= this.#dueMs || nowMs < this.#startMs;

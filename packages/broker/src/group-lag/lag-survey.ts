@@ -1,4 +1,5 @@
-// The lag and the findings of some groups. Their offsets are read again only if the result can differ.
+// Computes the lag and the health findings of a set of consumer groups. Their offsets are read again only if the
+// result can differ.
 
 import type { LogBounds } from "@varve/api";
 import type { GroupList, TopicPositions } from "@varve/coordinators";
@@ -16,7 +17,7 @@ export function largestFirst(one: LagSeries, other: LagSeries): number {
 }
 
 export class LagSurvey {
-  /** By `partitionKey`, the partitions in which the groups have offsets. */
+  /** The partitions in which the surveyed consumer groups have committed offsets, by `partitionKey`. */
   readonly partitions: Map<string, PartitionId> = new Map();
   /**
    * The lag of each group in each topic, largest first. A topic with a partition of unknown bounds is omitted,

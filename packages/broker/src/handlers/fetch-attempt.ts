@@ -32,8 +32,8 @@ export class FetchAttempt {
   readonly #waitLimit: WaitLimit;
   #bytesMax: number;
   /**
-   * The bytes that this fetch reserves: once from the budget of the event loop turn, and once from the disk budget
-   * if needed.
+   * The bytes that this fetch reserves from the broker's read budget for one event loop turn. If the fetch reads
+   * from disk, it reserves the same amount from the budget for disk reads.
    */
   #reservedBytes = 0;
   #hasDisk = false;
@@ -133,7 +133,7 @@ export class FetchAttempt {
   }
 
   #resultAt(entry: FetchEntry, source: SourceLookup): FetchResult | Promise<FetchResult> {
-    // The first partition that has records may exceed the bound by one batch; the others fit into what is left.
+    // The first partition that has records may exceed the byte limit by one batch; the others fit into what is left.
     if (this.#isAtLimit) return this.#emptyResult(entry);
     const left = Math.max(0, this.#bytesMax - this.#bytes);
     if (source.kind === "failed") return source;

@@ -100,7 +100,10 @@ async function byMaxTimestamp(
   return best;
 }
 
-/** Finds the first record at or after a time that a consumer with the lookup's isolation gets. */
+/**
+ * Finds the first record at or after a time, among those that a consumer with the lookup's isolation level can
+ * read.
+ */
 async function byTime(
   context: BrokerContext,
   scope: SearchScope,

@@ -21,7 +21,10 @@ interface PendingCommit {
   readonly isIdempotent: boolean;
 }
 
-/** For each leadership, the end of a batch that was failed because it could not commit, and the reason. */
+/**
+ * For each term as a partition's leader, the end offset of a produced batch that was failed because it could not
+ * commit, and the reason.
+ */
 const stuckCommits = new WeakMap<Leadership, { readonly end: Offset; readonly obstacle: string }>();
 
 /**
@@ -40,7 +43,7 @@ export class PendingProduce implements PendingRequest {
   readonly #context: BrokerContext;
   readonly #results: Array<ProduceResult | undefined>;
   readonly #resolve: (results: readonly ProduceResult[]) => void;
-  /** The request's pending waits for log capacity, which are cancelled on timeout. */
+  /** The produce request's waits for space in a log's write buffer, which are cancelled on timeout. */
   #waits: { cancel(): void }[] = [];
   #commits: PendingCommit[] = [];
   #remaining: number;
@@ -82,16 +85,16 @@ export class PendingProduce implements PendingRequest {
   }
 
   /**
-   * Registers a wait for log capacity, which is cancelled if the produce request times out. A cancelled append
-   * never runs and releases its batch.
+   * Registers a batch's wait for space in its log's write buffer. If the produce request times out, the wait is
+   * cancelled: the append never runs, and the batch's memory is released.
    */
   waitsFor(wait: { cancel(): void }): void {
     this.#waits = appended(this.#waits, wait);
   }
 
   /**
-   * Registers a wait for a batch's commit. It is cancelled on timeout as in `waitsFor`, and `onLate` may end it
-   * sooner.
+   * Registers an appended batch's wait for its commit. The wait is cancelled if the produce request times out, or
+   * sooner if `onLate` finds that the batch cannot commit.
    */
   waitsForCommit(commit: PendingCommit): void {
     this.#commits = appended(this.#commits, commit);

@@ -2,10 +2,16 @@
 
 import type { Partition } from "@varve/partition";
 
-/** For each partition, the last produce request that was delayed, as by the decompression of its batches. */
+/**
+ * For each partition, a promise for the end of the last produce request that had to be delayed, for example to
+ * decompress and check its batches.
+ */
 const lastDelayed = new WeakMap<Partition, Promise<void>>();
 
-/** Whether a delayed produce request has yet to write to the partition. */
+/**
+ * Whether a produce request that was delayed, for example to decompress its batches, has yet to write to the
+ * partition.
+ */
 export function hasDelayedWrite(partition: Partition): boolean {
   return lastDelayed.has(partition);
 }

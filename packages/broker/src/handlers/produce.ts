@@ -84,9 +84,9 @@ function isBehindDelayedWrite(target: Failure | Target): boolean {
 }
 
 /**
- * Checks the records of the compressed batches that need it, for one time slice, and puts failures
- * in `targets`.
- * @returns the checks that need more time, by entry.
+ * Validates the records inside a produce request's compressed batches, for one short slice of CPU time, and writes
+ * each failure into `targets`.
+ * @returns the unfinished validations, by the index of their request entry.
  */
 function startRecordChecks(
   { clock, compression }: BrokerContext,
@@ -255,8 +255,8 @@ function findTarget(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fa
 }
 
 /**
- * Classifies a batch, to decide whether it may use the disk's reserve. Decodes the batch only while the disk is
- * nearly full.
+ * Classifies a produced batch, to decide whether it may use the free space that a nearly full disk keeps in
+ * reserve. The batch is decoded only while the disk is nearly full.
  */
 function writeClassOf({ logs, compression }: BrokerContext, { batch }: ProduceEntry): WriteClass {
   return logs.writeRejection === undefined ? "user" : classOfBatch(batch, compression);

@@ -8,8 +8,8 @@ import { unreadable } from "../local-logs/unreadable.ts";
 
 const readBytes = 1_048_576;
 /**
- * The most bytes that one response reads from quarantined copies of a log. This keeps it below the message limit,
- * even if each copy starts with the largest batch.
+ * The most bytes that one repair response reads from the quarantined (set aside) copies of a log. This keeps the
+ * response below the message limit, even if each copy starts with the largest batch.
  */
 export const quarantinedBytesMax = 4_194_304;
 

@@ -92,7 +92,10 @@ export function preferredReplica(
   return follower;
 }
 
-/** Adds the leader to a failed result, if that is another broker which the client can reach. */
+/**
+ * Adds the id of the partition's leader to a failed fetch result, if that is another broker which the client can
+ * reach.
+ */
 export function withLeader(
   { metadata: { image }, nodeId }: BrokerContext,
   { listener }: ClientLocation,

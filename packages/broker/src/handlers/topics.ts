@@ -84,7 +84,10 @@ export function describeTopics(
   });
 }
 
-/** Adds this broker's current metadata version to a response. After a change, the broker must have applied it first. */
+/**
+ * Adds this broker's current metadata version to each outcome of a topic request. If the request changed the
+ * metadata, call this only once the broker has applied the change.
+ */
 export function withVersion<T>(
   { metadata, nodeId }: BrokerContext,
   outcomes: readonly Outcome<T>[],

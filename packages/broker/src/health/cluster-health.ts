@@ -123,8 +123,8 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
 }
 
 /**
- * The key by which duplicate health findings are merged. Each node finds the same shared names, cluster limits,
- * waiting brokers and blocked controller. Both the controller and a broker report that broker's disk.
+ * Returns the key by which duplicate health findings are merged. Duplicates arise because every node finds the
+ * same cluster-wide problems, and because both the controller and a broker report that broker's disk.
  */
 function subjectOf(finding: HealthFinding): unknown {
   if (["node-disk", "node-link", "broker-waiting", "memory-budget"].includes(finding.kind))

@@ -1,4 +1,4 @@
-// The memory budget of a node that is only a controller. Its one owner is the metadata.
+// The memory budget of a node that is only a controller. The metadata is the only state that it counts.
 
 import type { MemoryReport, NodeApi } from "@varve/api";
 import { MemoryMonitor, type MemoryMonitorOptions } from "../budget/memory-monitor.ts";

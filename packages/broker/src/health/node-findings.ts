@@ -116,7 +116,7 @@ export function canDemote({ brokers, featureLevel }: MetadataImage, brokerId: No
 }
 
 /**
- * The health finding for a demoted broker.
+ * The health finding for a broker that is demoted (kept from leading partitions).
  * @param remainingMs how much longer the broker must stay healthy before its demotion ends, if it is healthy
  * again.
  */

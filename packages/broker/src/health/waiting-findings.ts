@@ -1,6 +1,6 @@
-// Reports a fenced broker whose process runs, and an active controller that keeps it out by accepting no
-// new connections. Every broker checks, since the controller's own cannot test its listener from outside.
-// Both findings are warnings: the fenced broker is a problem already, and a dial can fail by chance.
+// Reports a fenced broker whose process runs, and an active controller that keeps it out by accepting no new
+// connections. Every broker checks, since the broker on the controller's node cannot test that listener from
+// outside. Both findings are warnings: the fenced broker is a problem already, and a dial can fail by chance.
 
 import type { ConnectPeer, NodeDescription } from "@varve/api";
 import type { BrokerImage, ControllerEndpoint } from "@varve/metadata";
@@ -11,7 +11,10 @@ import { canDemote } from "./node-findings.ts";
 
 /** The most fenced brokers that one health check contacts. */
 const askedMax = 5;
-/** The timeouts of the three steps that check a fenced broker. Together they stay within `sourceMsMax`. */
+/**
+ * The timeouts of the steps that diagnose a fenced broker: connecting to it, connecting to the controller, and
+ * calling the controller on an open connection. Together they stay within `sourceMsMax`.
+ */
 const [brokerDialMsMax, controllerDialMsMax, openCallMsMax] = [150, 270, 50];
 /** How many connections to the controller are tried in parallel, so that one lost packet does not count against it. */
 const controllerDials = 3;

@@ -16,7 +16,10 @@ export const releaseMsMax = 1_000;
  * leader.
  */
 const handBackMs = 2_000;
-/** A client with a rack counts as a reader for this long after its last fetch. */
+/**
+ * For this long after a fetch by a client that names its rack, a stopping broker assumes that such clients still
+ * read from it.
+ */
 const readerIdleMsMax = 30_000;
 
 export interface DrainingOptions {

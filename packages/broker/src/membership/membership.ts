@@ -113,7 +113,10 @@ export class Membership {
     if (this.#registration?.listeners?.length) void this.#heartbeat();
   }
 
-  /** Sends a heartbeat at once. Call when the result of the `report` option has changed. */
+  /**
+   * Sends a heartbeat to the controller at once. Call when what the broker observes about itself or its peers has
+   * changed.
+   */
   reportNow(): void {
     void this.#heartbeat();
   }

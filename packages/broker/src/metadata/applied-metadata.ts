@@ -32,7 +32,7 @@ export class AppliedMetadata {
   #isApplying = false;
   /** The callers that wait for a metadata index. The requests in flight bound their number. */
   readonly #waiters = new Set<Waiter>();
-  /** The histories that `withHistory` is recording. The admin changes in flight bound their number. */
+  /** The recordings of committed metadata images that are in progress, at most one for each admin change in flight. */
   readonly #histories = new Set<ImageHistory>();
 
   constructor(apply: Applier) {

@@ -1,10 +1,10 @@
-// Records the image after each committed entry, for as long as one request is in flight.
+// Records the metadata image after each committed metadata log entry, for as long as one request is in flight.
 
 import type { MetadataImage } from "@varve/metadata";
 
 /**
- * The most metadata images in one history. This bounds the memory that a slow request retains, and the work of
- * checking it.
+ * The most metadata images that are recorded while one admin request is in flight. This bounds the memory that a
+ * slow request retains, and the work of checking the images.
  */
 const imagesMax = 256;
 

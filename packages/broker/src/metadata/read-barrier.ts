@@ -12,7 +12,7 @@ export interface BarrierContext {
   readonly metadata: Pick<AppliedMetadata, "waitImage">;
 }
 
-/** How long a read barrier waits for the controllers. */
+/** How long a broker waits for the controllers to confirm that its metadata is current (a read barrier). */
 export const leadershipDoubtMsMax = 10_000;
 
 /**

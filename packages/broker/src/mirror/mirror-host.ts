@@ -69,7 +69,10 @@ export interface MirrorHost extends MirrorChanges, Pick<BrokerContext, "metadata
   readonly partitions: Pick<BrokerContext["partitions"], "get" | "all">;
   /** The memory for the fetched batches and the compared keys of all mirrors on this broker. */
   readonly memory: Allowance;
-  /** The heap for the keys of one partition, while they are compared with the source's. */
+  /**
+   * The most heap that a mirror may use for one partition's record keys while it compares them with those in the
+   * source cluster.
+   */
   readonly comparedBytesMax: number;
   /** Aborts when the broker closes. */
   readonly signal: AbortSignal;
@@ -108,7 +111,10 @@ export interface BrokerMirrors {
 }
 
 const callMsMax = 8_000;
-/** The memory that all mirrors may use on a large node. See `MirrorHost.memory`. */
+/**
+ * The most memory that all mirrors on a broker may use for fetched batches and compared keys. A small node gets
+ * less.
+ */
 const mirrorBytesMax = 268_435_456;
 const comparedBytesMax = 67_108_864;
 

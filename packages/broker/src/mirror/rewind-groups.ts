@@ -1,4 +1,4 @@
-// Takes back the progress of groups on records that a returning cluster discards.
+// Moves consumer groups back from the records that a former primary cluster discards when it becomes a mirror.
 
 import type { GroupRewind, OpenTransaction } from "@varve/api";
 import { stateTopicOf } from "@varve/metadata";
@@ -62,7 +62,10 @@ export async function rewindGroups(
   return redriveGroups;
 }
 
-/** Aborts those of the transactions that are undecided. Implements `MirrorHost.endTransactions`. */
+/**
+ * Aborts those of the given transactions that have no commit or abort decision yet, so that none can commit
+ * offsets later. Implements `MirrorHost.endTransactions`.
+ */
 export async function endTransactions(
   { metadata }: BrokerContext,
   peers: TransactionPeers,

@@ -24,7 +24,7 @@ export class ConfirmTimes {
   }
 
   /**
-   * Samples the followers' latencies.
+   * Samples how long each follower takes to confirm records.
    * @param waits how long a commit has been waiting for each follower, from `AwaitedFollowers.collect`.
    */
   tick(elapsedMs: number, waits: ReadonlyMap<NodeId, number | undefined>): void {

@@ -4,20 +4,23 @@
 
 import { failureOf } from "@varve/model";
 
-/** The payload of a large link probe, which fills a jumbo frame in the request and in the response. */
+/** The payload of a large ping to a peer, which fills a jumbo frame in the request and in the response. */
 const largePadding = new Uint8Array(9_216);
 const noPadding = new Uint8Array();
-/** One in this many routine link probes is large. */
+/** One in this many routine pings to a peer carries a large payload, to detect a path that drops large packets. */
 const routineProbesPerLarge = 16;
-/** The interval between the probes of a link that is suspected of failing. */
+/** The interval between pings to a peer whose network link is suspected of failing. */
 const doubtIntervalMs = 500;
-/** After two large probes have returned slowly, probes stay small for this many times as long, to spare a slow link. */
+/**
+ * After two large pings to a peer have returned slowly, pings stay small for this many times their round trip, to
+ * spare a slow link.
+ */
 const restFactor = 30;
 const restMsMax = 10_000;
 
 /**
- * Why the network link to a peer should be probed now, if it should. "routine" means that this peer is next in the
- * regular rotation. "doubt" means that a commit is late or one end is demoted, so the probes are large and
+ * Why a peer should be pinged now to test the network link, if it should. "routine" means that this peer is next
+ * in the regular rotation. "doubt" means that a commit is late or one end is demoted, so the pings are large and
  * frequent.
  */
 export type ProbeReason = "routine" | "doubt" | undefined;
@@ -26,23 +29,23 @@ export class LinkProbe {
   readonly #send: (padding: Uint8Array) => Promise<unknown>;
   #isPending = false;
   #routineProbes = 0;
-  /** The time until the next large probe may be sent. */
+  /** The time until the next ping with a large payload may be sent to the peer. */
   #restMs = 0;
-  /** The round trip of the previous large probe. A single slow one has probably waited out an outage. */
+  /** The round trip time of the previous large ping. A single slow one has probably waited out an outage. */
   #lastLargeMs = 0;
   #sinceSentMs = doubtIntervalMs;
-  /** The time since the first unanswered probe was sent; undefined if the last probe has returned. */
+  /** The time since the first unanswered ping to the peer was sent; undefined if the last ping has returned. */
   #failingMs: number | undefined;
 
   /**
-   * Creates the prober of the link to one peer.
-   * @param send sends one probe, and rejects if no response arrives.
+   * Creates the tester of the network link to one peer.
+   * @param send sends one ping, and rejects if no response arrives.
    */
   constructor(send: (padding: Uint8Array) => Promise<unknown>) {
     this.#send = send;
   }
 
-  /** For how long no probe of this peer has had a response, not counting this process's own stalls. */
+  /** For how long no ping to this peer has had a response, not counting this process's own stalls. */
   get failingMs(): number {
     return this.#failingMs ?? 0;
   }
@@ -53,7 +56,7 @@ export class LinkProbe {
   }
 
   /**
-   * Advances time, and sends a probe if one is due.
+   * Advances time, and pings the peer if a test of the link is due.
    * @param awakeMs the elapsed time without this process's own stalls, from `tickWhileAwake`.
    */
   tick(awakeMs: number, reason: ProbeReason): void {

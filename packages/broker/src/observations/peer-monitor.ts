@@ -23,13 +23,13 @@ import { LinkProbe } from "./link-probe.ts";
  * active controller's own node does not count.
  */
 const neighbourCount = 2;
-/** The interval between routine link probes, each of which goes to the next broker. */
+/** The interval between the routine pings that test the network links. Each goes to the next broker in turn. */
 const routineIntervalMs = 1_000;
-/** The link to a follower is suspected, and probed more often, once a commit has waited this long for the follower. */
+/** The link to a follower is suspected, and pinged more often, once a commit has waited this long for the follower. */
 const doubtfulWaitMs = 400;
-/** A link is blocked when its probes have failed for this much longer than it takes to find a peer silent. */
+/** A network link counts as blocked once its pings have failed for the silence timeout plus this long. */
 const blockedExtraMs = 2_000;
-/** The timeout that paces link probes and reports when `broker.silence.timeout.ms` is 0. */
+/** The timeout that paces link pings and their reports when `broker.silence.timeout.ms` is 0. */
 const linksOnlyTimeoutMs = 1_000;
 
 export interface PeerMonitorOptions {
@@ -46,9 +46,12 @@ export interface PeerMonitorOptions {
   readonly timeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly image: () => MetadataImage;
-  /** How long commits have been waiting for each follower; see `AwaitedFollowers.collect`. */
+  /** Returns how long commits have been waiting for each follower; see `AwaitedFollowers.collect`. */
   readonly waits: () => ReadonlyMap<NodeId, number | undefined>;
-  /** Called when the set of silent followers that have held up a commit changes. */
+  /**
+   * Called with the followers that have stopped responding while a commit waited for them, whenever that set
+   * changes.
+   */
   readonly onSilentFollowers: (followers: readonly NodeId[]) => void;
   /** Called to request a heartbeat, which carries the monitor's `report` and `observations` to the controller. */
   readonly onReport: () => void;
@@ -60,7 +63,7 @@ export type SilenceReport = Pick<BrokerHeartbeat, "overdueBrokers" | "silentBrok
 export interface MetadataSource {
   readonly nodeId: NodeId;
   readonly address: string;
-  /** Called on every tick while the controller that streams the metadata is silent. */
+  /** Called at each periodic check while the controller that streams the metadata does not respond. */
   readonly onSilent: () => void;
 }
 
@@ -76,7 +79,7 @@ interface Peer {
    * silence timeout (silent).
    */
   state: PeerSilence;
-  /** Whether a commit has waited for the peer during its current silence. */
+  /** Whether a commit has waited for this peer since it stopped responding. */
   isBlocking: boolean;
 }
 
@@ -126,7 +129,7 @@ export class PeerMonitor {
     this.#ticking = tickWhileAwake(clock, this.#timeoutMs, (awakeMs) => this.#tick(awakeMs));
   }
 
-  /** Records a message from the node, which makes a probe unnecessary. */
+  /** Records that a message has arrived from a node, which shows that it is alive and saves a ping. */
   heard(nodeId: NodeId): void {
     this.#peers.get(nodeId)?.detector.heard();
   }
@@ -179,7 +182,7 @@ export class PeerMonitor {
     this.#publish([...waits.values()].some((waitMs = 0) => waitMs >= this.#timeoutMs));
   }
 
-  /** The broker whose routine link probe is due in this tick, if any. */
+  /** Returns the broker that is due for a routine ping of its network link now, if any. */
   #nextRoutine(elapsedMs: number): NodeId | undefined {
     this.#sinceRoutineMs += elapsedMs;
     if (this.#sinceRoutineMs < routineIntervalMs) return undefined;

@@ -26,7 +26,7 @@ export class StallDetector {
     this.#progress = progress;
   }
 
-  /** Whether no blocked check is on record, so that the detector can be discarded. */
+  /** Whether no recent check has found the disk operation blocked, so that this detector can be discarded. */
   get isClear(): boolean {
     return this.#blockedChecks === 0;
   }

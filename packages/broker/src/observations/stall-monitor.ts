@@ -40,7 +40,7 @@ export class StallMonitor {
   readonly #options: StallMonitorOptions;
   /** The partitions whose disk work a recent check found blocked. */
   readonly #blocked = new Map<Partition, StallDetector>();
-  /** Logs being created at the last check, by partition key. */
+  /** A stall detector for each log that was being created at the last check, by partition key. */
   readonly #creating = new Map<string, StallDetector>();
   readonly #creationQueue = new StallDetector(0);
   readonly #reads = new StallDetector(0);
@@ -69,7 +69,10 @@ export class StallMonitor {
     return this.#stall;
   }
 
-  /** Sets the listener called when `problem` is set or cleared. */
+  /**
+   * Sets the listener that is called when a disk stall makes this broker unfit to lead (`problem`), and when that
+   * ends.
+   */
   onChange(listener: () => void): void {
     this.#onChange = listener;
   }

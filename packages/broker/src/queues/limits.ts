@@ -2,7 +2,7 @@
 
 /** The most memory for cached job records, over all queue partitions that a broker leads. */
 export const recordCacheBytesMax = 33_554_432;
-/** The record cache shrinks in a small container, but no further than this, so that the largest job fits. */
+/** The least memory for cached job records. The cache shrinks in a small container, but the largest job must fit. */
 export const recordCacheBytesMin = 16_777_216;
 /** The most memory for the log reads that a broker shares among groups that filter by one header's value. */
 export const taggedReadBytesMax = 33_554_432;

@@ -1,4 +1,4 @@
-// What the parts of a broker's queue service share.
+// The components that the parts of a broker's queue service share.
 
 import type { Instant } from "@varve/coordinators";
 import type { Leadership, Partition } from "@varve/partition";

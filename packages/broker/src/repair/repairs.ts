@@ -18,8 +18,8 @@ export const repairBackoffMsMax = 60_000;
  */
 export const sourceTimeoutMs = 5_000;
 /**
- * How many repairs of newly found corruption run at once. Retries have as many slots of their own, so they never
- * delay a new repair.
+ * How many repairs of newly found log corruption run at once. As many retries may run besides them, so that
+ * retries never delay a new repair.
  */
 export const concurrentRepairsMax = 4;
 
@@ -49,7 +49,10 @@ export interface FailedRepair {
   readonly problems: readonly string[];
   /** Whether an in-sync replica may have the corrupt ranges intact. */
   readonly mayBeInSyncElsewhere: boolean;
-  /** Whether any source may have the corrupt ranges intact, including an out-of-sync replica or a quarantined copy. */
+  /**
+   * Whether any source may have the corrupt ranges intact, including an out-of-sync replica or a log copy that was
+   * set aside (quarantined).
+   */
   readonly mayBeElsewhere: boolean;
 }
 
@@ -116,7 +119,10 @@ export class Repairs {
     return this.#repairs.get(partitionKey(id))?.failure;
   }
 
-  /** Whether a reader should wait for the corrupt record at `offset`, rather than give it up. */
+  /**
+   * Whether a repair may still restore the corrupt record at `offset`, so that a reader should wait instead of
+   * skipping it.
+   */
   isExpected(id: PartitionId, offset: Offset): boolean {
     const { stateOf, logs } = this.#options;
     // A corrupt remote segment is not repaired here.
@@ -208,8 +214,8 @@ export class Repairs {
   }
 
   /**
-   * The sources of intact batches, in the order to try them: logs before quarantined copies, and in-sync replicas
-   * before others.
+   * Lists the sources from which a corrupt log may get intact batches, in the order to try them: live logs before
+   * copies that were set aside (quarantined), and in-sync replicas before others.
    */
   #sourcesOf(id: PartitionId, { replicas, inSyncReplicas, leaderEpoch }: PartitionImage): readonly ReplicaSource[] {
     const { nodeId: localId, clock, readFrom, highWatermarkOf, closeSignal } = this.#options;

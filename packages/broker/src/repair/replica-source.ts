@@ -31,7 +31,10 @@ export class ReplicaSource implements RepairSource {
   /** Whether this replica has responded with any batches. */
   hasBatches = false;
   readonly #options: ReplicaSourceOptions;
-  /** Which of several quarantined copies to offer. It advances when the log rejects one. */
+  /**
+   * Which of a broker's set-aside (quarantined) copies of the log to offer for the repair. It advances when the
+   * log rejects one.
+   */
   #copy = 0;
 
   constructor(options: ReplicaSourceOptions) {

@@ -32,8 +32,8 @@ export class AwaitedFollowers {
   }
 
   /**
-   * The ISR members of the partitions that wait for a follower, each with the time for which a commit
-   * has been waiting for it. The time is undefined for a member that has confirmed everything.
+   * Returns how long a commit has been waiting for each follower, in milliseconds. It lists all ISR members of the
+   * partitions with such a commit, with undefined for those that have confirmed everything.
    */
   collect(nowMs: number): Map<NodeId, number | undefined> {
     for (const [follower, { leadership, end }] of this.#samples) {

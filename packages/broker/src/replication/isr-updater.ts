@@ -79,7 +79,7 @@ export class IsrUpdater {
     return count;
   }
 
-  /** Monitors a partition led here. Call again whenever its metadata changes. */
+  /** Starts maintaining the ISR of a partition that this broker leads. Call again whenever its metadata changes. */
   watch(partition: Partition): void {
     this.#watched.set(partition.id, partition);
     const led = partition.led(undefined);

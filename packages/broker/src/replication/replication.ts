@@ -22,7 +22,7 @@ import { LeaderLink } from "./leader-link.ts";
 import { createThrottle, outpacedFinding } from "./throttle.ts";
 import { ThrottledReplicas, type ThrottleSettings } from "./throttled-replicas.ts";
 
-/** The memory for batches in transit between replicas (`ReplicationOptions.memory`) on a large node. */
+/** The most memory for batches in transit between this broker and other replicas. A small node gets less. */
 export const replicationBytesMax = 268_435_456;
 
 export interface ReplicationOptions {

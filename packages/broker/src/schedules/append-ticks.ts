@@ -1,5 +1,6 @@
-// Appends a batch of ticks at most once, however often and however late it is sent. The producer's
-// sequence catches most repeats. A partition forgets producers, so a retry also searches the log.
+// Appends a batch of ticks (the records that schedules write when due) at most once, however often and however
+// late it is sent. The producer's sequence catches most repeats. A partition forgets producers, so a retry also
+// searches the log.
 
 import type { NodeApi, Outcome, TickBatch } from "@varve/api";
 import { ClusterError, type ErrorCode, type Offset, type PartitionId } from "@varve/model";
@@ -27,8 +28,8 @@ interface Progress {
 }
 
 /**
- * The progress of unfinished searches for a batch, by partition and then by producer id and sequence. A long
- * search outlasts its call, and the next attempt continues it.
+ * How far each unfinished search of a log for a batch of scheduled records has come, by partition and then by
+ * producer id and sequence. A long search outlasts its call, and the next attempt continues it.
  */
 const unfinishedSearches = new WeakMap<Partition, Map<string, Progress>>();
 
@@ -44,11 +45,14 @@ const rejectionCodes: readonly ErrorCode[] = [
   "RECORD_LIST_TOO_LARGE",
   "INVALID_RECORD",
 ];
-/** The errors which prove that a batch of ticks was not appended. After any other failure, it may still commit. */
+/**
+ * The errors which prove that a batch of scheduled records was not appended. After any other failure, it may still
+ * commit.
+ */
 const unappendedCodes: readonly ErrorCode[] = [...rejectionCodes, "NOT_ENOUGH_REPLICAS", "THROTTLING_QUOTA_EXCEEDED"];
 
 /**
- * Sends a batch of schedule ticks to its partition's leader, without retries.
+ * Sends a batch of ticks (the records that schedules write when due) to its partition's leader, without retries.
  * @throws as `QueuePeerApi.appendTicks`
  */
 export function sendTicks(broker: BrokerContext, ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>> {
@@ -71,7 +75,10 @@ export function callTickLeader<Result>(
   );
 }
 
-/** Appends a batch of schedule ticks at most once, however often it is sent. Serves `QueuePeerApi.appendTicks`. */
+/**
+ * Appends a batch of ticks (the records that schedules write when due) at most once, however often it is sent.
+ * Serves `QueuePeerApi.appendTicks`.
+ */
 export async function appendTicks(
   broker: BrokerContext,
   { id, batch: borrowed, isRetry }: TickBatch,
@@ -112,9 +119,9 @@ export function ledPartition({ partitions }: BrokerContext, id: PartitionId): Pa
 }
 
 /**
- * Searches the log for a batch of ticks that an earlier attempt may have appended.
+ * Searches the log for a batch of scheduled records that an earlier attempt may have appended.
  * @returns the offset of the batch, if the log has it.
- * @throws {ClusterError} while it is not committed.
+ * @throws {ClusterError} while the batch is not committed.
  */
 async function search(
   broker: BrokerContext,
@@ -165,7 +172,10 @@ async function search(
   return found;
 }
 
-/** The retriable error of a search that cannot tell what the log holds. */
+/**
+ * Builds the retriable error for a search that cannot tell whether the log already has a batch of scheduled
+ * records.
+ */
 export function undecided({ topicName, id }: Partition, cause: string): ClusterError {
   return new ClusterError("OFFSET_NOT_AVAILABLE", `${topicName}-${id.partition} may have the records, but ${cause}`);
 }

@@ -13,17 +13,17 @@ import { cursorOf, type Intent, type Progress, searchedCodec, searchedKey } from
 const callsMax = 8;
 const retryMs = 250;
 /**
- * How many attempts to search a partition fail before that is reported. The partitions of a promoted cluster take
- * a few seconds to get their leaders.
+ * How many attempts to search a partition for scheduled records that a mirror or restore has copied must fail
+ * before that is reported. The partitions of a promoted cluster take a few seconds to get their leaders.
  */
 const quietFailures = 40;
 
 interface TopicSearch {
   /** The time of the earliest schedule firing (tick) in this topic that the catalog does not know to be written. */
   sinceMs: number;
-  /** By schedule name, the time up to which the schedule's stored progress covers its ticks. */
+  /** By schedule name, the time up to which the schedule's stored progress covers its firings. */
   readonly cursors: Map<string, number>;
-  /** By partition, the stored batch of ticks that awaits delivery (an `Intent`), and its first tick. */
+  /** By partition, the stored batch of scheduled records that awaits delivery, and the first firing (tick) in it. */
   readonly intents: Map<number, { readonly intent: Intent; readonly first: FoundTick | undefined }>;
 }
 
@@ -34,17 +34,23 @@ export interface SearchEvents {
    */
   searched(name: string): void;
   /**
-   * Called when the partition of an undelivered batch has been searched. If the partition has the batch already,
-   * resolves once the batch is removed from the catalog.
+   * Called when a partition has been searched for a stored batch of scheduled records that still awaits delivery.
+   * If the partition has the batch already (`isWritten`), resolves once the stored copy is removed.
    */
   resume(intent: Intent, isWritten: boolean): Promise<void>;
-  /** Called when a partition no longer waits for the search of its topic. */
+  /** Called when a topic has been searched for copied schedule records, once for each of its partitions. */
   unblocked(id: PartitionId): void;
-  /** Called when the search of a partition keeps failing, and so holds back these schedules. */
+  /**
+   * Called when the search of a partition for copied schedule records keeps failing, and so holds back these
+   * schedules.
+   */
   blocked(id: PartitionId, names: Iterable<string>, cause: string): Promise<void>;
-  /** Whether the schedule was deleted, or has given up its earlier ticks, since its progress was at `cursorMs`. */
+  /**
+   * Whether the schedule was deleted, or has skipped its earlier firings, since its progress was at the time
+   * `cursorMs`.
+   */
   hasMoved(name: string, cursorMs: number): boolean;
-  /** Whether the schedule's progress has yet to pass the time `tickMs`. */
+  /** Whether the schedule still has an unwritten firing at or before the time `tickMs`. */
   isBefore(name: string, tickMs: number): boolean;
 }
 
@@ -74,7 +80,10 @@ export class CopiedTicks {
     this.needsSearch = this.#promotedEpoch !== (entry === undefined ? 0 : searchedCodec.decode(entry.value));
   }
 
-  /** Keeps a schedule from firing until `search` has read its topic. */
+  /**
+   * Keeps a schedule from firing until its topic has been searched for records of it that a mirror or restore has
+   * copied.
+   */
   addSchedule(schedule: Schedule, progress: Progress): void {
     const { name, spec } = schedule;
     const tickMs = schedule.nextTickMs(progress);
@@ -84,8 +93,8 @@ export class CopiedTicks {
   }
 
   /**
-   * Keeps a stored batch of ticks from being delivered until `search` has read its partition, because the source
-   * cluster may have written it under another producer id.
+   * Keeps a stored batch of scheduled records from being delivered until `search` has read its partition, because
+   * the source cluster may have written it under another producer id.
    */
   addIntent(intent: Intent): void {
     const [first] = ticksOfBatch(this.#context.broker, intent.batch, 0);
@@ -106,8 +115,9 @@ export class CopiedTicks {
   }
 
   /**
-   * Searches the topics for ticks that a mirror or restore has copied, and resolves once the catalog covers them
-   * all. Until then, each new leader of the schedules' shard searches again.
+   * Searches the topics for scheduled records that a mirror or restore has copied, and resolves once the
+   * schedules' stored progress covers them all. Until then, each broker that takes over the schedules searches
+   * again.
    */
   async search(events: SearchEvents): Promise<void> {
     const { broker } = this.#context;
@@ -167,8 +177,8 @@ export class CopiedTicks {
   }
 
   /**
-   * Reads one page of a partition's copied ticks. Retries until the leader responds, the partition is gone, or an
-   * operator has waived the search of an unreadable log.
+   * Reads one page of the scheduled records that a mirror or restore has copied to a partition. Retries until the
+   * leader responds, the partition is gone, or an operator has waived the search of an unreadable log.
    */
   async #readPage(
     query: TickQuery,

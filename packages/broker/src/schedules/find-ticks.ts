@@ -48,8 +48,8 @@ export function requestTicks(broker: BrokerContext, query: TickQuery, signal: Ab
 }
 
 /**
- * Finds copied ticks on a leader that runs an older release, which cannot search. Reads its log with the calls of
- * a repair, and without the time index.
+ * Finds the scheduled records that a mirror or restore has copied, on a leader whose older release cannot search
+ * for them. Reads its log through the calls meant for repairs, without the time index.
  */
 async function scanOlderLeader(
   broker: BrokerContext,
@@ -77,7 +77,7 @@ async function scanOlderLeader(
 
 /**
  * The highest leader epoch that a batch copied from another cluster can have; negative if none was copied. Batches
- * of higher epochs are this cluster's own, so its catalog knows their ticks.
+ * of higher epochs are this cluster's own, so its schedules' stored progress covers them.
  * @throws {ClusterError} until the copy has ended.
  */
 function copiedEpochMax({ metadata }: BrokerContext, { topicId, partition }: PartitionId): number {
@@ -87,7 +87,10 @@ function copiedEpochMax({ metadata }: BrokerContext, { topicId, partition }: Par
   return (topic.partitions.get(partition)?.leaderEpoch ?? 0) - epochMargin;
 }
 
-/** Lists one page of the ticks that a mirror or restore has copied to a partition. Serves `QueuePeerApi.findTicks`. */
+/**
+ * Lists one page of the ticks (the records that schedules write when due) that a mirror or restore has copied to a
+ * partition. Serves `QueuePeerApi.findTicks`.
+ */
 export async function findTicks(
   broker: BrokerContext,
   { id, sinceMs, fromOffset }: TickQuery,

@@ -7,7 +7,7 @@ import type { LocalFinding } from "../health-sources.ts";
 import type { ScheduleContext } from "./context.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** How long health keeps reporting a schedule's missed tick. */
+/** How long health keeps reporting that a schedule has missed a firing. */
 const missedReportMs = 86_400_000;
 
 export async function scheduleFindings(

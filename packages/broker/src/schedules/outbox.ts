@@ -26,8 +26,8 @@ import {
 const firstBackoffMs = 50;
 const backoffMsMax = 2_000;
 /**
- * How many attempts to deliver a batch of ticks fail before that is reported. A change of leader fails an attempt
- * or two.
+ * How many attempts to deliver a batch of scheduled records must fail before that is reported. A change of leader
+ * fails an attempt or two.
  */
 const quietFailures = 3;
 const sequencesMax = 10_000;
@@ -37,14 +37,14 @@ export class Outbox {
   readonly #context: ScheduleContext;
   readonly #table: HostedTable;
   readonly #onFree: () => void;
-  /** The producer id for new batches of ticks. It is not shared with any other leader of the schedules' shard. */
+  /** The producer id for new batches of scheduled records. No other broker that has run the schedules shares it. */
   #producerId: number | undefined;
   /** The next sequence of `#producerId`, by `partitionKey`. */
   readonly #sequences = new Map<string, number>();
 
   /**
-   * Creates the outbox of one loaded schedule shard.
-   * @param onFree is called when a partition can take another batch of ticks.
+   * Creates the component that delivers the stored batches of scheduled records to their partitions.
+   * @param onFree is called when a partition can take another batch.
    */
   constructor(context: ScheduleContext, table: HostedTable, onFree: () => void) {
     this.#context = context;
@@ -61,13 +61,13 @@ export class Outbox {
     return entry && failureCodec.decode(entry.value);
   }
 
-  /** Whether a producer id is available, so that `intentOf` may finish a batch of schedule records. */
+  /** Whether a producer id is available for new batches of scheduled records. */
   get isReady(): boolean {
     return this.#producerId !== undefined;
   }
 
   /**
-   * Gets a new producer id for the batches of ticks.
+   * Gets a new producer id for the batches of scheduled records.
    * @throws {ClusterError} if no controller responds.
    */
   async prepare(): Promise<void> {
@@ -82,8 +82,8 @@ export class Outbox {
   }
 
   /**
-   * Finishes a batch of ticks with the partition's next sequence numbers. If the result is not stored, call
-   * `retireProducer`.
+   * Finishes a batch of scheduled records with the partition's next sequence numbers, and returns it in the form
+   * that is stored until delivery. If the result is not stored, call `retireProducer`.
    */
   intentOf(id: PartitionId, records: BatchBuilder): Intent {
     const key = partitionKey(id);
@@ -93,8 +93,8 @@ export class Outbox {
   }
 
   /**
-   * Sends a stored batch of ticks to its partition, and retries until it is written or abandoned, or the shard
-   * unloads.
+   * Sends a stored batch of scheduled records to its partition. Retries until the batch is written or abandoned,
+   * or this broker no longer runs the schedules.
    */
   deliver(intent: Intent, isRetry: boolean): void {
     if (this.#sequences.size > sequencesMax) this.retireProducer();
@@ -129,7 +129,10 @@ export class Outbox {
     }
   }
 
-  /** Removes a stored batch of ticks that its partition is known to hold. Retries until the shard unloads. */
+  /**
+   * Removes a stored batch of scheduled records that its partition is known to hold already. Retries for as long
+   * as this broker runs the schedules.
+   */
   async discard(intent: Intent): Promise<void> {
     while (await this.#remove(intent, []).catch(failureOf))
       await sleep(this.#context.broker.clock, backoffMsMax, this.#table.signal);
@@ -142,7 +145,10 @@ export class Outbox {
     this.#onFree();
   }
 
-  /** Replaces a stored batch of ticks that the partition lacks and will not accept as it is. */
+  /**
+   * Rebuilds a stored batch of scheduled records with a new producer id and timestamp, because its partition lacks
+   * it and rejects it as it is.
+   */
   async #reissue(stale: Intent): Promise<Intent> {
     const { clock, compression, producerIds } = this.#context.broker;
     this.retireProducer();
@@ -156,7 +162,7 @@ export class Outbox {
     return intent;
   }
 
-  /** Gives up a stored batch that can never be written, and counts its ticks as missed. */
+  /** Gives up a stored batch of scheduled records that can never be written, and counts its firings as missed. */
   async #abandon(intent: Intent, reason: string): Promise<void> {
     this.retireProducer();
     const records = this.#recordsOf(intent);

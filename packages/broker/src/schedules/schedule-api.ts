@@ -44,11 +44,14 @@ const askForPermission = "ask for the alter permission on the cluster";
 const attemptsMax = 20;
 /**
  * How many attempts to change a schedule are conditional on its stored progress. Later attempts are not, since a
- * schedule can tick faster than a call completes.
+ * schedule can fire faster than a call completes.
  */
 const progressAttemptsMax = 3;
 const pageBytesTarget = 1_048_576;
-/** How far ahead a preview looks for ticks: a hundred years. This bounds the work for an expression with rare ticks. */
+/**
+ * How far ahead a preview looks for a schedule's firing times: a hundred years. This bounds the work for a cron
+ * expression that rarely matches.
+ */
 const previewMsMax = 3_155_760_000_000;
 
 interface Found {
@@ -59,7 +62,7 @@ interface Found {
 
 interface Entries {
   readonly found?: Found;
-  /** The catalog entry with the schedule's progress. That of a deleted schedule remains for a while. */
+  /** The stored entry with the schedule's progress. The entry remains for a while after the schedule is deleted. */
   readonly stored: CatalogEntry | undefined;
 }
 
@@ -294,7 +297,10 @@ function putSpec(name: string, spec: Spec, ifVersion: number): CatalogChange {
   return { kind: "put", key: specKey(name), value: specCodec.encode(spec), ifVersion };
 }
 
-/** Counts every unwritten tick up to and including `nowMs` as missed, before a change moves past them. */
+/**
+ * Returns the stored change that counts a schedule's unwritten firings up to and including `nowMs` as missed. It
+ * goes with an edit, such as a pause, that moves the schedule past them.
+ */
 function countMissed(
   { schedule, progress }: Found,
   stored: CatalogEntry | undefined,

@@ -1,4 +1,4 @@
-// One schedule: its ticks, its records, and whether it can write them.
+// One schedule: its ticks (the times at which it fires), its records, and whether it can write them.
 
 import type { ScheduleDefinition } from "@varve/api";
 import { effectiveMinInSync, type TopicImage } from "@varve/metadata";
@@ -14,7 +14,7 @@ import { listTicks, type MissedRule, missedTicks, type NextTick, ticksOf } from 
  * wrong.
  */
 export const clockSkewMsMax = 300_000;
-/** A time with as many digits as any real tick, for estimating the size of a schedule's record. */
+/** A Unix time with as many digits as any real firing time, for estimating the size of a schedule's record. */
 const widestTickMs = 9_999_999_999_999;
 const encoder = new TextEncoder();
 
@@ -23,7 +23,10 @@ export interface Target {
   readonly batchBytesMax: number;
 }
 
-/** The ticks of one schedule that were found in one partition: the first, the last and their count. */
+/**
+ * The firings (ticks) of one schedule whose records were found in one partition: the first time, the last and the
+ * count.
+ */
 export interface TickRun {
   readonly firstMs: number;
   readonly lastMs: number;
@@ -59,20 +62,23 @@ export class Schedule {
     return this.#recordBytes;
   }
 
-  /** The first `count` ticks that are left to write, up to and including `untilMs`. Ignores a pause. */
+  /**
+   * The schedule's first `count` firing times that are left to write, up to and including `untilMs`. Ignores a
+   * pause.
+   */
   ticksAfter(progress: Progress, untilMs: number, count: number): number[] {
     const left = (this.spec.definition.limit ?? Number.POSITIVE_INFINITY) - progress.runs;
     return listTicks(this.#next, cursorOf(this.spec, progress), untilMs, Math.min(count, left));
   }
 
-  /** The time of the schedule's next unwritten tick, or undefined if the schedule has finished. */
+  /** The time of the schedule's next unwritten firing (tick), or undefined if the schedule has finished. */
   nextTickMs(progress: Progress): number | undefined {
     return this.ticksAfter(progress, Number.MAX_SAFE_INTEGER, 1)[0];
   }
 
   /**
-   * Returns the progress after counting the late ticks that `rule` skips at `nowMs`, or `progress` itself if there
-   * are none.
+   * Returns the schedule's progress after counting as missed the late firings that `rule` skips at `nowMs`, or
+   * `progress` itself if there are none.
    */
   withMissed(progress: Progress, nowMs: number, rule: MissedRule = this.spec.definition): Progress {
     const { definition, isPaused } = this.spec;
@@ -83,8 +89,9 @@ export class Schedule {
   }
 
   /**
-   * Moves the progress past ticks that a promoted or restored topic holds. The topic must exist.
-   * @returns undefined if earlier ticks, which another partition may have lost, must be written first.
+   * Moves the schedule's progress past the firings whose records a promoted or restored topic already holds. The
+   * topic must exist.
+   * @returns undefined if earlier firings, which another partition may have lost, must be written first.
    */
   withCopied(progress: Progress, { firstMs, lastMs, count }: TickRun, nowMs: number): Progress | undefined {
     const { config, partitions } = this.#context.broker.metadata.image.topics.get(this.spec.topicId)!;
@@ -147,8 +154,8 @@ export class Schedule {
   }
 
   /**
-   * Why the schedule does not write its ticks; empty if it does, or has none left.
-   * @param appendFailureOf why the last append to a partition failed, if it did.
+   * Why the schedule cannot write its records; empty if it can, or has no firings left.
+   * @param appendFailureOf returns why the last append to a partition failed, if it did.
    */
   problem(progress: Progress, nowMs: number, appendFailureOf: (id: PartitionId) => string | undefined): string {
     if (this.#unreadable !== undefined) return this.#unreadable.message;

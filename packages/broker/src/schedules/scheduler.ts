@@ -35,28 +35,37 @@ const sleepMsMax = 1_000;
 const retryMs = 250;
 const retryMsMax = 10_000;
 /**
- * How long the scheduler's catalog write may stall before that is reported. A change of leader or controller can
- * take this long.
+ * How long the scheduler's write of its due records and progress may stall before that is reported. A change of
+ * leader or controller can take this long.
  */
 const quietStallMs = 5_000;
-/** The most schedules that fire in one catalog write. Each adds up to two changes to the write. */
+/**
+ * The most schedules that fire in one write to the internal key-value store. Each adds up to two changes to the
+ * write.
+ */
 const schedulesPerWriteMax = 450;
 const ticksPerWriteMax = 2_000;
-/** A catalog write takes no more schedules once their records have this size. No batch of ticks exceeds it either. */
+/**
+ * The size of scheduled records at which one write to the internal key-value store takes no more schedules. No
+ * batch of scheduled records exceeds it either.
+ */
 const writeBytesTarget = 524_288;
 
 interface Loaded {
   readonly schedule: Schedule;
-  /** The version of the catalog entry that holds the schedule's spec. */
+  /** The version of the stored entry that holds the schedule's definition. */
   readonly version: number;
   readonly bytes: number;
 }
 
-/** The due ticks and updated progress that are being collected for one catalog write. */
+/**
+ * The due schedules' records and updated progress, which are collected for one write to the internal key-value
+ * store.
+ */
 interface Firing {
   readonly nowMs: number;
   readonly progress: Map<string, Progress>;
-  /** The batch of ticks for each partition, by `partitionKey`. */
+  /** The batch of scheduled records for each partition, by `partitionKey`. */
   readonly batches: Map<string, { readonly id: PartitionId; readonly records: BatchBuilder }>;
   bytes: number;
   written: number;
@@ -70,14 +79,20 @@ export class Scheduler implements CatalogService {
   readonly #loaded = new Map<string, Loaded>();
   readonly #copied: CopiedTicks;
   readonly #due = new DueTimes();
-  /** By `partitionKey`, the due schedules that wait until that partition's previous batch of ticks is delivered. */
+  /**
+   * By `partitionKey`, the due schedules that wait until that partition's previous batch of scheduled records is
+   * delivered.
+   */
   readonly #waiting = new Map<string, Set<string>>();
   readonly usage: Usage = new Usage((key) => this.#table.get(key) !== undefined);
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
   /** Whether the scheduler is loading or firing schedules. It sets its timer when that work ends. */
   #isBusy = true;
-  /** The attempts at the current write: when the first began, on the monotonic clock, and why the last failed. */
+  /**
+   * The attempts to store the schedules' due records: when the first began, on the monotonic clock, and why the
+   * last failed.
+   */
   #attempts: { readonly sinceMs: number; failure?: string } | undefined;
 
   constructor(context: ScheduleContext, table: HostedTable) {
@@ -93,7 +108,7 @@ export class Scheduler implements CatalogService {
     return this.#loaded.size;
   }
 
-  /** The time at which the next tick is due or tried again; Infinity if never. */
+  /** The Unix time at which the next schedule is due or tried again; Infinity if never. */
   get nextDueMs(): number {
     return this.#due.firstMs;
   }
@@ -178,7 +193,7 @@ export class Scheduler implements CatalogService {
     });
   }
 
-  /** The named schedule as the catalog table has it now, which may be ahead of what `updated` has reported. */
+  /** Returns the named schedule as it is stored now, which may be newer than the last change notification. */
   #current(name: string): Schedule | undefined {
     const entry = this.#table.get(specKey(name));
     const known = this.#loaded.get(name);
@@ -263,8 +278,8 @@ export class Scheduler implements CatalogService {
   }
 
   /**
-   * Stores the due ticks and their schedules' progress in one catalog write. It reads and writes the table in one
-   * event loop turn, so that no other write comes in between.
+   * Stores the due schedules' records and progress in one write to the internal key-value store. It reads and
+   * writes in one event loop turn, so that no other write comes in between.
    */
   async #fire(): Promise<void> {
     const { broker, ticks } = this.#context;
@@ -302,8 +317,8 @@ export class Scheduler implements CatalogService {
   }
 
   /**
-   * Adds a schedule's due ticks to the pending write, or queues the schedule again for when it may be able to
-   * write.
+   * Adds the records of a schedule's due firings to the pending write, or queues the schedule again for when it
+   * may be able to write.
    */
   #add(firing: Firing, name: string): void {
     const { nowMs, batches } = firing;

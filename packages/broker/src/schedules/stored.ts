@@ -12,8 +12,8 @@ import { schema } from "@varve/coordinators";
 import { type PartitionId, scheduleLimits, type TopicId } from "@varve/model";
 
 /**
- * The catalog table of schedules. It has one shard, so that one write covers all ticks that are due together. Its
- * limits leave space for those ticks.
+ * The table of schedules in the catalog (the internal key-value store). It lies in one partition, so that one
+ * write covers all firings that are due together. Its limits leave space for their records.
  */
 export const scheduleTable: CatalogTable = {
   name: "schedules",
@@ -34,7 +34,7 @@ export interface Spec {
    */
   readonly userId: string;
   readonly isPaused: boolean;
-  /** The Unix time from which the schedule runs. Only later ticks count. */
+  /** The Unix time from which the schedule runs. It fires only after this time. */
   readonly sinceMs: number;
   readonly lastUpsert?: LastUpsert | undefined;
 }
@@ -45,7 +45,10 @@ interface LastUpsert {
   readonly change: ScheduleChange;
 }
 
-/** The ticks that the scheduler has written or missed for one schedule. A time is 0 until there is such a tick. */
+/**
+ * The firings (ticks) that the scheduler has written or missed for one schedule. A time is 0 until there is such a
+ * firing.
+ */
 export interface Progress {
   readonly runs: number;
   readonly lastTickMs: number;
@@ -55,12 +58,12 @@ export interface Progress {
 
 export const noProgress: Progress = { runs: 0, lastTickMs: 0, missedTicks: 0, lastMissedTickMs: 0 };
 
-/** The time up to which every tick of a schedule is written, missed or from before the schedule's start. */
+/** The Unix time up to which every firing of a schedule is written, missed or from before the schedule's start. */
 export function cursorOf({ sinceMs }: Pick<Spec, "sinceMs">, { lastTickMs, lastMissedTickMs }: Progress): number {
   return Math.max(sinceMs, lastTickMs, lastMissedTickMs);
 }
 
-/** A stored batch of ticks that already count as written, and must reach their partition exactly once. */
+/** A stored batch of scheduled records that already count as written, and must reach their partition exactly once. */
 export interface Intent extends PartitionId {
   readonly batch: Uint8Array;
 }
@@ -87,7 +90,7 @@ export const progressKey = (name: string): string => `${prefixOf(name)}progress`
 export const specKey = (name: string): string => `${prefixOf(name)}spec`;
 export const partitionKey = ({ topicId, partition }: PartitionId): string => `${topicId} ${partition}`;
 
-/** The schedule's name in the catalog key of a spec, or undefined for any other key. */
+/** Extracts a schedule's name from the key under which its definition is stored. Undefined for any other key. */
 export function nameOfSpec(key: string): string | undefined {
   return key.startsWith(schedulePrefix) && key.endsWith(" spec")
     ? key.slice(schedulePrefix.length, -" spec".length)

@@ -1,25 +1,25 @@
-// Which ticks a schedule has, and which of those that are due it writes. Pure.
+// Computes a schedule's ticks (the times at which it fires), and which late ones it skips. Pure.
 
 import type { ScheduleDefinition, ScheduleTiming } from "@varve/api";
 import { scheduleDefaults } from "@varve/model";
 
-/** Returns the time of a schedule's first tick after `afterMs`; Infinity if there is none. */
+/** Returns a schedule's first firing time (tick) after `afterMs`; Infinity if there is none. */
 export type NextTick = (afterMs: number) => number;
 
 /**
  * Parses a cron expression in a time zone.
- * @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression without ticks.
+ * @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression that never matches.
  */
 export type ParseCron = (expression: string, timeZone: string) => NextTick;
 
 /**
- * The most late ticks that are counted one by one. The rest are estimated from the mean distance of these, so that
- * a long outage costs little.
+ * The most late firings of a schedule that are counted one by one. The rest are estimated from the mean interval
+ * of these, so that a long outage costs little.
  */
 const countedTicksMax = 2_000;
 
 /**
- * Turns a schedule's timing into the function that computes its ticks.
+ * Turns a schedule's timing into the function that computes its firing times (ticks).
  * @param timing is valid, except perhaps for its expression and zone.
  * @throws as `parseCron`
  */
@@ -35,7 +35,7 @@ export function ticksOf(timing: ScheduleTiming, parseCron: ParseCron): NextTick 
   };
 }
 
-/** The first `count` ticks after `afterMs`, up to and including `untilMs`. */
+/** Lists a schedule's first `count` firing times (ticks) after `afterMs`, up to and including `untilMs`. */
 export function listTicks(next: NextTick, afterMs: number, untilMs: number, count: number): number[] {
   const ticksMs: number[] = [];
   for (let tickMs = afterMs; ticksMs.length < count; ticksMs.push(tickMs)) {
@@ -49,11 +49,14 @@ export type MissedRule = Pick<ScheduleDefinition, "missed" | "graceMs" | "catchU
 
 export interface MissedTicks {
   readonly count: number;
-  /** The time of the last missed tick. The schedule continues after it. */
+  /** The time of the schedule's last missed firing (tick). The schedule continues after it. */
   readonly lastMs: number;
 }
 
-/** The late ticks after `afterMs` that the schedule's rule for missed ticks skips at `nowMs`, if any. */
+/**
+ * Counts the late firings (ticks) after `afterMs` that a schedule skips at `nowMs` under its rule for missed ones.
+ * Undefined if it skips none.
+ */
 export function missedTicks(next: NextTick, rule: MissedRule, afterMs: number, nowMs: number): MissedTicks | undefined {
   const { missed, graceMs = scheduleDefaults.graceMs, catchUpMax = scheduleDefaults.catchUpMax } = rule;
   const kept = { skip: 0, once: 1, all: catchUpMax }[missed ?? scheduleDefaults.missed];

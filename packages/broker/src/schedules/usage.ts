@@ -12,7 +12,10 @@ export class Usage {
    * as full.
    */
   readonly #totals = new Map<string, { schedules: number; bytes: number }>();
-  /** The keys of the "full" marker entries that may be out of date. */
+  /**
+   * The keys of the stored markers that say that the cluster or a user has too many schedules, if they may be out
+   * of date.
+   */
   readonly #unchecked = new Set<string>();
   readonly #isMarked: (key: string) => boolean;
 
@@ -49,12 +52,18 @@ export class Usage {
     };
   }
 
-  /** Notes that a "full" marker entry may be out of date. Call for each marker that a load of the table finds. */
+  /**
+   * Notes that a stored marker, which says that the cluster or a user has too many schedules, may be out of date.
+   * Call for each marker found while loading the schedules.
+   */
   check(key: string): void {
     this.#unchecked.add(key);
   }
 
-  /** The next catalog change that sets or removes an outdated "full" marker. It is returned until the table has it. */
+  /**
+   * Returns the next write that sets or removes an outdated marker of the cluster or a user having too many
+   * schedules. The same write is returned until it is stored.
+   */
   nextChange(): CatalogChange | undefined {
     for (const key of this.#unchecked) {
       const share = key === fullKey ? 1 : scheduleLimits.ownerShare;

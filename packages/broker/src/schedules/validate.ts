@@ -14,8 +14,8 @@ const { nameLengthMax, cronLengthMax, everyMsMin, graceMsMin, recordBytesMax } =
 /** The latest time that a schedule may name: 2200-01-01. It also bounds durations, so that sums stay exact. */
 const timeMsMax = 7_258_118_400_000;
 /**
- * The earliest time that a schedule may name, in 1973. A time that was given in seconds by mistake is below it, up
- * to the year 5000.
+ * The earliest Unix time that a schedule may name, in 1973. This rejects a time that was given in seconds by
+ * mistake, for any date up to the year 5000.
  */
 const timeMsMin = 100_000_000_000;
 

@@ -76,7 +76,8 @@ export class FilePublisher {
   }
 
   /**
-   * Resolves when the file's topic defaults were offered once, so that clients find them applied.
+   * Resolves after the first attempt to send the topic defaults in this broker's settings file to the controller,
+   * so that clients find them applied.
    * @throws the signal's reason.
    */
   async whenOffered(signal: AbortSignal): Promise<void> {

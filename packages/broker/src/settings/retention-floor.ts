@@ -32,7 +32,10 @@ export function retentionFloor(image: MetadataImage, file: ServerConfig): Retent
   return floor;
 }
 
-/** The config for a topic's local logs: its inherited retention is raised to the floor, while its own settings stay. */
+/**
+ * Returns the config for a topic's local logs. Retention that the topic inherits is raised to what this broker's
+ * settings file asks for (`floor`), while the topic's own settings stay.
+ */
 export function localConfig(topic: TopicImage, floor: RetentionFloor): TopicConfig {
   let { config } = topic;
   for (const [key, limits] of floor)

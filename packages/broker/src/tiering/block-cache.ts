@@ -3,11 +3,11 @@
 import type { StateMemory } from "@varve/runtime";
 
 const bytesMax = 67_108_864;
-/** The smallest size of the cache of remote blocks, which holds two of the largest remote reads. */
+/** The smallest size of the cache for data read from the object store, which holds two of the largest reads. */
 const bytesMin = 16_777_216;
 
 /**
- * Reserves memory for the cache of remote blocks, for the rest of the node's lifetime.
+ * Reserves memory for the cache of data read from the object store, for the rest of the node's lifetime.
  * @returns the cache's size in bytes.
  */
 export function reserveBlockCache(memory: StateMemory): number {

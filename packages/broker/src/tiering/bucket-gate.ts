@@ -27,8 +27,8 @@ export class BucketGate {
   }
 
   /**
-   * Resolves once the leader may write to and delete from the bucket without destroying unknown history. Call it
-   * without holding an upload or cleanup slot.
+   * Resolves once a tiered partition's leader may write to and delete from the bucket without destroying segments
+   * that it does not know. It takes permits from the upload and cleanup semaphores, so the caller must hold none.
    * @throws {ClusterError} and can be called again.
    */
   pass(): Promise<void> {

@@ -27,20 +27,20 @@ const listingMsMax = 3_600_000;
 /** While health reports a problem with a partition's objects, they are listed at least this often. */
 const recheckMs = 60_000;
 /**
- * The delay, per remote segment, before the manifest is copied to the bucket again. Each copy holds the whole
- * manifest, so a long one is written less often.
+ * The delay, per remote segment, before a partition's manifest (its list of remote segments) is copied to the
+ * bucket again. Each copy holds the whole manifest, so a long one is written less often.
  */
 const copyDelayMsPerSegment = 1;
 
 export class BucketUpkeep {
   /**
-   * Whether the bucket has segments from before the manifest began, which are left in place. See
-   * `collectLeftovers`.
+   * Whether the bucket has segments that are older than the partition's manifest (its list of remote segments).
+   * They are left in place. See `collectLeftovers`.
    */
   hasUnknownSegments = false;
   /**
-   * The topics that exist only in the bucket, and hold segments that this partition cannot serve. See
-   * `Archive.keep`.
+   * The ids of the topics, which exist only in the bucket, under which segments that this partition cannot serve
+   * were saved for a later restore. See `Archive.keep`.
    */
   keptTopics: readonly TopicId[] = [];
   readonly #context: TieringContext;
@@ -52,7 +52,7 @@ export class BucketUpkeep {
   #listingDueMs: number;
 
   /**
-   * Creates the bucket upkeep for one led partition.
+   * Creates the task that maintains one led partition's objects in the bucket.
    * @param checkStore resolves once the leader may change the bucket; see `BucketGate.pass`.
    */
   constructor(context: TieringContext, tier: Tier, checkStore: () => Promise<void>) {
@@ -62,7 +62,10 @@ export class BucketUpkeep {
     this.#listingDueMs = context.clock.monotonicMs() + listingMsMin;
   }
 
-  /** The live segments whose objects the last listing lacked, or that were found corrupt since. */
+  /**
+   * The partition's unexpired remote segments whose objects the last listing of the bucket lacked, or that were
+   * found corrupt since.
+   */
   get missing(): readonly RemoteSegment[] {
     const { startOffset } = this.#tier.manifest.current;
     return this.#missing.filter(({ endOffset }) => endOffset > startOffset);

@@ -28,8 +28,8 @@ export interface TieringContext {
   readonly archive: Archive;
   readonly uploads: Semaphore;
   /**
-   * Limits concurrent listings, deletions and manifest copies. They have their own slots, so that they never wait
-   * for an upload.
+   * Limits the concurrent listings, deletions and manifest copies in the object store. They have their own
+   * semaphore, so that they never wait for an upload.
    */
   readonly cleanups: Semaphore;
   /** Returns the check that keeps retention from deleting records that queues still need. See `LogStore.gateExpiry`. */

@@ -66,8 +66,8 @@ export class LocalRetention {
   }
 
   /**
-   * Returns the offset below which local records may be deleted now, and the segment that may follow once its
-   * objects are verified.
+   * Returns the offset below which a tiered partition's local records may be deleted now, and the next segment
+   * that may be deleted once its remote objects are verified.
    */
   #plan(): { readonly start: Offset; readonly unverified?: RemoteSegment } {
     const { log, manifest } = this.#tier;

@@ -9,7 +9,7 @@ import type { TieredHistory } from "@varve/tiered";
 
 /** The most memory for reads from the object store that are running, or whose results wait for a fetch. */
 export const remoteFetchBytesMax = 134_217_728;
-/** The bounds of the memory that one read from the object store reserves. */
+/** The most memory that one read from the object store reserves. `reservedBytesMin` is the least. */
 export const remoteReadBytesMax = 8_388_608;
 const reservedBytesMin = 65_536;
 /** The result of a remote read is dropped after this long if no fetch takes it. */

@@ -71,8 +71,9 @@ export async function takeOver(
 }
 
 /**
- * Moves the log forward if the bucket has later segments, before a write can take one of their offsets. If the
- * store does not respond, the leader starts anyway, and `BucketGate` protects the bucket.
+ * Moves a new leader's log forward if the bucket has later segments, before a write can take one of their offsets.
+ * If the store does not respond, the leader starts anyway, and checks the bucket before it changes anything there
+ * (`BucketGate`).
  */
 async function catchUp(context: TieringContext, tier: Tier): Promise<void> {
   const { log, clock, signal } = tier;

@@ -67,8 +67,8 @@ export class TieredReplica {
   }
 
   /**
-   * Stops the leader's tiering work. The caller ends the partition's leadership in the same turn. The remote
-   * history stays, so that a read still under way does not take the local start for the log start.
+   * Stops the leader's tiering work. The caller ends the partition's leadership in the same event loop turn. The
+   * list of remote segments stays, so that a read still under way does not take the local start for the log start.
    */
   resign(): void {
     this.#term?.lifetime.abort(this.#endedError());
@@ -81,8 +81,8 @@ export class TieredReplica {
   }
 
   /**
-   * Whether the replica may be fresh from a backup. One that has grown or run for a while is not, so its failover
-   * skips the object store.
+   * Whether the replica may have just been restored from a backup, so that a new leader must check the object
+   * store for later segments. False once the log has grown or has been open for a while.
    */
   get #mayBeRestored(): boolean {
     const { atMs, logEnd } = this.#opened;

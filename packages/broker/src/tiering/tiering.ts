@@ -80,8 +80,8 @@ export class Tiering {
   }
 
   /**
-   * The tiering state of a partition that this broker leads. Undefined unless the partition is tiered and taken
-   * over.
+   * The tiering state of a partition that this broker leads. Undefined unless the partition is tiered, and this
+   * broker has taken over its remote segments.
    */
   leaderOf(id: PartitionId): TierLeader | undefined {
     return this.#replicas.get(id)?.leader;

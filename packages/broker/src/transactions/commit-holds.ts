@@ -1,5 +1,5 @@
-// Delays this broker's decisions to commit while a backup takes its cut. A transaction then has its commit
-// markers in all partitions of the cut, or in none.
+// Delays this broker's decisions to commit while a backup chooses its end offsets. A transaction then has its
+// commit markers in all partitions of the backup, or in none.
 
 import { type BackupApi, commitHoldMsMax } from "@varve/api";
 import type { TransactionShard } from "@varve/coordinators";
@@ -13,8 +13,8 @@ interface Hold {
   readonly ended: Promise<void>;
   end(): void;
   /**
-   * The transaction coordinator shards whose commits a backup is holding back. Set once their earlier commits are
-   * complete.
+   * The transaction coordinators, by partition of the transaction topic, whose commits a backup is holding back.
+   * Set once their earlier commits are complete.
    */
   shards: ReadonlyMap<number, TransactionShard> | undefined;
 }
@@ -32,7 +32,10 @@ export class CommitHolds implements Pick<BackupApi, "holdCommits" | "releaseComm
     this.#coordinator = coordinator;
   }
 
-  /** A promise for the end of a backup's hold on transaction commits, or undefined if there is no hold. */
+  /**
+   * A promise that resolves when a backup stops delaying transaction commits, or undefined if none is delaying
+   * them.
+   */
   get pending(): Promise<void> | undefined {
     return this.#holds.size === 0 ? undefined : this.#holds.values().next().value?.ended;
   }
@@ -60,8 +63,8 @@ export class CommitHolds implements Pick<BackupApi, "holdCommits" | "releaseComm
   }
 
   /**
-   * Whether this broker still runs all these transaction shards. A successor on another broker would have decided
-   * commits that this one does not know.
+   * Whether this broker still coordinates all these partitions of the transaction topic. A successor on another
+   * broker would have decided commits that this one does not know.
    */
   async #areStillLed(shards: ReadonlyMap<number, TransactionShard>, signal: AbortSignal): Promise<boolean> {
     await readBarrier(this.#context, signal);

@@ -17,13 +17,13 @@ export interface ProducerGuard {
    * there are none.
    */
   queue: Promise<void> | undefined;
-  /** Whether this producer's state was used since the last sweep for idle producers. */
+  /** Whether this producer's state was used since the last periodic removal of idle producers. */
   isRecent: boolean;
 }
 
 /**
- * Once a partition tracks more transactional producers than this, one that no coordinator has confirmed is dropped
- * at once.
+ * Once a partition tracks more transactional producers than this, it forgets at once each producer whose
+ * transaction no coordinator has verified.
  */
 const unconfirmedGuardsMax = 100;
 
@@ -51,7 +51,7 @@ export class ProducerGuards {
 
   /**
    * Forgets a producer whose transaction failed verification, if the partition tracks many. This keeps made-up
-   * producer ids from taking memory until a sweep.
+   * producer ids from taking memory until the next periodic cleanup.
    */
   release(leadership: Leadership, producerId: number): void {
     const guards = this.#guards.get(leadership);

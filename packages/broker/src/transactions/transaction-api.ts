@@ -41,7 +41,7 @@ export function transactionApi(
     metadata.image.topics.get(topicId)?.partitions.has(partition) === true;
 
   /**
-   * Brings this broker's metadata up to date. That closes the shards of a deposed coordinator, and shows topics
+   * Brings this broker's metadata up to date. That stops a coordinator that has been deposed, and shows topics
    * that were created a moment ago.
    */
   async function refreshMetadata(signal: AbortSignal): Promise<void> {

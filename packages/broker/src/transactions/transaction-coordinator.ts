@@ -115,7 +115,10 @@ export function transactionCoordinator(
   return host;
 }
 
-/** The shard of a transactional id, after a short wait if it is loading. @throws {ClusterError} */
+/**
+ * Returns the coordinator state (shard) that holds a transactional id, after a short wait if it is loading.
+ * @throws {ClusterError}
+ */
 export function shardOf(
   clock: Clock,
   coordinator: TransactionCoordinator,

@@ -7,7 +7,7 @@ import { ClusterError, type Failure, failureOf, type NodeId, transactionTopicNam
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 
-/** How long a broker waits for another's response about a transaction. It exceeds every wait there. */
+/** How long a broker waits for another's response about a transaction. It exceeds every timeout on the other broker. */
 export const peerCallMsMax = 4_000;
 
 /**

@@ -23,7 +23,10 @@ const redirectMsMax = 13_000;
  */
 const repeatIntervalMs = 60_000;
 const repeatMs = 2_000;
-/** A gateway's request that has taken this long on an unready node is taken to wait for another node. */
+/**
+ * If a protocol gateway's request takes this long while the node is unready, it is presumed to wait for an
+ * unreachable node, and is failed.
+ */
 const gatewayWaitMsMax = 3_000;
 
 /**
@@ -44,7 +47,10 @@ export class ClientRedirects {
   readonly #listeners: Record<ClientKind, ((reason: string) => void)[]> = { kafka: [], gateway: [] };
   readonly #rejections: Partial<Record<ClientKind, string | undefined>> = {};
   #gatewayRequests = new Set<GatewayRequest>();
-  /** The time in milliseconds since the start, summed over the monitor's periodic checks (ticks). */
+  /**
+   * The time in milliseconds since the start, counted in periodic checks, so that a stall of this process adds
+   * none.
+   */
   #nowMs = 0;
   #staleMs = 0;
   /** Whether a request has been failed since the broker's metadata last became stale. */
@@ -112,7 +118,7 @@ export class ClientRedirects {
   }
 
   /**
-   * Updates which clients are turned away. Call on each tick of the `ViewMonitor`.
+   * Updates which clients this broker turns away, because its metadata may be stale. Call every `viewTickMs`.
    * @param linkProblem another reason to turn the gateways' clients away.
    */
   tick(staleness: Staleness | undefined, linkProblem: string | undefined): void {

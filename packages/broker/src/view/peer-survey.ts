@@ -39,7 +39,7 @@ export interface Separation {
    * themselves.
    */
   readonly isQuorumSilent: boolean;
-  /** Whether a majority without this broker needs a node that was down before the separation. */
+  /** Whether the unreachable controllers make a majority only together with a node that was already down. */
   readonly isQuorumDepleted: boolean;
   /** Whether the brokers that still reach each other are the majority of the live ones. */
   readonly hasMostBrokers: boolean;

@@ -1,11 +1,11 @@
 // How old a broker's view of the cluster is. The active controller reports its committed index with each
 // heartbeat response, and the view is as old as the last report that the broker's metadata has reached.
 
-/** A broker that lacks committed metadata and receives none for this long has a stale view. */
+/** A broker's metadata counts as stale once it lacks committed entries, and has received none for this long. */
 const behindMsMax = 2_000;
 /**
- * How long the active controller's last report of its committed index counts. After that the quorum may be down,
- * so no broker can catch up, and all keep serving.
+ * How long a broker trusts the active controller's last report of its committed metadata index. After that the
+ * quorum may be down, so no broker can catch up, and all keep serving.
  */
 const reportMsMax = 10_000;
 
@@ -35,7 +35,7 @@ export class ViewAge {
     return this.#stalledMs;
   }
 
-  /** This broker's metadata index and the higher committed one, if they show that its view is stale. */
+  /** This broker's metadata index and the higher committed one, if it has lagged for long enough to count as stale. */
   get lag(): { readonly index: number; readonly committedIndex: number } | undefined {
     const isBehind = this.#stalledMs >= behindMsMax && this.#sinceReportMs < reportMsMax;
     return isBehind ? { index: this.#index, committedIndex: this.#reportedIndex } : undefined;
@@ -49,7 +49,7 @@ export class ViewAge {
   }
 
   /**
-   * Lets time pass.
+   * Updates the age of this broker's metadata after `elapsedMs` have passed.
    * @param index the index of the last metadata entry that the broker has received.
    */
   advance(elapsedMs: number, index: number): void {

@@ -10,8 +10,8 @@ import { type Separation, type SurveyOptions, surveyPeers } from "./peer-survey.
 import { ViewAge } from "./view-age.ts";
 
 /**
- * The interval at which the broker checks whether its metadata is stale. Time is counted in these ticks, so that a
- * stall of this process is no evidence.
+ * The interval at which the broker checks whether its metadata is stale. Time is measured by counting these
+ * checks, so that a stall of this process does not look like an outage.
  */
 export const viewTickMs = 250;
 /**
@@ -47,7 +47,10 @@ export interface Staleness {
   readonly kind: "behind" | "cut-off" | "rejected" | "divided";
   /** The nodes that did not respond at all when this broker last asked its peers about the cluster. */
   readonly silent: readonly NodeId[];
-  /** Whether the majority has stopped one node after another, which a firewall does not explain. */
+  /**
+   * Whether this broker seems to be the last running node: the others have stopped one after another, which a
+   * firewall does not explain.
+   */
   readonly isLastNode: boolean;
   readonly message: string;
 }

@@ -1,4 +1,4 @@
-// Serves `inspectJobs` on a partition's leader: reads ahead to a job, and tells where it stands.
+// Serves `inspectJobs` on a partition's leader: reads the log up to a job, and reports the job's state.
 
 import type { InspectedJob, JobInspection, JobSummary, Outcome } from "@varve/api";
 import { summaryOf, toJob } from "@varve/coordinators";
@@ -134,7 +134,10 @@ async function previewUnstable(
   return summaryOf({ offset, state: "ready", deliveryCount: 0, dueMs: 0, priority: 0, expiresMs: 0 });
 }
 
-/** The state that the job at `offset` in `run` would have if it were read now, unless it is a duplicate. */
+/**
+ * Returns the state that the job at `offset` would have if the queue read its record now, ignoring deduplication.
+ * `run` describes the consecutive records that include it.
+ */
 function previewOf(run: RecordRun, offset: number, nowMs: number): JobSummary {
   const job = toJob(run, Number.POSITIVE_INFINITY, nowMs);
   const { cause, isDelayed, priority = 0, expiresMs = 0 } = job;

@@ -103,7 +103,8 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
 
   async function list(query: JobQuery, signal: AbortSignal): Promise<JobPage> {
     await requireTopic(query.groupId, signal);
-    // The caller may have learned of a fencing first, and the fenced node's holds end when this broker does.
+    // The caller may have learned first that a node is fenced, and the locks that its connections kept end only
+    // once this broker knows too.
     if (query.skipsHeld) await confirmLeaderships(context, signal);
     return registry.use(query.groupId, query.id, undefined, (queue) => listJobs(queue, query, broker.clock));
   }

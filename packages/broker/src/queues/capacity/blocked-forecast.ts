@@ -4,13 +4,13 @@
 import { type JobQueue, queueLimits } from "@varve/coordinators";
 
 /**
- * The memory of one job that waits for an earlier job with its key, in packed form, at its leader and coordinator
- * together.
+ * The memory that one job takes, in its compact encoding, while it waits for an earlier job with the same key.
+ * This covers its leader and its coordinator together.
  */
 const blockedJobBytes = 16;
 /**
- * How many records each sample of the share of blocked jobs covers, in multiples of `uncountedRecordsMax`. A
- * sample spans several reads.
+ * How many records a queue reads for each estimate of the fraction that waits for earlier jobs with the same key,
+ * in multiples of `uncountedRecordsMax`. One estimate spans several log reads.
  */
 const sampleLength = 4;
 
@@ -21,7 +21,10 @@ const sampleLength = 4;
 export class BlockedForecast {
   readonly #jobs: JobQueue;
   #sample: { readonly readOffset: number; readonly blocked: number } | undefined;
-  /** The share of the last sample's records that are blocked jobs. A new leader assumes the worst. */
+  /**
+   * The fraction of the recently read records that wait for an earlier job with their key. A new leader assumes
+   * the worst.
+   */
   #share = 1;
 
   constructor(jobs: JobQueue) {

@@ -16,7 +16,7 @@ export class LeaderCapacity {
   readonly #broker: BrokerContext;
   readonly #uses = new Map<QueueCapacity, Required<MemoryUse>>();
   readonly #total = { ...nothing };
-  /** The queues that were full at their last update. A write checks only these. */
+  /** The queue partitions that were full at their last update. A produce request is checked only against these. */
   readonly #full = new Set<QueueCapacity>();
 
   constructor(broker: BrokerContext) {
@@ -52,7 +52,7 @@ export class LeaderCapacity {
     else this.#full.delete(queue);
   }
 
-  /** The error for a batch with a job that a full queue of the partition rejects. */
+  /** Returns the error for a produced batch if a queue on this partition is too full to accept one of its jobs. */
   rejectionOf(partition: Partition, batch: Uint8Array): Failure | undefined {
     if (this.#full.size === 0) return undefined;
     for (const queue of this.#full) {

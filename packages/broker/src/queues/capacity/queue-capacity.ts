@@ -28,7 +28,7 @@ export interface QueueCapacityOptions {
   readonly gate: MemoryGate;
   /** Returns how many more bytes of state fit into the node's memory budget. */
   freeBytes(): number;
-  /** The cost of the delayed jobs that the queue has accepted but not read. */
+  /** The memory and count of the delayed jobs that are in the log, but that the queue has not read yet. */
   readonly unread: { readonly cost: Readonly<UnreadCost> };
   /** When a job was last locked, or else the queue was loaded, in monotonic time. */
   lastServedMs(): number;
@@ -36,10 +36,7 @@ export interface QueueCapacityOptions {
   isThrottled(): boolean;
 }
 
-/**
- * Which new jobs a queue partition rejects. "delayed" includes jobs whose record key has a backlog that does not
- * move.
- */
+/** Which new jobs a full queue partition rejects. "delayed" also covers jobs whose record key has a stuck backlog. */
 export type RejectedJobs = "none" | "delayed" | "all";
 
 const spaceStages = ["overfull", "outOfMemory"] as const;
@@ -51,21 +48,24 @@ type SpaceStage = (typeof spaceStages)[number];
  */
 const stallMs = 60_000;
 /**
- * A record key counts as stalled if its packed backlog of jobs has not moved for this long, or its first job is
+ * A record key counts as stalled if its backlog of waiting jobs has not moved for this long, or its first job is
  * delayed for longer.
  */
 const keyStallMs = 10_000;
-/** The most due jobs that are unpacked at a time while the node is short of memory. */
+/**
+ * The most due jobs that a queue expands at a time from their compact encoding, so that they can be delivered,
+ * while the node is short of memory.
+ */
 const dueJobsMaxWhenFull = 65_536;
 /** The most memory that finishing one job can free. */
 const dueJobBytes = heapBytesOf.job + heapBytesOf.block + heapBytesOf.rules + heapBytesOf.key;
 
 /**
- * Decides whether a queue partition is too full to read or accept more jobs. Three limits apply to the jobs that
- * wait: their number, their coordinator's space and their leader's memory. The fullest decides, in the stages of
- * `queueFills`. Delayed jobs count from when they are accepted, whether they are read or not. Accepted jobs can
- * still exceed a limit, as when they turn into retries. The queue then rejects new jobs, but reads on to reach the
- * due ones.
+ * Decides whether a queue partition is too full to read or accept more jobs. Three limits apply to waiting jobs:
+ * their number, their coordinator's space and their leader's memory. The fullest decides, by the thresholds in
+ * `queueFills`. Delayed jobs count from when they are produced, even while unread. Accepted jobs can still exceed
+ * a limit, as when they turn into retries. The queue then rejects new jobs, but keeps reading to reach the due
+ * ones.
  */
 export class QueueCapacity {
   readonly place: Place;
@@ -78,8 +78,8 @@ export class QueueCapacity {
   /** The memory of the jobs that the queue has read. */
   #readBytes = 0;
   /**
-   * For each threshold of fullness (see `queueFills`), the queue's memory, with its unread jobs, when its leader
-   * and its coordinator were last below that threshold.
+   * The memory that this queue partition, with its unread jobs, had when its leader and coordinator were last
+   * below each threshold of fullness (see `queueFills`). The queue may keep that much.
    */
   readonly #grantedBytes: Partial<Record<SpaceStage, number>> = {};
 
@@ -90,7 +90,10 @@ export class QueueCapacity {
     this.#forecast = new BlockedForecast(jobs);
   }
 
-  /** The number of blocked and delayed jobs that are not kept in packed form, or will not be once they are read. */
+  /**
+   * The number of jobs that wait for their due time or for an earlier job with their key, including unread ones.
+   * Jobs that are kept in the compact encoding do not count.
+   */
   get waiting(): number {
     return this.jobs.counts.waiting + this.#options.unread.cost.waiting;
   }
@@ -134,7 +137,7 @@ export class QueueCapacity {
     return (isWorking || jobs.hasCandidates(now)) && delayed < overfullJobs() ? "delayed" : "all";
   }
 
-  /** Whether the key's jobs do not move, although the queue does not lack workers. */
+  /** Whether the jobs with this record key are stuck, although the queue does not lack workers. */
   isStalled(keyHash: number): boolean {
     const now = this.#now;
     if (this.jobs.heldUntilMs(keyHash) - now.wallMs >= keyStallMs) return true;
@@ -171,7 +174,11 @@ export class QueueCapacity {
     };
   }
 
-  /** Samples the node's memory. @param use the queue's current `memory`. */
+  /**
+   * Recomputes how full the queue partition is from the node's free memory, and sets how many of its jobs may be
+   * held outside the compact encoding.
+   * @param use the queue's current `memory`.
+   */
   update(use: Required<MemoryUse>): void {
     const { gate, unread, freeBytes } = this.#options;
     const bytes = use.heapBytes + use.bufferBytes;
@@ -195,8 +202,8 @@ export class QueueCapacity {
   }
 
   /**
-   * Whether jobs that are due are still kept in packed form, and so cannot be delivered, for lack of capacity. A
-   * new job could overtake them.
+   * Whether the queue lacks the capacity to expand some due jobs from their compact encoding, so that they cannot
+   * be delivered yet. A new job could overtake them.
    */
   get #holdsDueJobs(): boolean {
     return this.jobs.packing.heldFromMs <= this.#options.clock.wallMs();
@@ -213,8 +220,8 @@ export class QueueCapacity {
   }
 
   /**
-   * Whether the leader's memory or the coordinator has filled up to `stage`, and `bytes` exceed what the queue had
-   * before that.
+   * Whether this queue is over its share of memory: its leader or coordinator has reached the threshold `stage`,
+   * and `bytes` exceed what the queue had before that by `smallQueueBytesMax`.
    */
   #exceeds(stage: SpaceStage, bytes: number): boolean {
     const bytesMax = (this.#grantedBytes[stage] ?? 0) + queueLimits.smallQueueBytesMax;
@@ -262,8 +269,8 @@ export class QueueCapacity {
 }
 
 /**
- * The number of unpacked jobs at which a queue partition is so far over its limit (`queueFills.overfull`) that it
- * reads only as far as its workers need.
+ * The number of jobs held outside the compact encoding at which a queue partition is so far over its limit
+ * (`queueFills.overfull`) that it reads only as far as its workers need.
  */
 function overfullJobs(): number {
   return queueLimits.trackedJobsMax * queueFills.overfull;

@@ -1,4 +1,4 @@
-// Serves one acquire request, which is a consumer's credit for one response.
+// Serves one acquire request, which asks for one response with jobs.
 
 import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
 import { hashText, unknownOwner } from "@varve/coordinators";
@@ -19,8 +19,8 @@ import { applyRateLimit, rateLimitOf } from "./rate-limit.ts";
 type RequestedPartition = PartitionAcquire | { readonly error: unknown };
 
 /**
- * The unary call or subscription that an acquire request came from. After aborting or superseding the
- * request, its owner must call `Dispatch.wake`.
+ * The unary call or subscription that an acquire request came from. After aborting or superseding the request,
+ * that caller must call `Dispatch.wake`.
  */
 export interface CreditSource {
   readonly signal: AbortSignal;
@@ -40,7 +40,7 @@ export interface CreditSource {
   readonly ended?: (dispatch: Dispatch) => void;
 }
 
-/** The most log reads that one request spends looking for higher-priority jobs. The next request continues. */
+/** The most log reads that one acquire request spends looking for higher-priority jobs. The next request continues. */
 const lookAheadReadsMax = 64;
 const nextMicrotask = Promise.resolve();
 
@@ -69,9 +69,9 @@ export class Dispatch {
   readonly #creditSource: CreditSource;
   readonly #result = Promise.withResolvers<readonly Outcome<AcquiredJobs>[]>();
   /**
-   * Whether this request ends when its member next reports the jobs that it has, which a worker does after it
-   * has given a request up. False for a member with `holderId`, whose new subscription closes its old one, and
-   * for a request that is pipelined behind its own subscription's report.
+   * Whether this acquire request ends when its member next reports the jobs that it holds, which a worker does
+   * after it has given a request up. False for a member with `holderId`, whose new subscription closes its old
+   * one, and for a request that is pipelined behind its own subscription's report.
    */
   readonly #endsAtListing: boolean;
   readonly #receivedMs: number;

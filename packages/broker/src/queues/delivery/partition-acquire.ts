@@ -94,7 +94,10 @@ export class PartitionAcquire {
   #listings = 0;
   /** How many times the member had reported which jobs it has received, when this request arrived. */
   readonly #listingsAtStart: number;
-  /** Whether `lookAhead` has stopped early, so that an unread record may still cancel a job. */
+  /**
+   * Whether this request ran out of log reads before it had searched all unread records, so that one of them may
+   * still cancel a job.
+   */
   #mayMissCancels = false;
   #isClosed = false;
   /**

@@ -41,7 +41,10 @@ export interface SubscriptionHost {
 export class Subscription implements JobSubscription {
   readonly #host: SubscriptionHost;
   readonly #lifetime = new AbortController();
-  /** The pending acquire requests. A finished request's slot is cleared, so that its records can be collected. */
+  /**
+   * The subscription's pending acquire requests. A finished request's entry is cleared, so that its records can be
+   * garbage collected.
+   */
   readonly #dispatches: (Dispatch | undefined)[] = [];
   #ended: SubscriptionEnded | undefined;
   #hold: Hold | undefined;

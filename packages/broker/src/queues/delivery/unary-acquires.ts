@@ -1,4 +1,5 @@
-// Acquire as a single call: a grant of credit with a time limit. Other calls of its member can interrupt or repeat it.
+// Serves acquire requests that are single calls with a time limit. Other calls of the member can interrupt or
+// repeat one.
 
 import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
 import { acquireWaitMsMax } from "../limits.ts";

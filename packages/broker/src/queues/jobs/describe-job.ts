@@ -1,4 +1,4 @@
-// Serves `describeJob` on the group's coordinator: combines its ledger with what the leaders know.
+// Serves `describeJob` on the group's coordinator: combines its record of job outcomes with what the leaders know.
 
 import type { InspectedJob, JobDescription, JobInspection, JobLookup, JobPosition, JobSummary } from "@varve/api";
 import { type LedgerView, type QueueShard, unknownJob } from "@varve/coordinators";
@@ -127,8 +127,9 @@ async function findOwner(
 }
 
 /**
- * Has the leaders read to the ends of their logs, and finds the wanted job among the records that they could not read.
- * A lookup by id does not wait for a job behind an open transaction, since the caller may be inside that transaction.
+ * Makes the partitions' leaders read to the ends of their logs, and returns the position of the wanted job if it
+ * is among the records that the queue could not read. A lookup by id does not wait for a job behind an open
+ * transaction, since the caller may be inside that transaction.
  */
 async function findUnread(
   search: Search,

@@ -111,9 +111,10 @@ export class JobTracker {
   }
 
   /**
-   * Registers the ids of newly read jobs at the coordinator, and marks each such job either as a
-   * duplicate or as tracked, which means that the coordinator keeps its outcome. It usually returns
-   * synchronously if no job has an id.
+   * Registers the ids of newly read jobs at the coordinator, and marks each such job either as a duplicate or as
+   * tracked, which means that the coordinator keeps its outcome. It usually returns synchronously if no job has an
+   * id.
+   * @param runs the newly read records, in groups of consecutive, similar records.
    * @param jobs one job for each element of `runs`.
    * @returns undefined if the records must be read again later.
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
@@ -135,9 +136,9 @@ export class JobTracker {
   }
 
   /**
-   * Finds the jobs that newly read records cancel. Call after `claim` for the same read, and cancel the jobs before the
-   * next `claim`.
-   * @returns their offsets, or undefined if the records must be read again later.
+   * Asks the coordinator which jobs the newly read cancel records refer to. Call after `claim` has registered the
+   * job ids of the same log read, and cancel the jobs before the next `claim`.
+   * @returns the jobs' offsets, or undefined if the records must be read again later.
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
    */
   async findCancelled(cancels: readonly Cancel[]): Promise<Iterable<number> | undefined> {

@@ -75,7 +75,10 @@ export async function awaitStableJobs(context: QueueContext, led: LedPartition, 
   }
 }
 
-/** Describes a search for the records at exactly these offsets, for `awaitStableJobs`. */
+/**
+ * Returns the criteria that select the records at exactly these offsets, for a wait until the last stable offset
+ * has passed them (`awaitStableJobs`).
+ */
 export function recordsAt(offsets: readonly number[]): WantedRecords {
   return {
     subject: `offsets ${offsets}`,
@@ -85,7 +88,10 @@ export function recordsAt(offsets: readonly number[]): WantedRecords {
   };
 }
 
-/** Describes a search for all records below `end`, or else in the log, for `awaitStableJobs`. */
+/**
+ * Returns the criteria that select all records below `end`, or the whole log if it is undefined, for a wait until
+ * the last stable offset has passed them (`awaitStableJobs`).
+ */
 export function recordsBelow(end: number | undefined): WantedRecords {
   return {
     subject: `offsets below ${end}`,
@@ -124,7 +130,7 @@ async function awaitCommitMarker(
   });
 }
 
-/** Whether the last stable offset passes `offset` within `waitMsMax`. */
+/** Waits up to `waitMsMax` for the last stable offset to pass `offset`, and returns whether it did. */
 async function becomesStable(
   { broker }: QueueContext,
   { partition, leadership }: LedPartition,

@@ -1,5 +1,5 @@
-// The filters with which workers acquire from one queue partition. A filter keeps its view between
-// requests, so that it tests each record about once.
+// The filters with which workers acquire from one queue partition. A filter keeps its list of matching jobs
+// between requests, so that it tests each record about once.
 
 import { type JobQueue, ReadyView } from "@varve/coordinators";
 import { ClusterError, compileJobFilter, invariant } from "@varve/model";

@@ -37,8 +37,8 @@ export interface Hold {
 const goneMembersMax = 32;
 
 /**
- * The connection holds on this broker's queues. A hold keeps a member's locks from expiring. It lasts
- * from `add` until its subscription closes, a later one replaces it, its node is fenced, or one of its
+ * Tracks the subscriptions that keep their members' job locks from expiring (holds) in this broker's queues. A
+ * hold lasts from `add` until its subscription closes, a later one replaces it, its node is fenced, or one of its
  * queues is unloaded.
  */
 export class Holds {

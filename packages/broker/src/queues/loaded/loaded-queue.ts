@@ -301,7 +301,7 @@ export class LoadedQueue {
     return this.source.hasUnread && this.capacity.canRead && !this.tracker.isBlocked;
   }
 
-  /** Whether a record that the queue could read ahead to may cancel a job. */
+  /** Whether an unread record may cancel one of the queue's jobs, and the queue has the capacity to read that far. */
   get mayHaveUnreadCancels(): boolean {
     const { hasUnread, cancelEnd } = this.source.backlogScanner;
     const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;

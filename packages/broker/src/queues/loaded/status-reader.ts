@@ -32,7 +32,10 @@ export interface DescribedQueue {
   scan(options?: { readonly isAhead: boolean }): Reading;
 }
 
-/** The most log reads for one status, so that a long backlog does not hold back the response. */
+/**
+ * The most log reads made to build one queue partition's status, so that a long backlog does not delay the
+ * response.
+ */
 const stepsMax = 16;
 /**
  * How long a job must have been due before it is reported as having no handler. This outlasts a worker's

@@ -50,7 +50,10 @@ export class UncountedDelays {
     if (this.#credits.get(leadership)?.state === "counted") this.#credits.delete(leadership);
   }
 
-  /** The retriable error for a batch with delayed jobs that must wait until the partition's queues are counted. */
+  /**
+   * Returns a retriable error for a produced batch with delayed jobs, if the leader has accepted as many as it may
+   * before it knows whether the partition's queues are full.
+   */
   rejectionOf(partition: Partition, batch: Uint8Array): Failure | undefined {
     const led = partition.led(undefined);
     if (led.kind === "failed" || jobHeaderEndsOf(led.leadership).delaysEnd <= led.leadership.epochStart)
@@ -72,8 +75,9 @@ export class UncountedDelays {
   }
 
   /**
-   * Counts the batch's delayed jobs against what the leader may accept unchecked.
-   * @returns true if the batch has such a job, and that allowance was used up.
+   * Counts a produced batch's delayed jobs against the memory that the leader grants them before it knows whether
+   * the partition's queues are full.
+   * @returns true if the batch has a delayed job, and that allowance was used up.
    */
   #charge(credit: Credit, batch: Uint8Array): boolean {
     const { clock, compression, metadata } = this.#context.broker;

@@ -1,4 +1,4 @@
-// Derives each queue's deliveries per second from the totals of the monitor's last passes.
+// Derives each queue's deliveries per second from the totals of the queue monitor's last polls.
 
 import type { Backlog } from "@varve/api";
 
@@ -12,15 +12,15 @@ export interface DeliveryTotals {
 }
 
 /**
- * How many passes of the queue monitor, which polls the queues every few seconds, a delivery rate covers. Two last
- * as long as the interval of the charts' history, so a rate misses no burst.
+ * How many of the latest polls of the queues, which come every few seconds, a delivery rate covers. Two polls span
+ * the interval of the charts' history, so a rate misses no burst.
  */
 const passesMax = 2;
 
 export class DeliveryRates {
   /**
-   * The recent polling passes, oldest first: when each began, and the earlier totals of the groups that it polled.
-   * An idle group has no entry, so it costs nothing.
+   * The recent polls of all queues, oldest first: when each began, and the earlier delivery totals of the groups
+   * that it polled. An idle group has no entry, so it costs nothing.
    */
   readonly #passes: { readonly sinceMs: number; readonly before: ReadonlyMap<string, readonly DeliveryTotals[]> }[] =
     [];
@@ -32,9 +32,8 @@ export class DeliveryRates {
   }
 
   /**
-   * Records the end of a polling pass.
-   * @param before the earlier delivery totals of each group that the pass has polled, which are empty for a new
-   * group.
+   * Records that one periodic poll of all queues has ended.
+   * @param before the earlier delivery totals of each group that was polled, which are empty for a new group.
    */
   endPass(nowMs: number, before: ReadonlyMap<string, readonly DeliveryTotals[]>): void {
     if (this.#passes.push({ sinceMs: this.#lastPassMs, before }) > passesMax) this.#passes.shift();

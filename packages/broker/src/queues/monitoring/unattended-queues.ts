@@ -1,4 +1,4 @@
-// Finds, in the queue monitor's passes, the queues whose ready jobs wait because they have no worker.
+// Finds, as the queue monitor polls the queues, those whose ready jobs wait because they have no worker.
 
 import type { QueueConfig, QueueDescription, QueuePartitionStatus } from "@varve/api";
 import { commandAdvice, deletedQueueOwnerPrefix, temporaryQueueOwner } from "@varve/model";
@@ -9,8 +9,8 @@ import type { LocalFinding } from "../../health-sources.ts";
 /** The time without a worker after which a queue is reported. It outlasts a deploy, and a poller's pause. */
 const unattendedMsMin = 120_000;
 /**
- * Matches the usual names of dead-letter queues. The name must tell, since the setting that makes a queue one
- * belongs to another queue, on any broker.
+ * Matches the usual names of dead-letter queues, which are expected to have no worker. Only the name can tell,
+ * since the setting that points to a dead-letter queue belongs to another queue, on any broker.
  */
 const deadLetterName = /dl[qx](?![a-z])|dead[._-]?letter/i;
 /** Matches the names of the queues that keep messages for subscribers while those are offline. */
@@ -26,7 +26,7 @@ interface Backlog {
 
 export class UnattendedQueues {
   readonly #context: Pick<BrokerContext, "clock" | "metadata">;
-  /** The backlogs without workers that the last complete polling pass found, by topic and group. */
+  /** The backlogs without workers that the last complete poll of all queues found, by topic and group. */
   #current = new Map<string, Backlog>();
   #next = new Map<string, Backlog>();
 
@@ -34,7 +34,7 @@ export class UnattendedQueues {
     this.#context = context;
   }
 
-  /** Notes a queue that has jobs and no members. Call once for each such queue in a polling pass. */
+  /** Notes a queue that has jobs and no members. Call once for each such queue each time that the queues are polled. */
   observe(groupId: string, config: QueueConfig, partitions: QueueDescription["partitions"]): void {
     const { clock, metadata } = this.#context;
     const owner = config.get("share.owner") ?? "";

@@ -18,8 +18,8 @@ export class BackgroundReader {
   #retryAtMs = 0;
 
   /**
-   * Creates an idle reader.
-   * @param shouldRead returns whether to read on. It must be false if nothing can be read, or the reader would
+   * Creates a loop of background log reads, which stays idle until `start`.
+   * @param shouldRead returns whether to continue. It must be false if nothing can be read, or the loop would
    * spin.
    * @param step makes one read. It must reject once the queue is unloaded.
    */

@@ -17,9 +17,12 @@ import { scanHeaders } from "./header-scan.ts";
  * far as this scanner has found a reason to. The scanner stores nothing, and runs one read at a time.
  */
 export class BacklogScanner {
-  /** The offset after the last scanned record that has a priority above 0. */
+  /**
+   * The offset after the last record with a priority above 0 that the search of the queue's unread records has
+   * found.
+   */
   priorityEnd = 0;
-  /** The offset after the last scanned record that cancels a job. */
+  /** The offset after the last record that cancels a job, among the unread records searched so far. */
   cancelEnd = 0;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
@@ -27,8 +30,8 @@ export class BacklogScanner {
   readonly #tag: () => JobTag | undefined;
   #position = 0;
   /**
-   * The offset after the last scanned record that expires, and the earliest expiry found, in Unix
-   * milliseconds.
+   * The expiry times found among the queue's unread records: the offset after the last record that has one, and
+   * the earliest time, in Unix milliseconds.
    */
   #expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
   #reading: Promise<void> | undefined;
@@ -59,14 +62,14 @@ export class BacklogScanner {
     return isEnabled && Math.max(this.#position, readOffset) < end;
   }
 
-  /** The offset up to which the queue must read to find all scanned records that have expired; 0 if none has. */
+  /** The offset up to which the queue must read to reach all records that are known to have expired; 0 if none has. */
   expiredEnd(nowMs: number): number {
     return this.#expiries.firstMs <= nowMs ? this.#expiries.end : 0;
   }
 
   /**
-   * The earliest expiry among the records that were scanned but have not become jobs yet, in Unix
-   * milliseconds; Infinity if none.
+   * The earliest expiry time found among the records that have not become jobs yet, in Unix milliseconds; Infinity
+   * if none.
    */
   get firstExpiryMs(): number {
     return this.#expiries.end > this.#readOffset() ? this.#expiries.firstMs : Number.POSITIVE_INFINITY;

@@ -31,7 +31,7 @@ export class DelayCounter {
     return this.#delays.total;
   }
 
-  /** Whether so many records are uncounted that `step` should be called. */
+  /** Whether so many unread records have not been checked for delayed jobs that `step` should read more of them. */
   get isBehind(): boolean {
     const { highWatermark, epochStart } = this.#place.leadership;
     const { delaysEnd } = jobHeaderEndsOf(this.#place.leadership);
@@ -42,7 +42,7 @@ export class DelayCounter {
     return end - Math.max(this.#position, readOffset) >= queueLimits.uncountedRecordsMax;
   }
 
-  /** Whether the count includes the records below the offset `end`, or lacks only a few records. */
+  /** Whether the count of delayed jobs covers the records below the offset `end`, or lacks only a few records. */
   hasCounted(end: number): boolean {
     return this.#position >= end || !this.isBehind;
   }

@@ -11,7 +11,7 @@ import type { QueueContext, QueuePlace } from "../queue-context.ts";
 const readBytes = 1_048_576;
 
 /**
- * Is called for a record that has queue headers (`ruleHeaders`).
+ * A callback for each record with a header that queues act on, such as a delay or a priority (`ruleHeaders`).
  * @param record decodes the whole record. Neither it nor its result may be used after the call.
  */
 export type HeaderVisitor = (
@@ -22,7 +22,8 @@ export type HeaderVisitor = (
 ) => void;
 
 /**
- * Visits the records of one log read between the offsets `from` and `below`. It may also visit some before `from`.
+ * Makes one log read between the offsets `from` and `below`, and calls `visit` for each record with a header that
+ * queues act on, such as a delay. It may also visit some records before `from`.
  * @param tag the header value that the group's filter selects, if any. Such groups share their reads.
  * @returns the offset at which to continue.
  * @throws {ClusterError} if the object store is unavailable.

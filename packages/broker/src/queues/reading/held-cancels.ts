@@ -10,7 +10,10 @@ import { type CommittedRecords, readUnabortedRecords } from "../records/committe
 import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import type { RecordRun } from "../records/record-run.ts";
 
-/** The search for cancel records pauses once it has found this many, until the queue has read some of them. */
+/**
+ * The search above the last stable offset for records that cancel a job pauses once it has found this many, until
+ * the queue has read some of them.
+ */
 const cancelsMax = 10_000;
 const decoder = new TextDecoder("latin1");
 
@@ -33,7 +36,7 @@ export class HeldCancels {
   readonly #candidates = new Map<number, number[]>();
   /** The offset of the last committed cancel, by job id. */
   readonly #committed = new Map<string, number>();
-  /** The queue's read position when the cancels below it were last forgotten. */
+  /** The queue's read position when the job cancellations below it were last removed from memory. */
   #prunedAt = 0;
   #reading: Promise<void> | undefined;
 
@@ -43,23 +46,26 @@ export class HeldCancels {
     this.#readOffset = readOffset;
   }
 
-  /** Whether `step` may find another committed cancel. */
+  /** Whether another log read (`step`) may find a committed record above the last stable offset that cancels a job. */
   get hasUnread(): boolean {
     return this.#hasUnsearched || (this.#candidates.size > 0 && this.#endedProducers().length > 0);
   }
 
-  /** Whether any committed cancel record is known, so that `cancels` can be true for some job. */
+  /** Whether any committed record above the last stable offset is known to cancel a job. */
   get hasAny(): boolean {
     return this.#committed.size > 0;
   }
 
-  /** Whether a later, committed record cancels the job at `offset`, whose record is in `run`. */
+  /**
+   * Whether a committed record that the queue has not read yet cancels the job at `offset`. `run` describes the
+   * consecutive records that include the job's record.
+   */
   cancels(offset: number, run: RecordRun): boolean {
     const jobId = headerOf(run, queueHeaders.jobId);
     return jobId.length > 0 && offset < (this.#committed.get(decoder.decode(jobId)) ?? 0);
   }
 
-  /** Forgets the cancels that the queue has read, and so has applied itself. */
+  /** Forgets the job cancellations whose records the queue has read by now, and so has applied itself. */
   prune(): void {
     if (this.#committed.size === 0 || this.#prunedAt === this.#readOffset()) return;
     this.#prunedAt = this.#readOffset();
@@ -67,7 +73,8 @@ export class HeldCancels {
   }
 
   /**
-   * Makes one log read, or waits for the one in progress. Call only while `hasUnread`.
+   * Makes one log read in search of committed records that cancel a job, or waits for the read in progress. Call
+   * only while `hasUnread`.
    * @throws {ClusterError} if the log cannot be read.
    */
   step(): Promise<void> {

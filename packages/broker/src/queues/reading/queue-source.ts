@@ -76,7 +76,10 @@ export class QueueSource {
    */
   #hasLargeRecords = false;
   #compiled: Filter = { text: "" };
-  /** The jobs that the steps of `followLogStart` have dropped so far. The last step logs them in one line. */
+  /**
+   * How many jobs were dropped so far because the log start passed them. They are dropped in several steps, and
+   * the last step logs the total in one line.
+   */
   #unloggedLoss = 0;
 
   constructor(
@@ -140,7 +143,7 @@ export class QueueSource {
       .record();
   }
 
-  /** Whether the log has lost records that the queue has yet to drop, with `followLogStart`. */
+  /** Whether the log start has passed jobs that the queue has yet to drop with `followLogStart`. */
   get isBehindLogStart(): boolean {
     return this.#place.partition.history.logStart > this.#jobs.head.floor;
   }
@@ -315,7 +318,10 @@ export class QueueSource {
     if (this.#cache.get(offset) === undefined && this.#jobs.has(offset)) yield* this.#fetch(offset);
   }
 
-  /** Ends the jobs from `offset` on that a read from there has shown to have no records. */
+  /**
+   * Drops the jobs from `offset` on whose records a log read has shown to be gone, through compaction or
+   * corruption.
+   */
   #dropMissing(offset: number, { runs, nextOffset, corruption }: TaggedRecords): void {
     if (nextOffset <= offset || runs[0]?.offset === offset) return;
     const gone = this.#jobs.edits.drop(offset, runs[0]?.offset ?? nextOffset).dropped;

@@ -1,4 +1,4 @@
-// Reads one step's worth of a partition's committed records, and groups them into runs.
+// Reads a bounded amount of a partition's committed records, and groups consecutive, similar ones into runs.
 
 import { hashBytes, ruleHeaders } from "@varve/coordinators";
 import {
@@ -162,17 +162,14 @@ class RunScanner {
     bytes: number;
     chunks: readonly Uint8Array[];
   };
-  /**
-   * The memory use of the scanned records, in bytes, at which the scan stops in the middle of the
-   * current batch.
-   */
+  /** The memory use of the decoded records, in bytes, at which decoding stops in the middle of the current batch. */
   #bytesMax = 0;
   #records: EncodedRecords | undefined;
-  /** How many records have been scanned in the current buffer of uncompressed records. */
+  /** How many records have been decoded from the current buffer of uncompressed records. */
   #recordCount = 0;
   /**
-   * The group of consecutive, similar records that the next scanned record may join. Undefined if the
-   * previous record must stay alone, because it is unreadable or has a queue header such as a delay.
+   * The group of consecutive, similar records that the next decoded record may join. Undefined if the previous
+   * record must stay alone, because it is unreadable or has a queue header such as a delay.
    */
   #open: RecordRun | undefined;
   /** The ascending offsets of the records to decode, or undefined to decode all. */
@@ -230,8 +227,8 @@ class RunScanner {
   }
 
   /**
-   * Adds the records of a batch, or of the next decompressed piece of a large batch, to the result.
-   * @returns true if the batch is done, or the scan has reached its memory limit.
+   * Decodes the records of a batch, or of the next decompressed piece of a large batch, into the read's result.
+   * @returns true if the batch is done, or the decoded records have reached their memory limit.
    */
   #scanPiece(batch: StoredBatch, isFirst: boolean): boolean {
     const reader = this.#reader;
@@ -266,8 +263,8 @@ class RunScanner {
   }
 
   /**
-   * Adds the reader's current record to the result.
-   * @returns whether the scan has reached its memory limit.
+   * Adds the record that was just decoded to the read's result.
+   * @returns whether the decoded records have reached their memory limit.
    */
   #addCurrent(batch: StoredBatch): boolean {
     const reader = this.#reader;
@@ -306,7 +303,7 @@ class RunScanner {
 
   /**
    * Adds a placeholder for a record that cannot be decoded, so that its job is dead-lettered.
-   * @returns whether the scan has reached its memory limit.
+   * @returns whether the decoded records have reached their memory limit.
    */
   #addUnreadable(batch: StoredBatch, offset: number, problem: string): boolean {
     const records = { batch, bytes: emptyRecord, bounds: [0, emptyRecord.length] };

@@ -23,8 +23,9 @@ const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
 const endsByLeadership = new WeakMap<Leadership, JobHeaderEnds>();
 
 /**
- * Starts noting which appended batches may have job headers. Call before the leadership's first append. Any record
- * of an earlier epoch is presumed to have the headers.
+ * Starts noting which batches appended by this leader may have a job's priority, expiry, delay or cancellation in
+ * their headers, so that queues search only those parts of the log. Call before the leader's first append. Any
+ * record of an earlier epoch is presumed to have such headers.
  */
 export function watchJobHeaders(leadership: Leadership): void {
   const watcher = new HeaderWatcher(leadership.epochStart);

@@ -22,9 +22,9 @@ export interface Choice {
 }
 
 /**
- * Chooses which records of a log read to cache, for jobs that do not run in log order. A backlog with mixed
- * priorities is read once for each priority, unless a pass keeps the records of the next ones. So every read keeps
- * its highest priorities, in the proportion that the cache can hold of the whole backlog.
+ * Chooses which records of a log read to cache, for jobs that do not run in log order. Without caching, a backlog
+ * with mixed priorities would be read once for each priority. So every read caches the records of its highest
+ * priorities, in the proportion that the cache can hold of the whole backlog.
  */
 export class RecordSelection {
   readonly #jobs: JobQueue;

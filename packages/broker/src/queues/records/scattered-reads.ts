@@ -26,7 +26,7 @@ export class ScatteredReads {
   readonly #reads = new Map<number, Promise<void>>();
 
   /**
-   * Creates the reader for one queue partition.
+   * Creates the reader of one queue partition's jobs that lie far apart in the log.
    * @param readBatch reads the batch with a job's record, and caches that record.
    */
   constructor(jobs: JobQueue, cache: RecordCache, readBatch: (offset: number) => Task<void>) {
@@ -41,7 +41,8 @@ export class ScatteredReads {
   }
 
   /**
-   * Reads a job's record into the cache. If that must wait for the disk, also starts on the next jobs.
+   * Reads a job's record into the cache. If that must wait for the disk, also starts reading the records of the
+   * next jobs to be delivered.
    * @param localStart the offset below which records are in the object store, and are not read ahead.
    */
   fetch(offset: number, localStart: number): Promise<void> | undefined {

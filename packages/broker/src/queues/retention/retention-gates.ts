@@ -193,9 +193,9 @@ export class RetentionGates {
   }
 
   /**
-   * The offset, at most `wanted`, up to which a size limit that a user has set may delete records. Absent MQTT
-   * sessions hold even that limit back, since with enough memory their records would have been read in time. A
-   * follower applies such a limit by itself, so it respects the holds too.
+   * The offset, at most `wanted`, up to which a size limit that a user has set may delete records. Even that limit
+   * spares the records that offline MQTT sessions still need, since with enough memory they would have been read
+   * in time. A follower applies such a limit by itself, so it spares them too.
    */
   async #floor(partition: Partition, wanted: Offset): Promise<Offset> {
     const limit = await this.#sessionLimit(partition, wanted);
@@ -204,7 +204,7 @@ export class RetentionGates {
   }
 
   /**
-   * The first offset that absent MQTT sessions keep from retention, if it is below `wanted`. Under
+   * The first offset that offline MQTT sessions keep from retention, if it is below `wanted`. Under
    * `retention.strict`, they hold back only the default size limit, as queues do.
    */
   async #sessionLimit(partition: Partition, wanted: Offset): Promise<SessionLimit | undefined> {

@@ -1,5 +1,5 @@
-// Keeps retention from deleting records that an absent MQTT session has not been read for, because its node
-// has no memory for a reader. The MQTT nodes store their holds in the catalog.
+// Keeps retention from deleting records that an offline MQTT session needs, but that its node has not read for
+// lack of memory. The MQTT nodes store these offsets (holds) in the catalog.
 
 import { type CatalogApi, listSessionHolds, type SessionHold } from "@varve/api";
 import { topicByName } from "@varve/metadata";
@@ -19,28 +19,31 @@ import { attempt } from "../../calls/attempt.ts";
 import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health-sources.ts";
 
-/** The name of MQTT's own topic. Every subscription reads it, so no session awaits a record while it does not exist. */
+/**
+ * The name of the MQTT gateway's own topic. Every subscription reads it, so no MQTT session needs any record while
+ * this topic does not exist.
+ */
 const mqttTopicName = "mqtt";
 /**
- * How long the offsets that absent MQTT sessions keep from retention are cached. One catalog read serves all
- * partitions for this long.
+ * How long the offsets that offline MQTT sessions keep from retention are cached. One read of the internal
+ * key-value store serves all partitions for this long.
  */
 const freshMs = 1_000;
 /**
- * The timeout for reading which offsets absent MQTT sessions keep from retention. Every topic's retention waits
- * for the read, so an outage of the catalog must delay it only briefly.
+ * The timeout for reading which offsets offline MQTT sessions keep from retention. Every topic's retention waits
+ * for the read, so an outage of the internal key-value store must delay it only briefly.
  */
 const readTimeoutMs = 2_000;
 const retryAfterMs = 10_000;
 
-/** The first offset that a partition must keep for absent MQTT sessions. */
+/** The first offset that a partition must keep for offline MQTT sessions. */
 export interface SessionLimit {
   readonly offset: Offset;
-  /** The node whose MQTT sessions need the records. Undefined if the holds cannot be read from the catalog. */
+  /** The node whose MQTT sessions need the records. Undefined if the offsets that sessions need cannot be read. */
   readonly nodeId: NodeId | undefined;
 }
 
-/** Names a node's absent MQTT sessions in a message, after the words "keeps records for". */
+/** Returns the phrase by which a warning names a node's offline MQTT sessions, after the words "keeps records for". */
 export function waitingSessionsText(nodeId: NodeId): string {
   return `absent MQTT sessions that node ${nodeId} has yet to read for`;
 }
@@ -54,13 +57,16 @@ export class SessionHolds {
   readonly #broker: BrokerContext;
   readonly #catalog: CatalogApi;
   readonly #signal: AbortSignal;
-  /** The offsets that absent MQTT sessions keep from retention, as of the last catalog read that succeeded. */
+  /** The offsets that offline MQTT sessions keep from retention, as of the last successful read of them. */
   #holds: readonly SessionHold[] = [];
   /** The error of the last attempt to read from the catalog which offsets MQTT sessions need, if it failed. */
   #failure: Failure | undefined;
   #reading: Promise<void> | undefined;
   #nextReadAtMs = Number.NEGATIVE_INFINITY;
-  /** The partitions whose last retention check was held back, each with the log start that it wanted. */
+  /**
+   * The partitions whose retention was held back by MQTT sessions at its last check, each with the log start that
+   * retention wanted.
+   */
   readonly #overdue = new Map<Partition, Offset>();
 
   constructor(broker: BrokerContext, catalog: CatalogApi, signal: AbortSignal) {
@@ -75,7 +81,7 @@ export class SessionHolds {
     return hasTopics && image.featureLevel >= featureLevels.sessionHolds;
   }
 
-  /** The lowest offset that an absent MQTT session needs in the partition, if it is below `wanted`. Never rejects. */
+  /** The lowest offset that an offline MQTT session needs in the partition, if it is below `wanted`. Never rejects. */
   async limitOf(partition: Partition, wanted: Offset): Promise<SessionLimit | undefined> {
     if (!this.mayExist || wanted <= partition.history.logStart) return undefined;
     if (this.#broker.clock.monotonicMs() >= this.#nextReadAtMs) {

@@ -1,5 +1,5 @@
-// Passes a reservation from one load of a queue partition to the next. The next load locks the jobs
-// that may have been delivered, and the previous one frees those that were not.
+// Passes a reservation (the offsets that may have been delivered without stored locks) from one load of a queue
+// partition to the next. The next load locks those jobs, and the previous one frees those that it did not deliver.
 
 import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
 import { failureOf, featureLevels, type Offset } from "@varve/model";
@@ -13,8 +13,8 @@ import type { Reservation } from "./reservation.ts";
 import type { StateWriter } from "./state-writer.ts";
 
 /**
- * How long an unloaded queue waits for its last state write before it reports to the next leader anyway. The
- * coordinator may be unreachable, and that leader should not wait for it.
+ * How long an unloaded queue waits for its last state write before it tells the next leader anyway which jobs it
+ * never delivered. The coordinator may be unreachable, and that leader should not wait for it.
  */
 const lastWriteMsMax = 1_000;
 
