@@ -33,17 +33,20 @@ export function connectionLimits(config: ServerConfig, { disk }: Pick<ServerPort
 
 /** How the process's descriptors are divided between sockets and the log. */
 export interface DescriptorBudget {
-  /** The file descriptors that the log leaves to connections before it takes its share. */
+  /** The file descriptors reserved for connections. The log gets a share of the rest. */
   readonly promised: number;
   /** The most sockets of all client listeners together: gRPC, Kafka, HTTP and the protocol gateways. */
   readonly clientSocketsMax: number;
-  /** The most sockets of the cluster listener that carry no stream. */
+  /** The most sockets of the cluster listener (used by other nodes) that may be open without a call in progress. */
   readonly idlePeerSocketsMax: number;
 }
 
 /** The descriptors that the log leaves to the runtime, the journal and the metadata store. */
 const runtimeDescriptors = 64;
-/** Even under a tiny limit, this many clients fit beside full gateways, and this many peers may be idle. */
+/**
+ * The sockets allowed even under a tiny file descriptor limit: this many client sockets beyond the reserved ones,
+ * and this many idle sockets of other nodes.
+ */
 const socketsMin = 16;
 
 export function descriptorBudget(config: ServerConfig, ports: Pick<ServerPorts, "disk">): DescriptorBudget {

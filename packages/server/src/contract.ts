@@ -20,7 +20,7 @@ export interface ServerHooks extends ProbeHooks {
   readonly version?: string | undefined;
   /** Changes the minimum level of log lines. */
   readonly setLogLevel?: (level: ServerConfig["log.level"]) => void;
-  /** The longest recent event loop stall. */
+  /** Returns the duration of the longest recent stall of the event loop. */
   readonly loopDelayMs?: () => number;
   readonly processUsage?: BrokerOptions["processUsage"];
   readonly memoryCapacity?: BrokerOptions["memoryCapacity"];

@@ -22,7 +22,7 @@ export interface Observed {
   readonly isAwaitingAcls?: () => boolean;
   /** Renders the response to a metrics scrape. */
   exposeMetrics(): Promise<{ readonly contentType: string; readonly text: string }>;
-  /** Runs the checks of the liveness probe, `/livez`. Without this method, responding is enough. */
+  /** Runs the checks of the liveness probe, `/livez`. Without this method, the probe passes whenever it responds. */
   liveness?(): Promise<readonly ReadinessCheck[]>;
   readiness(): readonly ReadinessCheck[] | Promise<readonly ReadinessCheck[]>;
   /** Runs the checks of `/stopz`, which all pass while the node is safe to stop. */

@@ -9,8 +9,8 @@ import type { ExchangeApiFor, SchemaApiFor } from "@varve/security";
 import type { ProtocolModules } from "./protocol-modules.ts";
 
 /**
- * Registers the gateways' background services with the catalog, whose shards any broker may lead. Call it before
- * the broker starts.
+ * Registers the protocol gateways' background services with the catalog, the cluster's replicated key-value store.
+ * Any broker may lead a catalog shard and so run them. Call it before the broker starts.
  */
 export function hostProtocolServices(
   catalog: Pick<Catalog, "host">,

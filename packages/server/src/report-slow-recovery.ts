@@ -5,7 +5,7 @@ import type { Ports, Timer } from "@varve/runtime";
 
 const reportIntervalMs = 10_000;
 
-/** Settles as `opening` does, and logs a warning at intervals until then. */
+/** Waits for the log store to open, and logs a warning at intervals until then. Settles as `opening` does. */
 export async function reportSlowRecovery<Value>(
   { clock, logger }: Pick<Ports, "clock" | "logger">,
   opening: Promise<Value>,

@@ -20,7 +20,10 @@ export interface Siblings {
   readonly brokerCount: number;
   /** Returns networks whose gateway listeners share their ports with the other brokers. */
   sharePorts(networks: Networks): Networks;
-  /** Serves HTTP in place of `serve`, such that the node's first broker serves the probes and metrics of all. */
+  /**
+   * Replaces `serve` on a node with several brokers, so that the first broker serves the HTTP probes and metrics
+   * of all.
+   */
   serveHttp(
     address: string,
     observed: Observed,

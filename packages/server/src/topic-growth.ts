@@ -7,8 +7,8 @@ import { ClusterError, type ServerConfig } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 
 /**
- * The catalog table of topics that a gateway created with too few replicas. It has an empty entry per topic name,
- * written before the topic is created.
+ * The table of topics that a gateway created with too few replicas, kept in the catalog (the cluster's replicated
+ * key-value store). Each topic has an empty entry under its name, written before the topic is created.
  */
 export const growingTopicsTable: CatalogTable = {
   name: "growing-topics",
@@ -19,8 +19,8 @@ export const growingTopicsTable: CatalogTable = {
 
 const pollMs = 1_000;
 /**
- * How long a topic that awaits more replicas may be missing before its catalog entry is dropped: its creation
- * failed, or it was deleted.
+ * How long a topic listed in `growingTopicsTable` may be missing before its entry is dropped: its creation failed,
+ * or it was deleted.
  */
 const creationMs = 60_000;
 
@@ -39,7 +39,7 @@ class TopicGrowth implements CatalogService {
   readonly #broker: GrowingBroker;
   readonly #clock: Clock;
   readonly #table: HostedTable;
-  /** The version of each catalog entry whose topic is being watched, by topic name. */
+  /** The version of each entry of `growingTopicsTable` whose topic is being watched, by topic name. */
   readonly #watched = new Map<string, number>();
 
   constructor(config: ServerConfig, broker: GrowingBroker, clock: Clock, table: HostedTable) {

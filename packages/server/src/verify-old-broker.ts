@@ -12,8 +12,8 @@ export interface LocalClientSource {
 }
 
 /**
- * Verifies part of a replica on a 0.3.0 broker, which lacks `VerifyLog`, through the call of `varve partition
- * verify`.
+ * Verifies part of a replica on a broker of version 0.3.0, which lacks the `VerifyLog` call. Uses the call behind
+ * `varve partition verify` instead.
  * @throws {ClusterError} CORRUPT_MESSAGE at a corrupt range.
  */
 export async function verifyOldBroker(

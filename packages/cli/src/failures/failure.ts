@@ -105,7 +105,7 @@ export function adviseOnDenials(codes: readonly ErrorCode[], say: (line: string)
   for (const code of new Set(codes)) if (exitOf(code) === "denied") say(`varve: ${errorTable[code].about}`);
 }
 
-/** The exit code of a command in which some of `total` items failed. Also advises on denials. */
+/** Picks the exit code of a command in which some of `total` items failed. Also prints advice if access was denied. */
 export function exitOfItems(
   failures: readonly { readonly code: ErrorCode }[],
   total: number,

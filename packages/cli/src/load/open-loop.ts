@@ -16,13 +16,13 @@ export class OpenLoop {
     this.#intervalMs = 1_000 / perSecond;
   }
 
-  /** When the next operation is due. */
+  /** When the next operation of the fixed-rate schedule is due. */
   get nextMs(): number {
     return this.#startMs + this.#taken * this.#intervalMs;
   }
 
   /**
-   * Claims the next operation.
+   * Takes the next operation off the fixed-rate schedule, if it is due.
    * @returns its scheduled time, or undefined if it is not due yet.
    */
   take(nowMs: number): number | undefined {

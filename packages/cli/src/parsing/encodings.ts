@@ -16,7 +16,7 @@ const foreignFormats: readonly (readonly [RegExp, string])[] = [
   [/^(00)?((?!00)..00){3}/, "probably UTF-16 without a byte order mark; convert it to UTF-8"],
 ];
 
-/** What a file is and what to do about it, if it cannot be read as text. */
+/** Recognizes a file that cannot be read as text by its first bytes, and says what it is and what to do about it. */
 export function foreignFormatOf(head: Buffer): string | undefined {
   const hex = head.toString("hex", 0, 262);
   return foreignFormats.find(([magic]) => magic.test(hex))?.[1];

@@ -26,7 +26,10 @@ export function jsonField(bytes: Uint8Array | null): string | { readonly b64: st
   return isUtf8(buffer) ? buffer.toString("utf8") : { b64: buffer.toString("base64") };
 }
 
-/** A separator as written on a command line: `\t`, `\n` and `\\` mean one character each. @throws {UsageError} */
+/**
+ * Converts the text of `--key-separator` to bytes. `\t`, `\n` and `\\` mean one character each.
+ * @throws {UsageError} if it is empty.
+ */
 export function separatorBytes(text: string): Buffer {
   if (text === "") throw new UsageError(["--key-separator is empty; it is the text between key and value, as in \\t"]);
   const characters: Readonly<Record<string, string>> = { "\\t": "\t", "\\n": "\n", "\\\\": "\\" };

@@ -68,7 +68,7 @@ export class Output {
     this.print(JSON.stringify(value));
   }
 
-  /** Whether `ready` must be awaited before more is written. */
+  /** Whether the output stream's buffer is full, so that `ready` must be awaited before more is written. */
   get isFull(): boolean {
     return this.#mustWait;
   }

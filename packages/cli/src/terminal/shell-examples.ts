@@ -2,12 +2,15 @@
 
 import { usualShell } from "@varve/runtime/node";
 
-/** A command that prints some lines, to pipe into another. */
+/** An example shell command that prints some lines, for hints that pipe input into `varve`. */
 export function sampleLinesCommand(): string {
   return usualShell() === "windows" ? "echo hello" : "seq 1000";
 }
 
-/** The indented lines that show a command with a remark. In cmd and in macOS's zsh, a typed `#` begins no comment. */
+/**
+ * Formats an example command with a remark, as indented lines. Only bash gets the remark as a comment: in cmd and
+ * in macOS's zsh, a typed `#` begins none.
+ */
 export function remarkedCommand(indent: string, command: string, remark: string): string {
   return usualShell() === "bash" ? `${indent}${command}    # ${remark}` : `${indent}${command}\n${indent}  (${remark})`;
 }

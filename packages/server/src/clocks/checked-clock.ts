@@ -5,15 +5,15 @@ import type { Clock, Timer } from "@varve/runtime";
 import { toleranceMs } from "./majority.ts";
 
 /**
- * A wall time within this long after the last checked one is taken to be no clock jump, so most reads skip the
- * monotonic clock.
+ * How far the wall time may advance after the last check for a clock jump before it is checked again. Most reads
+ * of the time thus skip the monotonic clock.
  */
 const uncheckedMsMax = 100;
 
 export interface ClockListener {
   /**
-   * Called when the machine's wall clock is found to have jumped. It runs inside that read of the clock, which
-   * returns the time as this call leaves it.
+   * Called when the machine's wall clock is found to have jumped. The call runs inside the clock read that found
+   * the jump, so that read already returns any correction made here.
    */
   onLeap(): void;
   /** The latest wall time that deletions by age may assume; infinite unless the clock is in doubt. */

@@ -47,8 +47,8 @@ export interface ClockStatus {
   readonly offsetsMs: ReadonlyMap<NodeId, number>;
   readonly voteCount: number;
   /**
-   * The sum of the clock jumps that the node has accepted without a majority's confirmation, and how much longer
-   * it doubts them.
+   * The sum of the clock jumps that the node has accepted without confirmation by a majority of nodes, and how
+   * much longer deletions by age go by the time without those jumps, if that is earlier.
    */
   readonly leap: { readonly byMs: number; readonly leftMs: number } | undefined;
 }
@@ -70,8 +70,8 @@ export class ClockWatch {
   /** Whether a majority of the voting nodes has ever responded. */
   #hasCompared = false;
   /**
-   * Whether a majority has found the machine's clock wrong. False if the correction only hides a jump that is not
-   * judged yet.
+   * Whether a majority of nodes has found the machine's clock wrong. False if the node corrects its clock only to
+   * hide a jump that no majority has judged yet.
    */
   #isWrong = false;
   #leapAtMs = 0;
@@ -248,8 +248,8 @@ export class ClockWatch {
   }
 
   /**
-   * Accepts an unconfirmed jump, and goes on with the machine's time. A laptop that wakes looks just like a wrong
-   * clock.
+   * Accepts a clock jump that no majority of nodes has confirmed, and goes on with the machine's time. A laptop
+   * that wakes looks just like a wrong clock.
    */
   #followLeap(): void {
     const { clock } = this;

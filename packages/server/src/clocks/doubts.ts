@@ -31,8 +31,9 @@ export class Doubts {
   }
 
   /**
-   * Records the earliest clock of a peer that disagrees, as its wall time minus this node's monotonic time;
-   * undefined if none does. A repeat does not extend the doubt.
+   * Records the earliest clock among the peers that disagree with this node, as its wall time minus this node's
+   * monotonic time; undefined if all agree. A repeated call does not extend how long that clock counts as possibly
+   * true.
    */
   notePeers(originMs: number | undefined, nowMs: number): void {
     this.#peers = originMs === undefined ? undefined : { originMs, untilMs: this.#peers?.untilMs ?? nowMs + doubtMs };

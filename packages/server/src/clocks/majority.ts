@@ -12,8 +12,8 @@ import type { Voter } from "../config/voters.ts";
  */
 export const toleranceMs = 5_000;
 /**
- * The number of nodes whose clocks vote, up to which brokers are added to the controllers. It keeps a node's cost
- * from growing with the cluster.
+ * How many nodes vote on the true time: brokers are added to the controllers until there are this many. The limit
+ * keeps a node's cost from growing with the cluster.
  */
 const referenceCount = 5;
 

@@ -43,10 +43,10 @@ const zoneOf = memoized(
 const localTicksOf = memoized(10_000, parseExpression);
 
 /**
- * Parses a cron expression into a function that finds its next tick in a time zone. When clocks go forward, the
- * ticks that are skipped become one tick at that moment. When they go back, a repeated time ticks only the first
- * time. An expression that matches every hour ignores both rules, and so keeps its pace.
- * @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression without ticks.
+ * Parses a cron expression into a function that finds its next tick (the next time it fires) in a time zone. When
+ * clocks go forward, the ticks that are skipped become one tick at that moment. When they go back, a repeated time
+ * ticks only the first time. An expression that matches every hour ignores both rules, and so keeps its pace.
+ * @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression that never fires.
  */
 export function parseCron(expression: string, timeZone: string): NextTick {
   const { firstFrom, isHourly } = localTicksOf(expression);
@@ -143,7 +143,7 @@ class Days {
   }
 }
 
-/** Caches the last `sizeMax` results of a function. Arguments with the same `keyOf` share one. */
+/** Caches the last `sizeMax` results of a function. Arguments with the same `keyOf` share a result. */
 function memoized<Value, Key = string>(
   sizeMax: number,
   compute: (argument: Key) => Value,

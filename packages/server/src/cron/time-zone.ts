@@ -21,7 +21,10 @@ export interface ZoneOffset {
 /** Looks up a time zone's UTC offsets. It assumes that their changes are at least three days apart. */
 export class TimeZone {
   readonly #format: Intl.DateTimeFormat | undefined;
-  /** By day since the epoch: the offset at the end of the next day, and the change since the previous one. */
+  /**
+   * Caches, by day since the epoch, the UTC offset at the end of the next day and any change of offset since the
+   * start of the previous day.
+   */
   readonly #days = new Map<number, ZoneOffset>();
 
   /**

@@ -68,8 +68,8 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
 }
 
 /**
- * Caps the server's connections by closing the oldest.
- * @returns the live set of open connections.
+ * Limits the number of an HTTP server's connections by closing the oldest.
+ * @returns the set of open connections, which is kept up to date.
  */
 function limitConnections(server: Server): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();

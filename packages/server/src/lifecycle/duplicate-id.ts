@@ -49,10 +49,10 @@ export class DuplicateSearch {
   }
 
   /**
-   * Searches for another process with this node's id until `close`, but waits only for this node's address in the
-   * voter list. Call it before contacting the quorum, which itself rejects a duplicate that comes from any other
-   * address.
-   * @throws {ConfigError} if that address responds in time.
+   * Starts searching for another process with this node's id, which goes on until `close`. Waits only for the
+   * probe of this node's address in the voter list. Call it before contacting the controller quorum, which itself
+   * rejects a duplicate from any other address.
+   * @throws {ConfigError} if a duplicate responds at that address in time.
    */
   async start(): Promise<void> {
     const timeout = Promise.withResolvers<void>();
@@ -78,8 +78,9 @@ export class DuplicateSearch {
   }
 
   /**
-   * Probes the addresses at which a process with this node's id could run. `configured` resolves after the one in
-   * the voter list; `all` once those that one controller knows are probed too, or none knows any.
+   * Probes the addresses at which another process with this node's id could run. `configured` resolves once the
+   * address in the voter list is probed. `all` resolves once the addresses known to one controller are probed too,
+   * or no controller knows any.
    */
   #search(): Record<"configured" | "all", Promise<void>> {
     const { clock, identity, voters } = this.#options;

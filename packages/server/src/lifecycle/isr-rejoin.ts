@@ -13,7 +13,7 @@ const pollIntervalMs = 200;
  */
 const stallMs = 5_000;
 const leaderTimeoutMs = 2_000;
-/** The most partitions whose leaders are asked about their logs after one stall. */
+/** The most partitions whose leaders are asked whether their logs are intact, each time rejoining ISRs stalls. */
 const examinedMax = 1_000;
 
 export interface IsrRejoinOptions extends Pick<Ports, "clock" | "logger"> {
@@ -31,9 +31,12 @@ interface Behind {
 
 export class IsrRejoin {
   readonly #options: IsrRejoinOptions;
-  /** Keys of the partitions whose leader has no intact log. */
+  /** The keys of the partitions that this broker cannot replicate, because their leader has no intact log. */
   readonly #uncopyable = new Set<string>();
-  /** The cached result of the last scan for ISRs to rejoin. It stays for good, so it holds its topics only weakly. */
+  /**
+   * The cached result of the last scan for ISRs that this broker must rejoin. The cache is never cleared, so it
+   * refers to the scanned topic metadata only weakly.
+   */
   #scan: { readonly topics: WeakSet<MetadataImage["topics"]>; readonly behind: Behind } | undefined;
 
   constructor(options: IsrRejoinOptions) {
@@ -99,8 +102,8 @@ export class IsrRejoin {
   }
 
   /**
-   * Stops waiting for partitions whose leader has no intact log. An unreachable leader excuses nothing: the fault
-   * may be this node's, and must halt a rollout.
+   * Stops waiting to rejoin the ISRs of partitions whose leader has no intact log. The wait goes on if the leader
+   * is unreachable: the fault may be this node's, and must halt a rolling restart.
    */
   async #excuseUncopyable({ first }: Behind): Promise<void> {
     const { calls, image, logger } = this.#options;

@@ -114,7 +114,7 @@ export class StopGuard {
      * along may be gone.
      */
     const seen = new Set<NodeId>();
-    /** For each peer, until when it counts as staying up if it falls silent. */
+    /** For each peer, the time until which it is assumed to stay up even if it stops responding. */
     const staysUntilMs = new Map<NodeId, number>();
     let reportedMs: number | undefined;
     let obstacle: string | undefined;

@@ -8,21 +8,21 @@ import type { NodeId } from "@varve/model";
 export interface OtherNodes {
   /** Nodes that keep serving after this one stops. */
   readonly available: ReadonlySet<NodeId>;
-  /** The available nodes, plus those that are starting or may restart soon. */
+  /** The nodes expected to be available soon: those that are now, plus those that are starting or may restart. */
   readonly expected: ReadonlySet<NodeId>;
 }
 
 export interface ReplicaRisk {
   /** The number of local partitions that would have too few in-sync replicas if this node stopped. */
   readonly count: number;
-  /** The brokers that those endangered partitions lack in their ISRs, or that are unavailable. */
+  /** For the partitions that this node's stop would endanger, the brokers that are out of the ISR or unavailable. */
   readonly missing: readonly NodeId[];
   /**
-   * The number of endangered partitions for which waiting helps: this node is in their ISR, and the nodes expected
-   * back would make them safe.
+   * The number of partitions that this node's stop would endanger and for which waiting helps: this node is in
+   * their ISR, and the nodes expected back would give them enough in-sync replicas.
    */
   readonly curableCount: number;
-  /** The first endangered partition for which waiting helps, as `<topic>-<partition>`. */
+  /** The first of the partitions counted by `curableCount`, as `<topic>-<partition>`. */
   readonly firstCurable: string | undefined;
   /** The number of local partitions that fall below min ISR whenever any replica stops. */
   readonly withoutSpareCount: number;

@@ -9,8 +9,8 @@ import { dialFailure, type Ports, sleep, type TcpNetwork } from "@varve/runtime"
 
 const intervalMs = 3_000;
 /**
- * How many failed dials in a row get another broker's address reported. By the second, a broker that has died or
- * is cut off has been fenced or demoted.
+ * After this many failed dials in a row, another broker's address is reported as unreachable. By the second dial,
+ * a broker that has died or is cut off has been fenced or demoted.
  */
 const failuresMin = 2;
 
@@ -22,7 +22,7 @@ export class AddressMonitor {
   readonly #ports: MonitorPorts;
   readonly #broker: WatchingBroker;
   readonly #closing = new AbortController();
-  /** The watched broker's addresses that have been reachable, with their failures since. */
+  /** The addresses of the next broker by id that have been reachable before, with their failed dials since. */
   readonly #known = new Map<string, { readonly failures: number; readonly message?: string }>();
 
   constructor(nodeId: NodeId, ports: MonitorPorts, broker: WatchingBroker) {
@@ -55,8 +55,8 @@ export class AddressMonitor {
   }
 
   /**
-   * Whether a known fault of this broker or the watched one explains a failed dial. Other health findings name
-   * those faults.
+   * Whether a known fault of this broker or of the dialed one, `watched`, explains a failed dial. Other health
+   * findings name those faults.
    */
   #isExplained(watched: BrokerImage): boolean {
     const { image, view } = this.#broker;
@@ -91,8 +91,8 @@ export class AddressMonitor {
   }
 
   /**
-   * Reports the watched broker's addresses that have become unreachable. These are only warnings: a new firewall
-   * rule between brokers need not affect any client.
+   * Reports the addresses of the next broker by id that have become unreachable. The findings are only warnings: a
+   * new firewall rule between brokers need not affect any client.
    */
   #findings(): readonly HealthFinding[] {
     const watched = this.#watched;

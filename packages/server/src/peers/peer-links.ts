@@ -26,11 +26,11 @@ const localCallMsMax = 30_000;
  */
 const directRequestBytesMax = 16_384;
 /**
- * The service that announces a large request to the callee. Its own request is a ticket: a unique word, a space
- * and the name of the real service.
+ * The service that tells the called node to fetch a large request from the caller. The announcement is a ticket: a
+ * unique word, a space and the name of the real service.
  */
 const indirectService = "links.indirect";
-/** The service by which the callee fetches a large request, giving its ticket. */
+/** The service by which the called node fetches a large request, giving the ticket that announced it. */
 const fetchService = "links.fetch";
 
 export class PeerLinks implements NodeLinks, LinkPeerApi {
@@ -39,7 +39,7 @@ export class PeerLinks implements NodeLinks, LinkPeerApi {
   readonly #broker: ConnectionSources["broker"];
   readonly #connections: NodeConnections;
   readonly #handlers = new Map<string, LinkHandler>();
-  /** The large requests of pending calls, which their callees will fetch, by ticket. */
+  /** The large requests of pending calls, kept until the called nodes fetch them, by the ticket that announced each. */
   readonly #offered = new Map<string, Uint8Array>();
   #tickets = 0;
 

@@ -11,7 +11,7 @@ export const relayMethod = "/varve.v1.Relay/Open";
 
 export interface RelayHeader {
   readonly clusterId: string;
-  /** The broker that the sender expects at this address. */
+  /** The id of the broker that the relaying gateway expects to reach at the address it dialed. */
   readonly nodeId: NodeId;
   readonly method: string;
   readonly principal: Principal;

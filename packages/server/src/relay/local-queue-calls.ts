@@ -49,7 +49,7 @@ export function countedSubscription(subscription: JobSubscription, metrics: Tran
   };
 }
 
-/** Adds an acquire response's bytes to the metrics, and spares the gateway a second pass over them. */
+/** Adds an acquire response's bytes to the metrics, and marks them as verified so that the gateway skips that pass. */
 function received(response: Acquired, { sentBytes }: TransportMetrics): Acquired {
   return response.then((outcomes) =>
     outcomes.map((outcome) => {

@@ -12,7 +12,7 @@ export class SpreadConnection implements MessageConnection {
   readonly address: string;
   readonly #dial: () => MessageConnection;
   readonly #streamsMax: number;
-  /** The underlying connections. The first stays open while it is idle. */
+  /** The underlying connections over which the streams are spread. The first stays open even while it is idle. */
   readonly #carriers: Carrier[];
   /** The bytes received on the underlying connections that have since closed. */
   #receivedBytes = 0;

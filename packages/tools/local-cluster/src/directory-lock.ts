@@ -67,9 +67,9 @@ export async function lockWhenFree(directory: string, waitMs: number): Promise<D
 }
 
 /**
- * Resolves when no process uses any node's directory. The caller must hold the cluster's lock, so
- * that any node still running is an orphan.
- * @throws {LocalClusterError} if one cannot be stopped.
+ * Stops the node processes left over from an earlier run of a local cluster, and resolves when no process uses any
+ * node's directory. The caller must hold the cluster's lock, so that any running node is an orphan.
+ * @throws {LocalClusterError} if a process cannot be stopped.
  */
 export async function stopOrphans(
   directory: string,
@@ -99,7 +99,7 @@ export async function stopOrphans(
 }
 
 /**
- * Signals `pid` only if it holds the lock: a pid read from a file may have been reused.
+ * Signals `pid` only if that process holds the lock of `directory`: a pid read from a file may have been reused.
  * @returns whether the signal was sent.
  * @throws {LocalClusterError} if permission is denied.
  */

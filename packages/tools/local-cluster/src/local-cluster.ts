@@ -62,7 +62,7 @@ export interface LocalClusterOptions {
   readonly routes?: readonly string[] | undefined;
   /** Turns on TLS and logins for a new or existing cluster. One that was secured stays so without this option. */
   readonly isSecure?: boolean;
-  /** Gives the cluster an object store in its directory. One that has it keeps it. */
+  /** Gives the cluster an object store for tiered storage in its directory. A cluster that has one keeps it. */
   readonly isTiered?: boolean;
   /** Creates or renews the certificates and the password of a secure cluster before its nodes start. */
   readonly openSecurity?: (
@@ -91,7 +91,10 @@ export class LocalCluster {
   readonly #lock: DiskLock;
   readonly #reservations: PortReservations;
   readonly #stopRequests: StopRequestWatcher;
-  /** Settles when no update of the state files is waiting for a file that another program holds. */
+  /**
+   * Settles when the pending updates of the state files are done. An update waits while another program holds a
+   * file.
+   */
   #updates: Promise<unknown> = Promise.resolve();
 
   private constructor(

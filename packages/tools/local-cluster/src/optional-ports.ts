@@ -8,8 +8,9 @@ const standardPorts = { kafka: 9092, gateway: 8080 } as const;
 export type OptionalListener = keyof typeof standardPorts;
 
 /**
- * The first port to try, 0 for random ports, or "off". "auto" keeps the cluster's earlier choice;
- * without one it starts at the standard port, or at random if the cluster's other ports are random.
+ * The ports of an optional listener: the first port to try, 0 for random ports, or "off". "auto" keeps the
+ * cluster's earlier choice; without one it starts at the standard port, or at random if the cluster's other ports
+ * are random.
  */
 export type PortChoice = number | "auto" | "off";
 

@@ -18,7 +18,7 @@ export async function holdsLock(directory: string, pid: number): Promise<boolean
   return (await outputOf(lsof, ["-t", "-a", "-p", String(pid), "--", resolve(directory, ".lock")])) === String(pid);
 }
 
-/** Whether a Windows process has had its pid since before `timeMs`, in Unix time. False on other platforms. */
+/** Whether the Windows process with this pid had started by the Unix time `timeMs`. False on other platforms. */
 export async function hasRunOnWindowsSince(pid: number, timeMs: number): Promise<boolean> {
   if (process.platform !== "win32" || !isPid(pid)) return false;
   const shell = join(process.env.SystemRoot ?? "C:\\Windows", "System32/WindowsPowerShell/v1.0/powershell.exe");
@@ -30,7 +30,7 @@ function isPid(value: number): boolean {
   return Number.isInteger(value) && value > 0;
 }
 
-/** A tool's standard output, which is empty if the tool is missing. */
+/** Runs a program and returns its standard output, which is empty if the program is missing. */
 function outputOf(file: string, args: readonly string[]): Promise<string> {
   return new Promise((done) => {
     execFile(file, args, { timeout: toolMsMax, windowsHide: true }, (_, output) => done(output.trim()));

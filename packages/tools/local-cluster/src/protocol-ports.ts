@@ -14,7 +14,7 @@ import type { PortReservations } from "./port-reservations.ts";
 export type ProtocolChoice = { readonly [Name in ProtocolName]?: number | "auto" };
 
 const portMax = 65_535;
-/** How far above an occupied port lies the alternative that the error message suggests. */
+/** When a port is occupied, the error message suggests a port that is this much higher. */
 const suggestionStep = 10_000;
 
 export function firstPortsOf(earlier: ProtocolPorts, choice: ProtocolChoice, isRandom: boolean): ProtocolPorts {

@@ -12,7 +12,10 @@ const layoutFile = "cluster.json";
 const processesFile = "processes.json";
 /** The name of a marker file that exists from a local cluster's creation until one of its nodes has served. */
 const newClusterFile = "new-cluster";
-/** The format version of `cluster.json`. A release without security rejects 2, and so cannot start it unprotected. */
+/**
+ * The format version of `cluster.json`: 2 for a secure cluster. A release without security rejects 2, and so
+ * cannot start that cluster unprotected.
+ */
 const versionOf = ({ isSecure }: LocalLayout) => (isSecure ? 2 : 1);
 
 export interface Processes {
@@ -75,7 +78,7 @@ export function readProcesses(directory: string): Processes | undefined {
   return text === undefined ? undefined : (tryParseJson(text) as Processes | undefined);
 }
 
-/** When the pids were recorded, in Unix time; 0 if there are none. */
+/** The Unix time at which a local cluster's process ids were written to its directory; 0 if there are none. */
 export function processesWrittenAtMs(directory: string): number {
   return statSync(join(directory, processesFile), { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }

@@ -28,7 +28,7 @@ export function removeStopRequest(directory: string): Promise<void> {
   return retryWhileHeld(async () => rmSync(pathIn(directory), { force: true }));
 }
 
-/** The supervisor's side: watches for a stop request to this process until `close`. */
+/** Watches a local cluster's directory for a request that this supervisor process stop, until `close`. */
 export class StopRequestWatcher {
   readonly #requested = new AbortController();
   readonly #timer: NodeJS.Timeout;

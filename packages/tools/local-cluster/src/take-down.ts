@@ -15,7 +15,7 @@ import { isStopRequestPending, removeStopRequest, writeStopRequest } from "./sto
  * its nodes.
  */
 const stopMsMax = 90_000;
-/** A stop request that is not acknowledged within this time has no live recipient. */
+/** How long a local cluster's supervisor has to acknowledge a stop request before it is assumed not to be running. */
 const acknowledgeMsMax = 15_000;
 
 export interface TakenDown {
@@ -82,7 +82,7 @@ async function stopByRequest(directory: string, pid: number): Promise<DiskLock> 
   }
 }
 
-/** Waits for the lock of a supervisor that has been told to stop. */
+/** Takes a local cluster's directory lock once its supervisor, which has been told to stop, releases it. */
 async function lockOnceStopped(directory: string, pid: number): Promise<DiskLock> {
   const lock = await lockWhenFree(directory, stopMsMax);
   if (lock !== undefined) return lock;

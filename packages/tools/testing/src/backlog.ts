@@ -7,7 +7,7 @@ export interface Backlog {
   readonly left: readonly string[];
   /** A text that changes whenever the queue or group gets or finishes work. */
   readonly progress: string;
-  /** If only delayed jobs are left: when the first is due. */
+  /** When the first delayed job is due, if only delayed jobs are left. */
   readonly idleUntilMs?: number | undefined;
 }
 

@@ -25,7 +25,7 @@ const pollMsMin = 10;
 const realPollMsMax = 100;
 /** The least time allowed for reading the backlogs, even at the deadline, so that the error can say what is left. */
 const lookMsMin = 2_000;
-/** The longest delay of a timer. */
+/** The longest delay that `setTimeout` accepts. */
 const timerMsMax = 2_147_483_647;
 const shownLinesMax = 20;
 

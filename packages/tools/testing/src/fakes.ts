@@ -22,7 +22,10 @@ import {
 } from "@varve/client";
 import { queueHeaders } from "@varve/model";
 
-/** A record as it would be sent. `partition`, `offset` and `timestamp` default to 0, 0 and now. */
+/**
+ * The fields of a fake record, as a producer would send them. `partition`, `offset` and `timestamp` default to 0,
+ * 0 and now.
+ */
 export type FakeRecordFields<T> = Pick<ProducerRecordOf<T>, "key" | "value" | "headers" | "partition" | "timestamp"> & {
   readonly offset?: number | undefined;
   /**
@@ -44,7 +47,10 @@ export type FakeJobFields<T> = FakeRecordFields<T> & {
   readonly keepResult?: boolean | undefined;
 };
 
-/** A call of `accept`, `release` or `reject`. `cause` is the text that a dead letter would get. */
+/**
+ * A handler's call of `accept`, `release` or `reject` on a fake job. `cause` is the text that a dead letter would
+ * get.
+ */
 export type FakeAck =
   | { readonly kind: "accept"; readonly result?: unknown }
   | { readonly kind: "release"; readonly delayMs: number | undefined; readonly cause: string }
@@ -76,7 +82,7 @@ export type FakeQueueJobFields<Jobs> = JobToAdd<Jobs> & {
 
 type WithoutPosition<Child> = Child extends unknown ? Omit<Child, "position"> : never;
 
-/** A call by which the handler of a queue object ends its job. */
+/** A call by which the handler of a `Queue` ends a fake job. */
 export type FakeQueueAck = FakeAck | { readonly kind: "postpone" | "pauseKey"; readonly delayMs: number };
 
 export interface FakeQueueJobControls extends Omit<FakeJobControls, "acks"> {
@@ -105,7 +111,8 @@ export async function fakeRecord<const T extends TopicRef>(
 }
 
 /**
- * The job that the handler of a queue object would get. Its data is validated, encoded and decoded as in production.
+ * Creates a fake job like those that the handler of a `Queue` gets. Its data is validated, encoded and decoded as
+ * in production.
  * @throws {InvalidValueError}
  */
 export function fakeJob<Jobs extends JobDefinitions, Name extends keyof Jobs & string>(
@@ -131,8 +138,8 @@ export async function fakeJob(
 }
 
 /**
- * What encodes and decodes a queue's jobs. Version 0.4.0 of the SDK has these members on the queue definition
- * itself.
+ * The object that encodes and decodes a queue's jobs. Version 0.4.0 of the SDK has these members on the queue
+ * definition itself.
  */
 type QueueSource = Queue["definition"];
 type AnyJobFields = FakeQueueJobFields<JobDefinitions>;

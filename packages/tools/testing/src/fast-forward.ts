@@ -13,20 +13,20 @@ import type { ScheduledEvent, SimDisk, World } from "@varve/sim";
  */
 export const shortTimerMsMax = 60_000;
 /**
- * The longest `pass` that is simulated in full, without jumping over idle time. It is also the limit for the first
- * of a series of jumps.
+ * The longest wait in `TestCluster.pass` that is simulated in full, without jumping over idle time. Also the
+ * longest first jump; later jumps grow with the idle time.
  */
 const exactPassMsMax = 600_000;
 /**
- * How much time is simulated in full between jumps, and before a deadline. It outlasts the log cleaner's default
- * backoff.
+ * How much time is simulated in full between jumps over idle time, and before a deadline. The period outlasts the
+ * log cleaner's default backoff.
  */
 const awakeMs = 16_000;
-/** The interval below which a schedule's ticks count as dense, and would keep the cluster from idling for long. */
+/** A job schedule that fires more often than this counts as dense: it would keep the cluster from idling for long. */
 const denseTicksMs = 1_800_000;
 /**
- * The time simulated around a dense schedule's ticks, instead of `awakeMs` and the usual idle time. A scheduler
- * reads its clock this often.
+ * The time simulated in full around each firing of a frequent job schedule (see `denseTicksMs`), instead of
+ * `awakeMs` and the usual idle time. A scheduler reads its clock this often.
  */
 const tickAwakeMs = 1_000;
 /** The margin around a due time that covers the rounding of wall clocks. */
@@ -51,7 +51,7 @@ export class FastForward {
   readonly #nextTickInMs: () => number;
   /** The servers' long housekeeping timers. One that falls due within a jump in time runs once, after it. */
   readonly #serverTimers = new Set<LongTimer>();
-  /** The timers that end the pending `pass` calls. No jump in time crosses one. */
+  /** The timers that end the pending calls of `TestCluster.pass`. No jump over idle time crosses one. */
   readonly #passes = new Set<LongTimer>();
   /** The number of pending timers that must run in monotonic time, and so prevent jumps. */
   #holds = 0;
@@ -65,8 +65,8 @@ export class FastForward {
   #check: ScheduledEvent | undefined;
 
   /**
-   * Creates the skipper of idle virtual time. The functions give the time until a delayed job or a schedule's tick
-   * is due; infinite if there is none.
+   * Creates the skipper of idle virtual time. The functions give the time until a delayed job is due and until a
+   * schedule next fires; infinite if there is none.
    */
   constructor(world: World, nextQueueDeadlineInMs: () => number, nextTickInMs: () => number) {
     this.#world = world;

@@ -14,7 +14,7 @@ export class HttpPort {
     return this.#address && `http://${this.#address}`;
   }
 
-  /** Stands in for `serveGateway` while the server starts. */
+  /** Stands in for `serveGateway` while the server starts: only records the options, for `open` to listen with. */
   readonly prepare = async (options: HttpGatewayOptions): Promise<HttpGateway> => {
     this.#options = options;
     return { address: options.address, drain: async (graceMs) => this.#listener?.drain(graceMs) };

@@ -14,9 +14,9 @@ const leadMs = 1;
 const pollMsMax = 10;
 
 export interface Pace {
-  /** Advances time until `promise` settles. */
+  /** Advances the simulated cluster's time until `promise` settles. */
   run<Value>(promise: Promise<Value>): Promise<Value>;
-  /** Resolves when no more events will run. */
+  /** Stops running the simulated cluster's events, and resolves when no more will run. */
   stop(): Promise<void>;
 }
 
@@ -28,7 +28,7 @@ export class Wakeup {
     this.#wake();
   }
 
-  /** Resolves on `notify`, or after `durationMs`. */
+  /** Sleeps until `notify` is called or `durationMs` has passed. */
   wait(durationMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = () => {

@@ -4,7 +4,7 @@
 import type { Disk, DiskFile, DiskLock, KeyValueStore, OpenKeyValueStore } from "@varve/runtime";
 import { nodeDisk, nodeStores } from "@varve/runtime/node";
 
-/** A handle to close on a kill. The OS will not do so, since the test process keeps running. */
+/** An open handle that must be closed when its test node is killed. The OS will not, as the test process lives on. */
 type Opened = { close(): Promise<void> };
 
 export class RealDisk {
@@ -62,8 +62,8 @@ export class RealDisk {
   }
 
   /**
-   * Registers a handle for cleanup.
-   * @returns its close function.
+   * Registers a handle to be closed if the test node is killed.
+   * @returns the function that closes it normally.
    */
   #track(opened: Opened): () => Promise<void> {
     this.#opened.add(opened);

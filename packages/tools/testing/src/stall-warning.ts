@@ -19,8 +19,8 @@ export class StallWarning {
   #hasWarned = false;
 
   /**
-   * Suspends the warning while virtual time advances, which it does until `wait` settles.
-   * @param hasClients whether anything could hang afterwards.
+   * Suspends the warning about stopped virtual time until `wait` settles, since time advances during the wait.
+   * @param hasClients whether any client exists whose calls could hang afterwards.
    */
   async during<Value>(wait: Promise<Value>, hasClients: () => boolean): Promise<Value> {
     this.#waiters += 1;

@@ -67,7 +67,7 @@ export class TransferReport {
 }
 
 /**
- * Rethrows an error with advice about the backup store. The error table's advice for the same codes is about
+ * Rethrows an error with advice about the backup store. The CLI's default advice for the same error codes is about
  * brokers and their logs.
  */
 export function withStoreAdvice(error: unknown): never {
@@ -77,8 +77,8 @@ export function withStoreAdvice(error: unknown): never {
 }
 
 /**
- * Rethrows an error of `varve backup create` with advice. Corruption then concerns the cluster's logs; other
- * errors concern the backup store.
+ * Rethrows an error of `varve backup create` with advice. In that command, corruption concerns the cluster's logs;
+ * other errors concern the backup store.
  */
 export function withCreateAdvice(error: unknown): never {
   if (!(error instanceof ClusterError && error.code === "CORRUPT_MESSAGE")) return withStoreAdvice(error);

@@ -10,8 +10,8 @@ import { listPartitions, type TopicPartitionDescription } from "../../queries/li
 import { pollUntil } from "../../queries/polling.ts";
 
 /**
- * How long to wait for a demotion to show. By then a lagging broker has learned of it, or reports a stale view so
- * that the SDK asks another.
+ * How long to wait for a broker's demotion to show in the cluster's description. By then a lagging broker has
+ * learned of it, or reports its metadata as stale so that the SDK asks another.
  */
 const catchUpMsMax = 5_000;
 

@@ -45,8 +45,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 }
 
 /**
- * Dials the brokers' advertised addresses, and adds the problems to the health report. They replace the brokers'
- * own findings about the same broker's addresses.
+ * Dials the brokers' advertised addresses from this machine, and adds the problems to the health report. A problem
+ * replaces what the brokers themselves have reported about the same broker's addresses.
  */
 async function withAddresses(health: ClusterHealth, invocation: Invocation<Flags>): Promise<ClusterHealth> {
   const bootstrap = resolveTarget(invocation).bootstrap.split(",");

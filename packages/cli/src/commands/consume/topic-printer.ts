@@ -240,7 +240,7 @@ export class TopicPrinter {
   }
 }
 
-/** Whether the consumer delivers records past the range, which an automatic commit would lose. */
+/** Whether the consumer delivers records past the range to print. An automatic commit would skip them for good. */
 function skipsRecords({ belowOffset, stopAtMs }: Pass): boolean {
   return belowOffset !== undefined || stopAtMs !== undefined;
 }

@@ -98,7 +98,7 @@ async function count(
   }
 }
 
-/** Runs `work` within `countingMsMax`. Undefined if it takes longer, or fails with a `ClusterError`. */
+/** Runs `work` with the time limit `countingMsMax`. Returns undefined on a timeout or a `ClusterError`. */
 async function inTime<T>(
   varve: Varve,
   signal: AbortSignal,

@@ -41,8 +41,8 @@ export async function runSeek(
 }
 
 /**
- * Builds the warning that a group imported from a file gets no topic pattern. A file of version 0.4, or of another
- * tool, does not say whether its group had one.
+ * Builds the warning that a group imported from a file gets no topic pattern. A file written by Varve 0.4 or by
+ * another tool does not say whether its group had one.
  */
 function patternWarning(groupId: string): string {
   return (

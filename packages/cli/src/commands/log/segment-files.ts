@@ -114,7 +114,7 @@ async function* readBatches(file: FileHandle, size: number): AsyncGenerator<Foun
   return undefined;
 }
 
-/** Replaces the buffer-relative position in a message with the position in the file. */
+/** Rewrites the "at byte N" of an error message, which is relative to a buffer, to the position in the file. */
 export function atByte(message: string, position: number): string {
   return message.replace(/ at byte \d+/, ` at byte ${position}`);
 }

@@ -5,7 +5,7 @@ import type { BrokerHealth, PartitionMove } from "@varve/client";
 import { type PlacementBroker, planPlacement, runAtOnce } from "@varve/model";
 import type { TopicPartitionDescription } from "../../queries/list-partitions.ts";
 
-/** The reassignments in progress that take a replica off `from`. */
+/** Lists the partition reassignments in progress that take a replica off the broker `from`. */
 export function runningEvacuation(
   from: number,
   partitions: readonly TopicPartitionDescription[],

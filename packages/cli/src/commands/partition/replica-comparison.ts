@@ -7,7 +7,7 @@ import type { TopicPartitionDescription } from "../../queries/list-partitions.ts
 
 export type ReplicaVerdict =
   | { readonly kind: "same" }
-  /** The range is corrupt, or its checksum differs from the reference replica's. */
+  /** The replica's offset range is corrupt, or its checksum differs from that of the replica it is compared with. */
   | { readonly kind: "differs"; readonly from: Offset; readonly below: Offset; readonly why: string }
   /** The replica is unreachable or has not caught up. */
   | { readonly kind: "incomplete"; readonly why: string };
@@ -95,7 +95,7 @@ export async function compareReplicas(
   };
 }
 
-/** A replica's checksum starting at `from`, or the verdict that explains why it has none. */
+/** Fetches a replica's checksum of the offsets starting at `from`, or returns the verdict that explains why not. */
 async function checksumOrVerdict(
   fetchChecksum: () => Promise<RangeChecksum>,
   from: Offset,

@@ -9,7 +9,10 @@ export const lookaheadRows = 32;
 /** How long the first CSV rows of a slow pipe are held back, while more rows are awaited to recognize a title. */
 const lookaheadMs = 500;
 
-/** Joins the first batches into one of at least `lookaheadRows` rows, unless the input ends, fails or is slow. */
+/**
+ * Joins the first batches of CSV rows into one of at least `lookaheadRows` rows, so that a title line is
+ * recognized before anything is stored. Yields fewer rows if the input ends, fails or is slow.
+ */
 export async function* withLookahead(batches: Batches): Batches {
   const iterator = batches[Symbol.asyncIterator]();
   const timer = new AbortController();

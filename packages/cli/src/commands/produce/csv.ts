@@ -17,8 +17,8 @@ export interface CsvOptions extends Dialect {
 }
 
 /**
- * Advice for a bad CSV header. These flags renumber the records, so they are suggested only before the first one
- * is sent.
+ * Advice for a bad CSV header. The flags it names change the record numbers that `--resume` uses, so they are
+ * suggested only before the first record is sent.
  */
 const headerHint = "--skip-lines skips a title, --columns replaces a missing header, --delimiter sets the delimiter";
 

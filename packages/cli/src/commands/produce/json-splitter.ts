@@ -78,7 +78,7 @@ export class JsonSplitter {
     if (this.#startLine !== undefined) yield { line: this.#startLine, bytes: this.#fragments.finish() };
   }
 
-  /** Consumes a byte between records, unless it starts one. */
+  /** Consumes a byte between JSON records. Returns false, instead, if the byte starts a record. */
   #skips(byte: number): boolean {
     if (byte === lineFeed) this.#line += 1;
     this.#skippedBytes = byte === lineFeed ? 0 : this.#skippedBytes + 1;
@@ -94,7 +94,7 @@ export class JsonSplitter {
     return byte === closeBracket || byte === comma;
   }
 
-  /** The index after the current record, or undefined if it continues in the next chunk. */
+  /** Finds the index in `chunk` just after the current record; undefined if the record continues in the next chunk. */
   #findEnd(chunk: Buffer, from: number): number | undefined {
     const isArray = this.#layout === "array";
     for (let at = from; at < chunk.length; at += 1) {

@@ -5,10 +5,10 @@ import { createHash } from "node:crypto";
 import { UsageError } from "../../definition/command.ts";
 import type { ProduceFlags } from "./reader.ts";
 
-/** The flags that, with the input format, decide which record gets which number in a resume token. */
+/** The flags that, with the input format, decide which record gets which number in a `--resume` token. */
 const numberingFlags = ["skip-lines", "columns", "literal-quotes"] as const;
 /**
- * The flags that decide a record's partition, which matters to a resume token that names partitions or keyless
+ * The flags that decide a record's partition, which matters to a `--resume` token that names partitions or keyless
  * records.
  */
 const placementFlags = [
@@ -29,9 +29,9 @@ export function withCheck(token: string, flags: ProduceFlags): string {
 }
 
 /**
- * Verifies and removes the hash of flags at the end of a resume token. A plain record number, or a token of an
- * earlier version, has none.
- * @throws {UsageError} if the token was printed under other flags.
+ * Verifies and removes the hash of flags at the end of a `--resume` token. A plain record number, or a token of an
+ * earlier version, has no hash.
+ * @throws {UsageError} if the token was printed by a run with other flags.
  */
 export function withoutCheck(checked: string, flags: ProduceFlags): string {
   const token = checked.replace(/,f[\da-f]{6}$/, "");
@@ -44,8 +44,8 @@ export function withoutCheck(checked: string, flags: ProduceFlags): string {
 }
 
 /**
- * Whether a resume token is a single record number. Any other token also depends on the later records and their
- * keys.
+ * Whether a `--resume` token is a single record number. Any other token also depends on the later records and
+ * their keys.
  */
 export function isRecordNumber(token: string): boolean {
   return !token.includes(",");

@@ -73,7 +73,7 @@ export class ResumeTracker {
     return this.#count + 1 < this.#wanted.from;
   }
 
-  /** Numbers the next record. Returns undefined if an earlier run has stored it. */
+  /** Assigns the next input record its number. Returns undefined if the run being resumed has already stored it. */
   next(partition: number | undefined): Ticket | undefined {
     const { from, fromByPartition, keyless } = this.#wanted;
     const number = ++this.#count;
@@ -125,7 +125,7 @@ export class ResumeTracker {
   }
 }
 
-/** Joins adjacent ranges and drops empty ones. */
+/** Sorts ranges of record numbers, joins adjacent ones and drops empty ones. */
 function merge(ranges: readonly Range[]): readonly Range[] {
   const merged: Range[] = [];
   for (const [first, last] of ranges.toSorted(([one], [other]) => one - other)) {

@@ -24,7 +24,7 @@ export interface UploadOptions {
   readonly signal: AbortSignal;
 }
 
-/** How long Ctrl-C waits for outstanding acks. Without them the resume point is uncertain. */
+/** How long Ctrl-C waits for outstanding acks. Without them it is uncertain where `--resume` must continue. */
 const drainMs = 5_000;
 
 export class Upload {

@@ -62,7 +62,7 @@ export class Warnings {
     this.#seen.delete(kind);
   }
 
-  /** Whether a warning suggests other flags, and so invites a second run. */
+  /** Whether any warning so far suggests other flags, and so invites the user to run the command again. */
   get suggestsFlags(): boolean {
     return [...this.#seen.keys()].some((kind) => / --?[a-z]/.test(messages[kind]));
   }

@@ -5,8 +5,8 @@ import { CommandError } from "../../failures/failure.ts";
 import type { Output } from "../../terminal/output.ts";
 
 /**
- * Fails the command if some of the named dead letters were not found among the outstanding ones. Call it after
- * printing the result.
+ * Fails the command if some dead letters given with `--letter` were not found among the outstanding ones, which
+ * are neither redriven nor discarded. Call it after printing the result.
  * @throws {CommandError}
  */
 export async function requireOutstanding(

@@ -173,12 +173,12 @@ function holdsExtraBrokers(dataDir: string): boolean {
   return existsSync(directory) && readdirSync(directory).some((name) => /^\d/.test(name));
 }
 
-/** Replaces a wildcard host by loopback. */
+/** Replaces a listener address's wildcard host by loopback, so that a client can connect to it. */
 function connectable(address: string): string {
   return address.replace(/^0\.0\.0\.0:/, "127.0.0.1:").replace(/^\[::\]:/, "[::1]:");
 }
 
-/** The settings given as flags, by setting key. */
+/** Collects the server settings that were given as command-line flags, by setting key. */
 function settingsOf(flags: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
   const texts = new Map<string, string>();
   for (const [name, { setting }] of Object.entries(serverSettingFlags))

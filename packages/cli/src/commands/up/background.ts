@@ -14,8 +14,8 @@ export const logFile = "up.log";
 const logBytesMax = 67_108_864;
 const pollIntervalMs = 50;
 /**
- * How often a slow start is reported. It is never aborted, since it may be a long recovery or a wait for disk
- * space.
+ * How often a slow start of the local cluster is reported. The start is never aborted, since it may be a long
+ * recovery or a wait for disk space.
  */
 const progressIntervalMs = 20_000;
 const tailLines = 20;
@@ -73,7 +73,7 @@ export async function startInBackground(
   }
 }
 
-/** The last distinct lines of the log, without stack frames. */
+/** Picks the last distinct lines of a local cluster's log output, without stack frames. */
 function tail(log: string): string[] {
   return [...new Set(log.split("\n").filter((line) => !/^(?:n\d+ +│)?(?:\s+at .*|\s*)$/.test(line)))].slice(-tailLines);
 }

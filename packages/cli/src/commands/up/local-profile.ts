@@ -52,8 +52,8 @@ function nameOf({ byName }: Profiles, dataDir: string): string | undefined {
 }
 
 /**
- * Picks a name for a local cluster's profile: `local`, `local-2` and so on. That of a deleted cluster's profile is
- * free again, unless the profile is current.
+ * Picks a name for a local cluster's profile: `local`, `local-2` and so on. The name of a deleted cluster's
+ * profile is reused, unless that is the current profile.
  */
 function freeName({ byName, current }: Profiles): string {
   for (let number = 1; ; number++) {

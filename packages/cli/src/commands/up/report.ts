@@ -137,7 +137,10 @@ function protocolLines(
   return routes.length === 0 ? lines : [...lines, `Subjects are routed as ${routes.join(", ")}`];
 }
 
-/** A command that produces one record. In a secure cluster, curl asks for the password. */
+/**
+ * Builds an example curl command for the HTTP gateway: it produces one record, or on Windows reads the topic. In a
+ * secure cluster, curl asks for the password.
+ */
 export function curlExample(gatewayUrl: string, topic: string, security: LocalSecurity | undefined): string {
   const login = security === undefined ? "" : ` --cacert ${shellWord(security.caFile)} -u ${security.user}`;
   // No quoting of JSON suits both cmd and PowerShell, in which `curl` may also name another command.

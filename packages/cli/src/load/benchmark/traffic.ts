@@ -14,7 +14,7 @@ import { retainedRecordsMax, type Workload } from "./workload.ts";
  */
 const unackedBytesMax = 16_777_216;
 const unackedRecordsMax = 50_000;
-/** A record sent this soon after it was due is on time: Node's timers are no more precise. */
+/** A record sent this soon after its scheduled time counts as on time, since Node's timers are no more precise. */
 const timerSlackMs = 2;
 const sendSliceMs = 1;
 const trimPollMs = 20;
@@ -90,7 +90,7 @@ export class Traffic {
     }
   }
 
-  /** Decodes the whole topic, again and again. */
+  /** Consumes and decodes the whole topic from its start, again and again until the benchmark ends. */
   async reread(client: Varve): Promise<void> {
     while (!this.#signal.aborted) {
       for await (const batch of client

@@ -51,7 +51,10 @@ const systemCallsMax = 2;
 const commandSystemCallsMax = 6;
 /** An upload that has not grown for this long was left by a crash. */
 const abandonedMs = 3_600_000;
-/** Bounds the dirty pages of an upload, which a journal fsync on the same disk might wait for. */
+/**
+ * The most bytes that an upload writes without syncing. A journal fsync on the same disk might have to wait for
+ * these dirty pages.
+ */
 const unsyncedBytesMax = 16_777_216;
 /**
  * The most attempts to rename an upload into place. A concurrent delete may remove an empty directory that a put
@@ -60,7 +63,10 @@ const unsyncedBytesMax = 16_777_216;
 const renameAttemptsMax = 6;
 const setgidBit = 0o2000;
 
-/** Runs a file system call for one operation. @throws {ObjectStoreError} unavailable. */
+/**
+ * Runs a file system call of an object store operation.
+ * @throws {ObjectStoreError} of kind `unavailable`.
+ */
 type Io = <Value>(call: () => Promise<Value>) => Promise<Value>;
 
 export class DirectoryStore implements ObjectStore {

@@ -71,8 +71,8 @@ export class RangeSocket {
 
   /**
    * Sends a request without a body. The previous call must have settled.
-   * @returns the response's body, which may be leased. Undefined if `accepts` declines the response, or
-   *   if it needs a full HTTP client; the connection is then closed.
+   * @returns the response's body, which may be on loan from the buffer pool `slabs`. Undefined if `accepts`
+   * declines the response, or if it needs a full HTTP client; the connection is then closed.
    * @throws the connection's error, or the signal's reason.
    */
   async get(request: string, accepts: AcceptsResponse, signal?: AbortSignal): Promise<Uint8Array | undefined> {

@@ -16,8 +16,9 @@ export interface S3RangesOptions {
 }
 
 /**
- * How long direct range downloads are suspended after an unexpected response, which AWS's client then requests
- * again. The client sends all requests meanwhile, so that a failing store does not get each twice.
+ * How long range downloads that bypass AWS's client are suspended after an unexpected response. That request is
+ * repeated through AWS's client, which also sends all requests meanwhile, so that a failing store does not get
+ * each twice.
  */
 const suspensionMs = 10_000;
 

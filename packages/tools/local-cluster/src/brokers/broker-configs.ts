@@ -50,9 +50,9 @@ export function asClusterNode(node: ServerConfig, clusterId: string): ServerConf
 
 /**
  * Derives the config of one of a node's brokers.
- * @param node from `asClusterNode`.
- * @param position from 1.
- * @param sharesPorts whether an extra broker opens `sharedListeners` too.
+ * @param node the node's config, from `asClusterNode`.
+ * @param position the broker's number within the node, from 1.
+ * @param sharesPorts whether the brokers after the first open `sharedListeners` too.
  */
 export function brokerConfig(node: ServerConfig, position: number, sharesPorts: boolean): ServerConfig {
   const first = { ...node, brokers: "1", "broker.host": node["broker.host"] || `node-${node["node.id"]}` };

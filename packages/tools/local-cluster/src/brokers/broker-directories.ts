@@ -31,7 +31,10 @@ export class BrokerDirectories {
     return lock;
   }
 
-  /** Lists the positions, from 2, of the node's extra brokers that have a data directory. Call it after `lock`. */
+  /**
+   * Lists the positions (numbers within the node) of the brokers after the first that have a data directory. Call
+   * it after `lock`.
+   */
   async positions(): Promise<readonly number[]> {
     const numbers = (await readdir(this.#root)).filter((name) => /^[1-9]\d*$/.test(name)).map(Number);
     return numbers.filter((position) => position >= 2 && position <= brokersPerNodeMax);
@@ -47,8 +50,8 @@ export class BrokerDirectories {
   }
 
   /**
-   * Removes the directory of a broker that has left the cluster and exited. A broker deletes each
-   * replica itself, once its move is verified, so any segment that is left has no such proof.
+   * Removes the directory of a broker that has left the cluster and exited, unless it still holds segments. A
+   * broker deletes each replica itself once its move is verified, so a leftover segment may have no other copy.
    * @returns the directory's new path, if it holds segments and is kept.
    */
   async retire(position: number): Promise<string | undefined> {

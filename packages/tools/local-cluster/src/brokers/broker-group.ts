@@ -19,13 +19,13 @@ import { watchForHang } from "./watchdog.ts";
  * this time; one that is being upgraded may take days.
  */
 const upgradeWaitMs = 5_000;
-/** After its grace period, a broker may close its logs for this long before it is killed. */
+/** How long a broker may take to close its logs after its shutdown grace period, before it is killed. */
 const closingMsMax = 180_000;
 
 export interface Member {
   readonly brokerId: NodeId;
   readonly position: number;
-  /** Whether this is an extra broker that has no data directory yet. */
+  /** Whether this broker is not the node's first, and has no data directory yet. */
   readonly isNew: boolean;
   readonly assignment: Assignment;
 }
@@ -49,7 +49,7 @@ export class BrokerGroup {
   readonly #reports = new Map<NodeId, BrokerReport>();
   /** The node's second and later brokers, which its health probes cover. */
   readonly #extras: Set<NodeId>;
-  /** The extra brokers that the node's start does not wait for, since they need the cluster's upgrade. */
+  /** The brokers that the node's start does not wait for, since they can join only once the cluster is upgraded. */
   readonly #deferred = new Set<NodeId>();
   readonly #upgraded = Promise.withResolvers<true>();
   readonly #failure = new AbortController();

@@ -13,11 +13,11 @@ export class BrokerLink {
   isClosed = false;
   readonly #channel: Channel<BrokerCalls>;
   /**
-   * The pending call of each kind of probe. Requests share it, so that they cannot pile up for a process that
-   * hangs.
+   * The pending call to the broker process for each kind of probe, such as readiness or metrics. Requests share
+   * the call, so that they cannot pile up for a process that hangs.
    */
   readonly #probing = new Map<Probe, Promise<ProbeOutcome<unknown>>>();
-  /** A function for each pending probe, which ends it. */
+  /** The functions that end the wait for each pending probe of the broker process. */
   readonly #cancels = new Set<() => void>();
 
   constructor(calls: SupervisorCalls, send: (message: object) => void) {

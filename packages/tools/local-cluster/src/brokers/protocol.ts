@@ -3,7 +3,7 @@
 import type { NodeId, ServerConfig } from "@varve/model";
 import type { ReadinessCheck, RunningServer } from "@varve/server";
 
-/** A broker's first line of output, once it serves. */
+/** The id and addresses that a broker process prints as its first line of output, once it serves. */
 export interface BrokerReport
   extends Pick<
     RunningServer,
@@ -39,7 +39,7 @@ export type ProbeOutcome<Result> =
   | { readonly kind: "silent" }
   /** The broker is starting, or about to be restarted. */
   | { readonly kind: "absent" }
-  /** The broker has no data yet, and the node serves without it. */
+  /** The broker has no data yet, so the node serves without waiting for it to start. */
   | { readonly kind: "deferred" };
 
 export type Survey<Result> = readonly (ProbeOutcome<Result> & { readonly brokerId: NodeId })[];

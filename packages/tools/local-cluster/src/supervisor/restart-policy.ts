@@ -14,15 +14,15 @@ export type RestartDecision =
 
 export const backoffMsMin = 200;
 export const backoffMsMax = 30_000;
-/** The backoff resets once a node has served for this long. */
+/** A node's restart backoff resets once it has served for this long. */
 export const steadyMs = 60_000;
 /** A node stays down after this many disk failures within `diskFailuresWithinMs`. */
 export const diskFailuresMax = 3;
 export const diskFailuresWithinMs = 600_000;
 
 /**
- * The exit codes of `varve server` for a command line that it rejects. A test of the CLI compares these rows with
- * its own.
+ * The exit codes of `varve server` for a command line that it rejects. A test of the CLI checks that they match
+ * the CLI's own table of exit codes.
  */
 export const commandExitCodes = {
   usage: { code: 2, about: "Invalid arguments, flags or environment variables; all problems are printed." },

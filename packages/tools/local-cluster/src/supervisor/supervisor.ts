@@ -42,7 +42,7 @@ export class Supervisor {
     return this.#node(nodeId).state;
   }
 
-  /** The current pid, which changes with each restart. */
+  /** A node's current process id, which changes with each restart. */
   pidOf(nodeId: NodeId): number | undefined {
     return this.#node(nodeId).pid;
   }
@@ -65,7 +65,7 @@ export class Supervisor {
     }
   }
 
-  /** Resolves when `predicate` holds for the states of `nodeIds`, in that order. Rejects on abort. */
+  /** Resolves when `predicate` holds for the nodes' states, listed in the order of `nodeIds`. Rejects on abort. */
   async until(
     predicate: (states: readonly NodeState[]) => boolean,
     signal: AbortSignal,
@@ -85,18 +85,18 @@ export class Supervisor {
     await this.#whenExited(nodeIds).finally(() => clearTimeout(killTimer));
   }
 
-  /** Sends SIGKILL and waits for the exit. The node stays down until `start`. */
+  /** Sends SIGKILL to a node and waits for its exit. The node stays down until `start`. */
   async kill(nodeId: NodeId): Promise<void> {
     this.#killAll([nodeId]);
     await this.#whenExited([nodeId]);
   }
 
-  /** Sends SIGKILL. The node is restarted as after any crash. */
+  /** Sends SIGKILL to a node, which is then restarted as after any crash. */
   crash(nodeId: NodeId): void {
     this.#node(nodeId).signal("SIGKILL");
   }
 
-  /** Suspends the process until `resume`. Its sockets and files stay open. Throws on Windows. */
+  /** Suspends a node's process until `resume`. Its sockets and files stay open. Throws on Windows. */
   pause(nodeId: NodeId): void {
     this.#node(nodeId).signal("SIGSTOP");
   }
@@ -110,7 +110,7 @@ export class Supervisor {
     this.#node(nodeId).send(message);
   }
 
-  /** Sends SIGKILL without waiting, for use in an exit handler. */
+  /** Sends SIGKILL to all nodes without waiting, for use in an exit handler. */
   killAll(): void {
     this.#killAll(this.nodeIds);
   }

@@ -10,8 +10,8 @@ import type { ServingBroker } from "@varve/server";
 import type { Assignment } from "../protocol.ts";
 
 /**
- * The marker file of a broker that is decommissioning itself. It tells that apart from an operator's decommission,
- * after which a broker stays out.
+ * The marker file of a broker that is decommissioning itself because its node now runs fewer brokers. The file
+ * tells that apart from an operator's decommission, after which a broker stays out.
  */
 const markerFile = "retiring";
 const pollMs = 100;
@@ -23,7 +23,7 @@ const backoffMs = 2_000;
 const quietRejectionsMax = 10;
 /** How many rejections of a decommission pass between warnings, which makes about one a minute. */
 const rejectionsPerWarning = 30;
-/** How many polls a removed broker may take to delete its last replicas. */
+/** How many polls a broker that has been removed from the cluster may take to delete its last replicas. */
 const deletionPollsMax = 100;
 
 /**
