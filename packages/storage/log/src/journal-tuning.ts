@@ -15,13 +15,16 @@ export interface JournalTuning {
    */
   readonly directBytesPerPartitionMin: number;
   /**
-   * The most direct commits that run at once. With the background syncs, they normally leave a thread for the
-   * journal.
+   * The most partitions that sync their own segments at once to commit appends without the journal (direct
+   * commits). With the background syncs, they normally leave a thread for the journal.
    */
   readonly directSyncsAtOnceMax: number;
   /** How long a log's new recovery point waits for a journal commit to carry it, before it is committed alone. */
   readonly markDelayMsMax: number;
-  /** Segment writes are synced after this long. Journaled writes wait longer if many logs have some; see flusher.ts. */
+  /**
+   * How long writes to a segment may stay unsynced. Writes that the journal has wait longer if many logs have
+   * some; see flusher.ts.
+   */
   readonly unsyncedMsMax: number;
   /**
    * How many bytes that are neither journaled nor synced trigger a sync. With more, the kernel would throttle the
@@ -38,8 +41,8 @@ export interface JournalTuning {
   /** Journal commits are slowed down (paced) if more logs than this await a sync while the journal is filling. */
   readonly unpacedLogsMax: number;
   /**
-   * How much journal space commits may use at once while they are being slowed down, as the space that this many
-   * log syncs would free. They then wait for about as many syncs.
+   * How many logs' worth of journal space commits may use ahead of the background syncs, while commits are slowed
+   * down to keep the journal from filling. After such a burst, commits wait for about this many log syncs.
    */
   readonly burstSyncs: number;
   /**
@@ -47,9 +50,12 @@ export interface JournalTuning {
    * switch to syncing its own segments (direct commits), which needs no journal space.
    */
   readonly burstBytesMin: number;
-  /** The journal's files are erased this long after a commit at the latest, plus the time that erasing takes. */
+  /**
+   * How long after a commit the journal's files start to be overwritten with zeros, so that deleted records do not
+   * linger in them.
+   */
   readonly eraseIntervalMs: number;
-  /** The journal files of an earlier process are erased this long after startup. */
+  /** How long after startup the journal files of an earlier process are overwritten with zeros. */
   readonly firstEraseDelayMs: number;
 }
 

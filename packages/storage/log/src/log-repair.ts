@@ -7,7 +7,10 @@ export interface OffsetRange {
   readonly below: Offset;
 }
 
-/** Consecutive batches of another copy of the log, and how far that copy was compacted before the read. */
+/**
+ * Consecutive batches that another copy of a log supplies for a repair, and how far that copy was compacted before
+ * the read.
+ */
 export interface IntactBatches {
   /** The first intact batches that overlap the requested range; empty if the copy has none. */
   readonly batches: Uint8Array;
@@ -18,18 +21,20 @@ export interface IntactBatches {
 
 export interface RepairSource {
   /**
-   * Asks this source for intact batches in a range. It must settle, also at shutdown.
-   * @returns undefined if the source cannot be asked now.
+   * Asks another copy of the log, such as a replica, for its intact batches in a range. The promise must settle,
+   * also at shutdown.
+   * @returns undefined if that copy cannot be asked now.
    */
   read(range: OffsetRange): Promise<IntactBatches | undefined>;
   /**
-   * Called for batches that the log did not accept.
+   * Called when the log under repair has rejected the batches that this source supplied.
    * @param isTemporary whether the source's batches will become acceptable without a repair of its own.
    */
   onRejected(problem: string, isTemporary: boolean): void;
   /**
-   * Whether the source and this log are both known to hold the committed log up to the batch with this last offset
-   * and epoch. The batch's leader epoch then overrides the log's own epoch history, which may be what is corrupt.
+   * Whether the batch with this last offset and epoch is known to be committed, in both the source and the log
+   * under repair. The batch's leader epoch then overrides the log's own epoch history, which may be what is
+   * corrupt.
    */
   isCommitted(lastOffset: number, leaderEpoch: number): boolean;
 }

@@ -20,7 +20,7 @@ export interface LogStoreIdentity {
  */
 export interface ExpiryGate {
   (wanted: Offset): Promise<Offset>;
-  /** Whether the offset that the gate returns also limits deletion by size. */
+  /** Whether the offset that this function returns also protects records from deletion by `retention.bytes`. */
   readonly limitsSize?: boolean;
   /** Called if retention wants to delete. @returns the offset, at most `wanted`, from which neither age nor size may delete. */
   readonly floor?: (wanted: Offset) => Promise<Offset>;
@@ -40,9 +40,15 @@ export interface LogStore {
   readonly startedClean: boolean;
   /** Whether a crash, of which the controller has not been told yet, may have lost records that were not synced. */
   readonly mayLackUnsynced: boolean;
-  /** Logs that have gone missing and are not reported yet. Always empty without `hasPeers`. */
+  /**
+   * The partitions whose logs were found missing or unopenable at startup, until the controller is told. Always
+   * empty on a broker without peers.
+   */
   readonly lostLogs: readonly PartitionId[];
-  /** The data directory's recent starts (generations), oldest first, ending with this one. Empty without `hasPeers`. */
+  /**
+   * The ids of the recent broker starts on this data directory, oldest first, ending with the current one. The
+   * controller recognizes a restored copy by them. Empty on a broker without peers.
+   */
   readonly generations: readonly Generation[];
   /** Clears `mayLackUnsynced` and `lostLogs`. Call once the controller knows that this broker may have lost data. */
   markLossReported(): void;
@@ -54,8 +60,8 @@ export interface LogStore {
    */
   onCorruption(listener: (id: PartitionId) => void): void;
   /**
-   * Sets the one function that gives each log its `ExpiryGate`. Retention by age is unrestricted in a log for
-   * which it returns none.
+   * Sets the one function that returns, for each log, the callback that limits what retention may delete ({@link
+   * ExpiryGate}). Retention is unrestricted in a log for which it returns none.
    */
   gateExpiry(gateOf: (id: PartitionId) => ExpiryGate | undefined): void;
   /** Sets the one function that limits how far logs may be compacted. */
@@ -63,8 +69,9 @@ export interface LogStore {
   /** All logs, or those of one topic. */
   logs(topicId?: TopicId): Iterable<PartitionLog>;
   /**
-   * The logs that have started a roll, truncation or disk read since the previous call, or still
-   * have one pending. Every log that `isStalled` is among them, unless it is being deleted.
+   * Returns the logs that may be stalled: those that have started a roll, truncation or disk read since the
+   * previous call, or still have one pending. Every log that `isStalled` is among them, unless it is being
+   * deleted.
    */
   takeBusy(): readonly PartitionLog[];
   get(id: PartitionId): PartitionLog | undefined;
@@ -87,8 +94,8 @@ export interface LogStore {
   /** The error for user writes while the disk is nearly full. It clears automatically. */
   readonly writeRejection: Failure | undefined;
   /**
-   * The error for a write of this class while the disk is nearly full, unless the reserve has space left for the
-   * class.
+   * Returns the error that a write of this class gets because the disk is nearly full. Undefined if the write is
+   * allowed, since some classes may use part of the remaining space.
    */
   rejectionOf(writeClass: WriteClass): Failure | undefined;
   /** The error message, if a write failed for lack of file descriptors in the last few seconds. */
@@ -109,8 +116,8 @@ export interface LogStore {
   /**
    * Marks the data directory as format 2, which releases without compaction do not open. From then on, `create`
    * leaves a new log's directory to the background sync. Idempotent; durable when it resolves.
-   * @param featureLevel the cluster's level. If it is high enough, the store may, until it closes, write the
-   * settled marker: a file that lets recovery skip the fsyncs of idle logs.
+   * @param featureLevel the cluster's level. If it is high enough, the store may, until it closes, write a marker
+   * file that lets recovery skip the fsyncs of idle logs.
    * @throws {DiskError}
    */
   raiseFormat(featureLevel?: number): Promise<void>;
@@ -170,7 +177,7 @@ export interface LogStoreOptions {
   readonly onDiskFailure: (error: Error) => void;
 }
 
-/** The group commits since the store was opened. */
+/** Running totals of the store's group commits since it was opened, which show how fast the disk is. */
 export interface CommitTotals {
   /** The number of commits that have ended. `durationMs` is the time that they took together. */
   readonly count: number;

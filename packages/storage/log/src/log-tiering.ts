@@ -46,7 +46,10 @@ export interface LogTiering {
   readonly activeBytes: number;
   /** Rolls the active segment, even without an append, once it exceeds `segment.ms` or local retention. */
   rollIfDue(): Promise<void>;
-  /** Whether the log was reset past offset 0, and has had neither an append nor `restoreProducers` since. */
+  /**
+   * Whether the log starts past offset 0 after a reset and knows no producers yet, because it has had neither an
+   * append nor `restoreProducers` since.
+   */
   readonly lacksProducerState: boolean;
   /**
    * Durably sets the producer state of a log that lacks it and still starts at `start`. Otherwise a no-op.

@@ -7,9 +7,10 @@ import type { LogTiering } from "./log-tiering.ts";
 import type { AbortedRange } from "./transactions/abort-list.ts";
 
 /**
- * How far a write may use the reserve of a nearly full disk, below `diskFreeBytesMin`. A "user" write may not at
- * all. "overflow" is for dead letters and for records that a leader has accepted, which share a byte budget.
- * "state" is for commits, acks and transaction markers, without which no backlog can drain.
+ * The priority of a write on a nearly full disk, which decides how much of the last `diskFreeBytesMin` it may use.
+ * A "user" write may use none. "overflow" is for dead letters and for records that a leader has already accepted,
+ * which share a byte budget. "state" is for commits, acks and transaction markers, without which no backlog can
+ * drain.
  */
 export type WriteClass = "user" | "overflow" | "state";
 
@@ -101,8 +102,8 @@ export interface PartitionLog {
    */
   readonly durableEnd: Offset;
   /**
-   * Whether recovery would truncate the log to `durableEnd` even without a power loss. It follows
-   * `durability=fsync`, but lags until `configure` resolves.
+   * Whether the log runs with `durability=fsync`, in which recovery truncates it to `durableEnd` even without a
+   * power loss. After a config change, it lags until `configure` resolves.
    */
   readonly isJournaled: boolean;
   /** The total size of the log's local segments. */
@@ -148,7 +149,8 @@ export interface PartitionLog {
    * @param from in [logStart, logEnd].
    * @param bytesMax only the first batch may exceed it.
    * @param below no batch extends past this offset: the high watermark, or `logEnd` for a follower.
-   * @param memory unless it is "owned", the default, the caller releases each chunk.
+   * @param memory unless it is "owned", the default, the chunks may be pooled or mapped, and the caller releases
+   * each.
    */
   read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult>;
 

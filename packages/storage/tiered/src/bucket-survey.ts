@@ -10,16 +10,23 @@ import { unlessCorrupt, uploadChain } from "./upload-chain.ts";
 
 export interface BucketSurvey {
   readonly inventory: Inventory;
-  /** The partition's newest manifest in the bucket, unless there is none or it is corrupt. */
+  /**
+   * The newest version of the partition's list of remote segments (its manifest) in the bucket, unless there is
+   * none or it is corrupt.
+   */
   readonly copy: BucketManifest | undefined;
   /** The log start offset according to the bucket. */
   readonly startOffset: Offset;
-  /** The segments that the catalog lacks, ascending and without overlap. */
+  /**
+   * The remote segments that are in the bucket but not in the cluster's own list of them (in the catalog),
+   * ascending and without overlap.
+   */
   readonly unknown: readonly RemoteSegment[];
 }
 
 /**
- * Finds what the bucket knows of a partition and the catalog does not.
+ * Finds the remote segments and log start that the bucket has for a partition, but that the cluster's own records
+ * (the catalog) lack, as after the restore of an older backup.
  * @param inheritedEnd the log's end when this broker was elected.
  * @throws {ClusterError} also if a later leader may have written what was found.
  */
@@ -47,7 +54,10 @@ export async function surveyBucket(tier: Tier, inheritedEnd: Offset, signal: Abo
   return { inventory, copy, startOffset, unknown: isAhead ? [...unknown, ...later] : [] };
 }
 
-/** The complete uploads from an offset on. The manifest in the bucket lags behind them, or may be corrupt. */
+/**
+ * Finds the completely uploaded segments from an offset on, by their own objects. The bucket's list of segments
+ * (the manifest) lags behind them, or may be corrupt.
+ */
 export function segmentsFrom(
   { log, archive }: Pick<Tier, "log" | "archive">,
   inventory: Inventory,
@@ -58,8 +68,8 @@ export function segmentsFrom(
 }
 
 /**
- * Whether the local records in [from, below) are those of the bucket's history. Leader epochs
- * prove nothing, since a restored cluster repeats them, so this compares the last batch.
+ * Whether the segments that only the bucket knows hold the same records in [from, below) as the local log. Leader
+ * epochs prove nothing, since a restored cluster repeats them, so this compares the last batch.
  */
 export async function holdsLocalRecords(
   { log, archive }: Tier,

@@ -1,5 +1,5 @@
-// A leader's hold on its partition's manifest. Claiming rewrites the head, and every change is a
-// compare-and-set on it, so no earlier leader can commit afterwards.
+// Makes a leader the only writer of its partition's manifest (the list of remote segments). Claiming rewrites the
+// manifest's head entry, and every change is a compare-and-set on it, so no earlier leader can commit afterwards.
 
 import type { CatalogApi, CatalogChange } from "@varve/api";
 import { ClusterError, invariant, type PartitionId, partitionKey, type TopicId } from "@varve/model";
@@ -16,7 +16,10 @@ import {
 
 export interface ClaimOptions {
   readonly catalog: CatalogApi;
-  /** Returns the id of the catalog's topic, which changes when an operator deletes that topic. */
+  /**
+   * Returns the id of the internal topic that backs the catalog, the cluster's key-value store. It changes when an
+   * operator deletes that topic.
+   */
   readonly catalogId: () => TopicId | undefined;
   readonly id: PartitionId;
   readonly leaderEpoch: number;
@@ -26,22 +29,29 @@ export interface ClaimOptions {
 
 interface Stored {
   readonly manifest: Manifest;
-  /** The catalog version of the manifest's head entry, on which the next write is conditional. */
+  /**
+   * The version of the manifest's main entry in the cluster's key-value store (the catalog). The next write is
+   * conditional on it.
+   */
   readonly version: number;
   readonly catalogId: TopicId | undefined;
 }
 
-/** Supplies the manifest if the catalog has none. */
+/** Supplies a partition's initial list of remote segments (its manifest), if the cluster has none stored. */
 type Origin = () => Manifest | Promise<Manifest>;
 
 /**
- * A leader's exclusive hold on its partition's list of remote segments (the manifest) in the catalog. Calls throw
- * as the catalog does, and NOT_LEADER_OR_FOLLOWER once a later leader has claimed the manifest.
+ * A leader's exclusive right to change its partition's list of remote segments (the manifest), which the cluster's
+ * key-value store (the catalog) holds. Calls throw as the catalog does, and NOT_LEADER_OR_FOLLOWER once a later
+ * leader has claimed the manifest.
  */
 export class ClaimedManifest {
   readonly #options: ClaimOptions;
   #stored: Stored;
-  /** Whether a write has failed, and may still take effect unless the manifest is claimed again. */
+  /**
+   * Whether a write to the list of remote segments has failed with an unknown outcome. It may still take effect
+   * until the leader claims the list again.
+   */
   #isInDoubt = false;
   #changing: Promise<unknown> = Promise.resolve();
 
@@ -54,14 +64,17 @@ export class ClaimedManifest {
     return new ClaimedManifest(options, await claim(options, origin));
   }
 
-  /** The latest manifest that is known to be committed. A write with an unknown outcome may have followed it. */
+  /**
+   * The latest version of the partition's list of remote segments that is known to be committed. A write with an
+   * unknown outcome may have followed it.
+   */
   get current(): Manifest {
     return this.#stored.manifest;
   }
 
   /**
-   * Commits a change to the manifest. Calls run in order, each on the latest manifest. If `next` returns its
-   * argument, nothing changes.
+   * Commits a change to the partition's list of remote segments. Calls run in order, each on the latest version.
+   * If `next` returns its argument, nothing changes.
    */
   change(next: (manifest: Manifest) => Manifest): Promise<void> {
     const changed = this.#changing.then(() => this.#change(next));
@@ -69,7 +82,10 @@ export class ClaimedManifest {
     return changed;
   }
 
-  /** Resolves if no later leader has claimed the manifest. */
+  /**
+   * Checks that no later leader has taken over the partition's list of remote segments.
+   * @throws {ClusterError} NOT_LEADER_OR_FOLLOWER if one has, or if the list is gone.
+   */
   async confirm(): Promise<void> {
     const { catalog, id, leaderEpoch, signal } = this.#options;
     const entry = await catalog.get(manifestTable, headKey(id), signal);
@@ -95,8 +111,9 @@ export class ClaimedManifest {
 }
 
 /**
- * Claims a partition's manifest for this leader, which fences earlier ones.
- * @param origin supplies the manifest if the catalog has none; undefined if it must exist.
+ * Makes this leader the only writer of a partition's list of remote segments (its manifest), which fences earlier
+ * leaders.
+ * @param origin supplies the manifest if none is stored; undefined if it must exist.
  */
 async function claim(options: ClaimOptions, origin: Origin | undefined): Promise<Stored> {
   const { catalog, catalogId, id, leaderEpoch, signal } = options;
@@ -119,8 +136,9 @@ async function claim(options: ClaimOptions, origin: Origin | undefined): Promise
 }
 
 /**
- * Writes changes to the manifest's catalog entries, and throws if this leader is fenced.
- * @returns the head's new version.
+ * Writes changes to the stored list of a partition's remote segments, and throws if a later leader has fenced this
+ * one.
+ * @returns the new version of the list's main entry (its head).
  */
 async function write(options: ClaimOptions, changes: readonly CatalogChange[]): Promise<number> {
   const result = await options.catalog.write(manifestTable, changes, options.signal);

@@ -8,13 +8,13 @@ import { indexAfter, isLeftover, isListed, liveSegments, type Manifest, withFirs
 import type { Tier } from "./tier.ts";
 import { unlessCorrupt } from "./upload-chain.ts";
 
-/** The most expired segments that are deleted and removed from the manifest in one step. */
+/** The most expired remote segments that one step deletes from the bucket and from the partition's list of segments. */
 const deletedSegmentsMax = 64;
 
 export type TopicFacts = Pick<BucketManifest, "topicName" | "partitionCount" | "config" | "originOffset">;
 
 /**
- * Writes a copy of the partition's manifest to the bucket.
+ * Writes a copy of the partition's list of remote segments (its manifest) to the bucket, where a restore finds it.
  * @returns the manifest that the bucket now holds.
  */
 export async function copyManifest(tier: Tier, topic: TopicFacts): Promise<Manifest> {
@@ -28,15 +28,19 @@ export async function copyManifest(tier: Tier, topic: TopicFacts): Promise<Manif
   return manifest;
 }
 
-/** Whether the bucket's newest manifest is intact, and was not written by an earlier leader. */
+/**
+ * Whether the bucket's newest list of the partition's remote segments (its manifest) is intact, and was not
+ * written by an earlier leader.
+ */
 export async function hasOwnManifest({ log, manifest, archive, signal }: Tier): Promise<boolean> {
   const copy = await archive.readManifest(log.id, signal).catch(unlessCorrupt);
   return copy !== undefined && copy.leaderEpoch >= manifest.current.leaderEpoch;
 }
 
 /**
- * Deletes the objects of some expired segments, and then removes those segments from the manifest.
- * @param copied the manifest in the bucket, which must not name a deleted object.
+ * Deletes the objects of some expired remote segments, and then removes those segments from the partition's list
+ * of them (its manifest).
+ * @param copied the version of the manifest in the bucket, which must not name a deleted object.
  */
 export async function deleteExpired({ log, manifest, archive, signal }: Tier, copied: Manifest): Promise<void> {
   const { current } = manifest;
@@ -47,10 +51,10 @@ export async function deleteExpired({ log, manifest, archive, signal }: Tier, co
 }
 
 /**
- * Deletes the objects of failed uploads, and the manifests of earlier leaders. Call it once this leader's manifest
- * is in the bucket.
- * @returns whether the bucket has segments from before the manifest began. The catalog has then lost an earlier
- * manifest, so its copies are kept too.
+ * Deletes from the bucket the objects of failed uploads, and the segment lists (manifests) of earlier leaders.
+ * Call it once this leader's manifest is in the bucket.
+ * @returns whether the bucket has segments from before the current manifest began. The cluster has then lost an
+ * earlier manifest, so the bucket's copies of that are kept too.
  */
 export async function collectLeftovers(
   { log, manifest, archive, signal }: Tier,
@@ -69,8 +73,9 @@ export async function collectLeftovers(
 }
 
 /**
- * Keeps a leader with another `remote.storage.url` from spreading a partition over two stores.
- * @throws {ClusterError} INVALID_CONFIG if the store has none of the manifest's segments.
+ * Checks that this broker's object store is the one that holds the partition's remote segments. That keeps a
+ * leader with another `remote.storage.url` from spreading a partition over two stores.
+ * @throws {ClusterError} INVALID_CONFIG if the store has none of the segments.
  */
 export function checkSameStore({ name, manifest: { current } }: Tier, inventory: Inventory): void {
   if (liveSegments(current).length === 0) return;

@@ -62,8 +62,9 @@ async function snapshotAt(
 }
 
 /**
- * Adopts the segments that a restore has copied. A successor continues an interrupted call.
- * @returns false if their manifest is not in the bucket yet.
+ * Adds the remote segments that a topic restore has copied into the bucket to the partition's own list of
+ * segments. The next leader continues an interrupted call.
+ * @returns false if the restore has not finished this partition yet.
  * @throws {ClusterError}
  */
 export async function adoptCopied({ log, manifest, archive, signal }: Tier): Promise<boolean> {

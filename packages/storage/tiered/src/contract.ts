@@ -1,5 +1,6 @@
 // What tiered storage keeps in the bucket, and the interface of the code that reads and writes it.
-// The catalog decides which segments count. The bucket also holds a copy of that list, for a restore.
+// A partition's *manifest* lists its remote segments. The one that counts is in the *catalog*, the cluster's
+// key-value store. The bucket also holds a copy of it, for a restore.
 
 import type { AbortedRange, EpochStart } from "@varve/log";
 import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varve/model";
@@ -7,8 +8,8 @@ import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varv
 export type { EpochStart };
 
 /**
- * Names a remote segment's two objects within a partition: its data, and the sidecar with its index and state. A
- * listing yields both fields.
+ * The name of a remote segment within its partition. It determines the keys of the segment's two objects: its
+ * data, and the sidecar with its index and state. Both fields can be parsed from a key.
  */
 export interface SegmentName {
   /** The segment's first offset. Its first batch holds this offset, and may start below it. */
@@ -20,7 +21,7 @@ export interface SegmentName {
   readonly uploadId: string;
 }
 
-/** A segment in the object store, as its partition's manifest lists it. */
+/** A log segment in the object store, as its partition's list of remote segments (the manifest) describes it. */
 export interface RemoteSegment extends SegmentName {
   /** The offset after the last batch. */
   readonly endOffset: Offset;
@@ -46,9 +47,12 @@ export interface SegmentState {
 
 export interface SegmentUpload extends SegmentName, SegmentState {
   readonly endOffset: Offset;
-  /** The exact length of `chunks`. */
+  /** The total size of the batches that `chunks` yields. It must be exact. */
   readonly bytes: number;
-  /** Verified, whole batches in offset order, about 1 MiB at a time. Iterate once. Its errors pass through. */
+  /**
+   * The segment's verified, whole batches in offset order, a chunk at a time. Iterate once. An error from reading
+   * them passes through to the caller of the upload.
+   */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
@@ -62,8 +66,8 @@ export interface BucketManifest {
   /** The topic's own settings. */
   readonly config: Readonly<Record<string, string>>;
   /**
-   * The leader epoch of the manifest's writer. Each epoch has its own key and the highest counts, so a deposed
-   * leader overwrites nothing.
+   * The epoch of the leader that wrote this list of segments. Each epoch has its own key and the highest counts,
+   * so a deposed leader overwrites nothing.
    */
   readonly leaderEpoch: number;
   readonly writtenAtMs: number;
@@ -73,12 +77,16 @@ export interface BucketManifest {
   readonly endOffset: Offset;
   /** The partition's remote segments, ascending and without overlap. A gap means that records were lost. */
   readonly segments: readonly RemoteSegment[];
-  /** Where the catalog's manifest began, unless at 0. Unlisted segments below it were lost by the catalog, not expired. */
+  /**
+   * The offset at which the cluster's own list of the partition's remote segments began, unless that is 0.
+   * Segments in the bucket below it are unlisted because the cluster lost an earlier list, not because they
+   * expired.
+   */
   readonly originOffset?: Offset;
 }
 
 /**
- * The error for an object that the manifest lists, but that is missing or fails its checksum. The message holds
+ * The error for a tiered storage object that should exist, but is missing or fails its checksum. The message holds
  * its key.
  */
 export class RemoteObjectError extends ClusterError {
@@ -128,8 +136,8 @@ export interface RemoteReader {
 }
 
 /**
- * The fields that name a manifest in the bucket, and by which manifests sort. Within an epoch they only grow, so a
- * put that lands late hides no newer one.
+ * The fields that make up the key of a manifest (a partition's list of remote segments) in the bucket, and by
+ * which manifests sort. Within an epoch they only grow, so a put that lands late hides no newer one.
  */
 export type ManifestName = Pick<BucketManifest, "leaderEpoch" | "endOffset" | "startOffset">;
 
@@ -137,12 +145,18 @@ export function compareManifests(one: ManifestName, other: ManifestName): number
   return one.leaderEpoch - other.leaderEpoch || one.endOffset - other.endOffset || one.startOffset - other.startOffset;
 }
 
-/** A segment, with both its objects, or a manifest. */
+/**
+ * Identifies something in the bucket that can be deleted: a remote segment, with its data and index objects, or a
+ * manifest (a partition's list of segments).
+ */
 export type ArchivedObject =
   | ({ readonly kind: "segment" } & SegmentName)
   | ({ readonly kind: "manifest" } & ManifestName);
 
-/** One of a partition's objects. A segment appears once per object, and need not be complete. */
+/**
+ * One object in a listing of a partition's part of the bucket. A segment appears once for its data and once for
+ * its sidecar (its index and state), and either may be missing.
+ */
 export type ListedArchivedObject =
   | (SegmentName & {
       readonly kind: "segment";
@@ -170,23 +184,41 @@ export interface KeptHistory {
  */
 export interface Archive {
   readonly reader: RemoteReader;
-  /** Writes the data object and its sidecar in bounded memory. Both are durable and verified when it resolves. */
+  /**
+   * Uploads a segment's data and its sidecar (its index and state) in bounded memory. Both objects are durable and
+   * verified when it resolves.
+   */
   upload(id: PartitionId, upload: SegmentUpload, signal: AbortSignal): Promise<Pick<RemoteSegment, "maxTimestampMs">>;
-  /** Whether a segment's data object and sidecar exist and are intact. It reads both in full, bypassing the cache. */
+  /**
+   * Whether a remote segment's data and index objects exist and are intact. It reads both in full, bypassing the
+   * cache.
+   */
   isIntact(id: PartitionId, segment: RemoteSegment, signal: AbortSignal): Promise<boolean>;
-  /** Writes a partition's manifest to the bucket, and deletes the earlier manifests of its leader epoch. */
+  /**
+   * Writes a partition's list of remote segments (its manifest) to the bucket, and deletes the earlier manifests
+   * of its leader epoch.
+   */
   writeManifest(id: PartitionId, manifest: BucketManifest, signal: AbortSignal): Promise<void>;
-  /** The manifest of the highest leader epoch, if there is one. */
+  /**
+   * Reads a partition's list of remote segments (its manifest) from the bucket: that of the highest leader epoch,
+   * if there is one.
+   */
   readManifest(id: PartitionId, signal: AbortSignal): Promise<BucketManifest | undefined>;
-  /** Lists a partition's objects. Manifests come first, oldest first. Skips keys that it does not recognize. */
+  /**
+   * Lists a partition's objects in the bucket. Its segment lists (manifests) come first, oldest first. Skips keys
+   * that it does not recognize.
+   */
   list(id: PartitionId, signal: AbortSignal): AsyncIterable<ListedArchivedObject>;
-  /** Reads a segment's manifest entry from its sidecar. */
+  /** Reads a remote segment's offsets, size and max timestamp from its sidecar, the object with its index and state. */
   describe(id: PartitionId, name: SegmentName, signal: AbortSignal): Promise<Omit<RemoteSegment, "uploadedAtMs">>;
-  /** Copies at least one segment of the partition to a topic that exists only in the bucket. Safe to repeat. */
+  /**
+   * Saves remote segments that do not continue the partition's log, by copying them to a topic that exists only in
+   * the bucket. `history` must list at least one. Safe to repeat.
+   */
   keep(id: PartitionId, history: BucketManifest, signal: AbortSignal): Promise<KeptHistory>;
   /** Lists the topics that exist only in the bucket, and to which `keep` has copied segments of this partition. */
   keptTopics(id: PartitionId, signal: AbortSignal): Promise<readonly TopicId[]>;
   delete(id: PartitionId, object: ArchivedObject, signal: AbortSignal): Promise<void>;
-  /** Deletes all objects of a topic, manifests first. */
+  /** Deletes all objects of a topic. Its lists of segments (manifests) go first. */
   deleteTopic(topicId: TopicId, signal: AbortSignal): Promise<void>;
 }

@@ -4,8 +4,8 @@ import type { ListedArchivedObject, ManifestName, RemoteSegment, SegmentName } f
 import type { Tier } from "./tier.ts";
 
 /**
- * A remote segment as a listing of the bucket shows it. The field for its data object or sidecar is absent if that
- * object is.
+ * A remote segment as a listing of the bucket shows it. `dataBytes` is absent if its data object is missing, and
+ * `sidecarWrittenMs` if the object with its index and state is.
  */
 export interface ListedSegment extends SegmentName {
   readonly dataBytes?: number;
@@ -13,7 +13,7 @@ export interface ListedSegment extends SegmentName {
 }
 
 export class Inventory {
-  /** The partition's manifests in the bucket, oldest first. */
+  /** The versions of the partition's list of remote segments (its manifest) in the bucket, oldest first. */
   readonly manifests: ManifestName[] = [];
   readonly #segments = new Map<string, ListedSegment>();
 
@@ -44,7 +44,10 @@ export class Inventory {
     return [...this.#segments.values()];
   }
 
-  /** Whether the bucket has a segment's data object, at its full length, and its sidecar. */
+  /**
+   * Whether the bucket has both of a segment's objects: its data, at full length, and its sidecar with index and
+   * state.
+   */
   has(segment: RemoteSegment): boolean {
     const listed = this.#segments.get(keyOf(segment));
     return listed?.dataBytes === segment.bytes && listed.sidecarWrittenMs !== undefined;

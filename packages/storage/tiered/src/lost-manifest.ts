@@ -8,8 +8,8 @@ import type { Tier } from "./tier.ts";
 import { unlessCorrupt } from "./upload-chain.ts";
 
 /**
- * Rebuilds a lost manifest from the bucket's segments that lead up to the local log. Later ones are left to the
- * bucket's survey, which compares them with the local records.
+ * Rebuilds a partition's lost list of remote segments (its manifest) from the segments in the bucket that lead up
+ * to the local log. Later segments are left to `surveyBucket`, which compares them with the local records.
  * @throws {ClusterError}
  */
 export async function rebuildManifest(

@@ -21,7 +21,7 @@ export const manifestTable: CatalogTable = {
 
 const formatVersion = 1;
 const pageSegments = 64;
-/** The most segments that one write may add or forget. */
+/** The most remote segments that one write may add to or remove from a partition's stored list of them. */
 export const changedSegmentsMax = 4_096;
 const changedPagesMax = changedSegmentsMax / pageSegments;
 
@@ -41,7 +41,8 @@ export function decodeHead(entry: CatalogEntry): ManifestHead {
 }
 
 /**
- * The conditional catalog write that stores a manifest's head: all its fields but the segments.
+ * Returns the conditional write to the cluster's key-value store (the catalog) that stores a manifest's head:
+ * everything about a partition's remote segments but the segments themselves.
  * @param version of the stored head; 0 if there is none.
  */
 export function headChange(id: PartitionId, head: ManifestHead, version: number): CatalogChange {
@@ -51,8 +52,8 @@ export function headChange(id: PartitionId, head: ManifestHead, version: number)
 }
 
 /**
- * The catalog writes for the pages of segments that differ between two manifests. Segments are only ever added at
- * the end and forgotten at the start.
+ * Returns the key-value writes that turn one stored list of remote segments into another. The list is stored in
+ * pages of 64 segments, and segments are only ever added at the end and removed at the start.
  */
 export function pageChanges(id: PartitionId, before: Manifest, after: Manifest): CatalogChange[] {
   const endOf = ({ firstIndex, segments }: Manifest) => firstIndex + segments.length;
@@ -65,7 +66,10 @@ export function pageChanges(id: PartitionId, before: Manifest, after: Manifest):
   });
 }
 
-/** The writes that store a whole manifest where there is none. The head comes last, so no reader sees a part. */
+/**
+ * Returns the key-value writes that store a partition's whole list of remote segments where there is none. The
+ * main entry (the head) comes last, so no reader sees a partial list.
+ */
 export async function creationWrites(
   catalog: CatalogApi,
   id: PartitionId,
@@ -83,8 +87,8 @@ export async function creationWrites(
 }
 
 /**
- * Reads a manifest's segments from the catalog. Only the leader, having claimed the manifest, is sure to get one
- * version of the list.
+ * Reads a partition's list of remote segments from the cluster's key-value store (the catalog). Only the leader,
+ * having fenced other writers, is sure to get one version of the list.
  */
 export async function readSegments(
   catalog: CatalogApi,

@@ -5,17 +5,20 @@ import type { EpochEnd } from "@varve/log";
 import type { Offset } from "@varve/model";
 import type { EpochStart, RemoteSegment, SegmentName } from "./contract.ts";
 
-/** The most leader epochs that a manifest remembers. Beyond this, the oldest are dropped. */
+/** The most leader epochs that a partition remembers for its remote segments. Beyond this, the oldest are dropped. */
 const epochsMax = 256;
 /** The leader epoch with which restored batches are served, since their own epochs are from another cluster. */
 export const adoptedEpoch = 0;
 
 export interface Manifest {
-  /** The epoch of the last leader that claimed the manifest. */
+  /** The epoch of the last leader that took over this list of remote segments, and so fenced earlier ones. */
   readonly leaderEpoch: number;
   /** The offset at which this list of remote segments began. It knows nothing of objects below this offset. */
   readonly originOffset: Offset;
-  /** Records below this offset were adopted by a restore. */
+  /**
+   * The offset below which the records came from a restore, and so carry another cluster's leader epochs and
+   * producer ids.
+   */
   readonly adoptedEnd: Offset;
   /** The partition's log start offset. */
   readonly startOffset: Offset;
@@ -46,7 +49,7 @@ export function indexAfter({ segments }: Manifest, offset: number): number {
   return low;
 }
 
-/** The segments that have not expired. */
+/** Returns the remote segments that have not expired: those that end after the log start offset. */
 export function liveSegments(manifest: Manifest): readonly RemoteSegment[] {
   return manifest.segments.slice(indexAfter(manifest, manifest.startOffset));
 }
@@ -56,7 +59,7 @@ export function bytesOf(segments: readonly RemoteSegment[]): number {
 }
 
 /**
- * Returns the manifest with its end raised to `endOffset`.
+ * Returns a partition's list of remote segments with its end, where the next upload starts, raised to `endOffset`.
  * @param epochs of the records from the old end to `endOffset`.
  */
 export function withEnd(manifest: Manifest, endOffset: Offset, epochs: readonly EpochStart[]): Manifest {
@@ -67,8 +70,8 @@ export function withEnd(manifest: Manifest, endOffset: Offset, epochs: readonly 
 }
 
 /**
- * Returns the manifest with uploaded segments added.
- * @param segments at least one, from the manifest's end on.
+ * Returns a partition's list of remote segments with newly uploaded ones added.
+ * @param segments at least one, from the list's end on.
  */
 export function withSegments(
   manifest: Manifest,
@@ -79,14 +82,17 @@ export function withSegments(
 }
 
 /**
- * Returns the manifest with its log start raised.
+ * Returns a partition's list of remote segments with its log start offset raised.
  * @param epochs of any records between the end and `startOffset`.
  */
 export function withStart(manifest: Manifest, startOffset: Offset, epochs: readonly EpochStart[]): Manifest {
   return startOffset <= manifest.startOffset ? manifest : { ...withEnd(manifest, startOffset, epochs), startOffset };
 }
 
-/** Forgets the oldest segments, whose objects are deleted, up to the one with index `firstIndex`. */
+/**
+ * Returns a partition's list of remote segments without the oldest ones, whose objects are deleted. The segment
+ * with the index `firstIndex` becomes the first.
+ */
 export function withFirstIndex(manifest: Manifest, firstIndex: number): Manifest {
   if (firstIndex <= manifest.firstIndex) return manifest;
   return { ...manifest, firstIndex, segments: manifest.segments.slice(firstIndex - manifest.firstIndex) };

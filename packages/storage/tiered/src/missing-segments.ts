@@ -9,8 +9,8 @@ import type { Tier } from "./tier.ts";
 import { readChunks } from "./upload.ts";
 
 /**
- * Finds the manifest's live segments that a listing of the bucket lacks.
- * @param before the manifest from before the listing began.
+ * Finds the unexpired remote segments that the partition should have, but that a listing of the bucket lacks.
+ * @param before the partition's list of segments from before the listing began.
  * @throws {ClusterError} if a later leader may have deleted them.
  */
 export async function findMissing(
@@ -24,7 +24,7 @@ export async function findMissing(
 }
 
 /**
- * Writes a segment's objects again, under the same name.
+ * Uploads a remote segment again from the local log, under the same name.
  * @returns false unless its records are in closed local segments.
  * @throws {ClusterError}
  */

@@ -10,9 +10,10 @@ import { changedSegmentsMax } from "./manifest-records.ts";
 import type { Tier } from "./tier.ts";
 
 /**
- * Adds the bucket's newer segments and start offset to the catalog, if both have one history.
+ * Adds the segments and start offset that only the bucket knows to the cluster's own list of the partition's
+ * remote segments, if they belong to the same history as its records.
  * @param canReset whether the caller will reset a log that ends before the bucket does.
- * @returns whether the catalog changed.
+ * @returns whether the list changed.
  * @throws {ClusterError}
  */
 export async function continueFromBucket(
@@ -48,9 +49,9 @@ export async function continueFromBucket(
 }
 
 /**
- * Copies the segments that the catalog still lacks to a topic of their own, and moves the log start
- * past the segments that the bucket's history has expired.
- * @returns undefined if the catalog lacks none.
+ * Saves the segments in the bucket that the cluster's own list still lacks, by copying them to a topic of their
+ * own. It also moves the log start past the segments that the bucket has already expired.
+ * @returns undefined if the list lacks none.
  * @throws {ClusterError}
  */
 export async function keepUnknown(
@@ -74,9 +75,9 @@ export async function keepUnknown(
 }
 
 /**
- * Makes this leader's manifest the newest in the bucket, and deletes the originals of the segments that were
- * copied aside to a topic of their own. Call it once each segment found only in the bucket is in the catalog or
- * copied aside.
+ * Makes this leader's list of remote segments (its manifest) the newest in the bucket, and deletes the originals
+ * of the segments that were copied aside to a topic of their own. Call it once each segment found only in the
+ * bucket is in that list or copied aside.
  * @throws {ClusterError}
  */
 export async function supersede(
@@ -98,8 +99,8 @@ export async function supersede(
 }
 
 /**
- * Whether the segments that only the bucket knows continue those in the catalog, so that both describe one history
- * of the partition.
+ * Whether the segments that only the bucket knows continue the cluster's own list of remote segments, so that both
+ * describe one history of the partition.
  */
 function continuesCatalog(current: Manifest, { copy, unknown }: BucketSurvey): boolean {
   if (unknown[0] !== undefined && unknown[0].baseOffset < current.endOffset) return false;

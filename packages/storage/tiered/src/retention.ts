@@ -1,4 +1,4 @@
-// Decides where a tiered partition starts, in all and on disk. Both offsets are ends of remote segments,
+// Decides a tiered partition's log start offset and local log start. Both are ends of remote segments,
 // so local retention deletes nothing that is not uploaded, and a new replica finds the producer state it needs.
 
 import { localRetentionOf, type Offset, type TopicConfig } from "@varve/model";
@@ -8,7 +8,7 @@ export interface RetentionInput {
   readonly manifest: Manifest;
   readonly config: TopicConfig;
   readonly nowMs: number;
-  /** The size of the local records after the manifest's end, which are not uploaded yet. */
+  /** The size of the local records that are not uploaded yet. */
   readonly tailBytes: number;
 }
 

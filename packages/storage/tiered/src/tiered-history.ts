@@ -25,7 +25,7 @@ export class RemoteRangeError extends ClusterError {
 }
 
 export interface ReadFailure extends Failure {
-  /** Whether the read failed because the manifest lists no object for the offsets. */
+  /** Whether the read failed because no remote segment is listed for its offsets. */
   readonly isGap: boolean;
 }
 
@@ -38,7 +38,7 @@ export class TieredHistory {
   readonly #onRead: (failure: ReadFailure | undefined) => void;
 
   /**
-   * Creates the combined view of one led partition.
+   * Creates the view of one partition's remote and local records as one log, on its leader.
    * @param onRead called with the outcome of each read from the object store.
    */
   constructor(tier: Tier, onRead: (failure: ReadFailure | undefined) => void) {

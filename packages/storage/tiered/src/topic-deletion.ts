@@ -6,7 +6,10 @@ import type { TopicId } from "@varve/model";
 import type { Archive } from "./contract.ts";
 import { manifestTable, topicPrefix } from "./manifest-records.ts";
 
-/** The catalog table of deleted topics whose objects must be purged. Keys are topic ids, and values are empty. */
+/**
+ * The table in the cluster's key-value store (the catalog) that lists deleted topics whose remote objects must be
+ * purged. Keys are topic ids, and values are empty.
+ */
 export const tombstoneTable: CatalogTable = {
   name: "remote-deletions",
   shardBy: "table",
@@ -15,8 +18,8 @@ export const tombstoneTable: CatalogTable = {
 };
 
 /**
- * Stores a tombstone if the topic has a manifest. Each broker that held the topic calls this before it
- * confirms the deletion to the controller.
+ * Records that a deleted topic's remote objects must be purged, if it has used tiered storage. Each broker that
+ * held the topic calls this before it confirms the deletion to the controller.
  * @throws {ClusterError}
  */
 export async function markDeleted(catalog: CatalogApi, topicId: TopicId, signal: AbortSignal): Promise<void> {
@@ -25,7 +28,10 @@ export async function markDeleted(catalog: CatalogApi, topicId: TopicId, signal:
   await catalog.write(tombstoneTable, [{ kind: "put", key: topicId, value: new Uint8Array() }], signal);
 }
 
-/** Deletes the topic's objects, and then its manifests. Safe to repeat. @throws {ClusterError} */
+/**
+ * Deletes a topic's objects from the bucket, and then the cluster's lists of its remote segments. Safe to repeat.
+ * @throws {ClusterError}
+ */
 export async function purgeTopic(
   catalog: CatalogApi,
   archive: Archive,

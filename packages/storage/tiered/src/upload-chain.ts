@@ -6,10 +6,9 @@ import type { Inventory } from "./inventory.ts";
 export type Describe = (name: SegmentName) => Promise<Omit<RemoteSegment, "uploadedAtMs">>;
 
 /**
- * The complete uploads that begin in [from, below), ascending and without overlap.
- *
- * An offset can have several uploads, and a deposed leader's may land last. Every upload begins where a committed one
- * ends, which tells them apart. Failing that, the longest loses no offset.
+ * Finds the completely uploaded segments that begin in [from, below), ascending and without overlap. An offset can
+ * have several uploads, and a deposed leader's may land last. Every upload begins where a committed one ends, so
+ * an upload that another continues is preferred. Failing that, the longest is taken, which loses no offset.
  * @throws {ClusterError}
  */
 export async function uploadChain(

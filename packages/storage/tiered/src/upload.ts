@@ -73,8 +73,8 @@ async function uploadRange(tier: Tier, baseOffset: Offset, exported: ExportedSeg
 }
 
 /**
- * Moves the manifest's end up to the local log start. Retention from before the topic was tiered leaves
- * such a gap. Behind remote segments it stays a gap, which reads report.
+ * Moves the offset at which the next upload starts up to the local log start. Retention from before the topic was
+ * tiered leaves such a gap. If remote segments precede it, it stays a gap, which reads report.
  */
 export function skipMissingRecords({ log, manifest }: Tier): Promise<void> {
   return manifest.change((current) => {

@@ -1,5 +1,5 @@
-// Decides, batch by batch, which records survive a pass. No I/O. The rules are Kafka's, with the
-// delete horizons of KIP-534.
+// Decides, batch by batch, which records survive a compaction pass. No I/O. The rules are Kafka's,
+// with the delete horizons of KIP-534.
 
 import type { Compression, Steps } from "@varve/model";
 import {
@@ -32,7 +32,10 @@ export interface SupersededRecords {
 
 export interface CleaningRules {
   readonly superseded: SupersededRecords;
-  /** The offset below which `superseded` covers the uncompacted records. Later records are left alone. */
+  /**
+   * The offset at which this compaction pass ends. `superseded` knows the keys of the uncompacted records below
+   * it, and later records are left alone.
+   */
   readonly endOffset: number;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;

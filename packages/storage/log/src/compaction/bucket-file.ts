@@ -79,14 +79,14 @@ export class BucketFile {
     bucket.lastOffset = offset;
     bucket.entries += 1;
     if (chunk.length <= this.#options.chunkBytes) return;
-    // Otherwise every bucket could keep a huge key in memory.
+    // An oversized chunk is queued for writing at once, or every bucket could keep a huge key in memory.
     this.#full.push({ bucket, bytes: chunk.subarray(0, at) });
     bucket.chunk = noBytes;
     bucket.usedBytes = 0;
   }
 
   /**
-   * Appends the full chunks to the file.
+   * Appends to the file the buckets' in-memory chunks that have filled up.
    * @throws {DiskError} after which only `delete` may be called.
    */
   async flush(): Promise<void> {
@@ -112,12 +112,15 @@ export class BucketFile {
     }
   }
 
-  /** Reads a bucket from its start. The bucket must be complete and flushed. */
+  /**
+   * Returns a cursor over one hash bucket's keys and offsets, from its first entry. The bucket must be complete
+   * and flushed.
+   */
   cursor(bucket: number): BucketCursor {
     return new BucketCursor(this.#chunksOf(this.#buckets[bucket]!));
   }
 
-  /** Frees the memory and the disk space. Can be repeated. */
+  /** Deletes the temporary file and frees the buckets' memory. Can be repeated. */
   async delete(): Promise<void> {
     this.#buckets = [];
     if (this.#mayExist) await unlinkIfExists(this.#options.disk, this.#options.path);
@@ -141,7 +144,10 @@ export class BucketFile {
   }
 }
 
-/** Reads a bucket's entries one at a time. The current entry's key is `chunk[keyStart, keyEnd)`. */
+/**
+ * Reads the keys and offsets that compaction has spilled to one bucket of a {@link BucketFile}, one entry at a
+ * time. The current entry's key is `chunk[keyStart, keyEnd)`.
+ */
 export class BucketCursor {
   chunk: Uint8Array = noBytes;
   offset = 0;

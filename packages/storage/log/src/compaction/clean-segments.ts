@@ -1,5 +1,5 @@
-// The second half of a pass: writes the compacted copy of adjacent segments. The copy starts only at the
-// first change, so that a segment without any is not rewritten.
+// The second half of a compaction pass: writes the compacted copy of adjacent segments. The copy starts
+// only at the first change, so that a segment without any is not rewritten.
 
 import { baseOffsetOf, lastOffsetOf, producerIdOf, recordCountOf } from "@varve/record";
 import { type DiskFile, runInSteps } from "@varve/runtime";
@@ -34,7 +34,7 @@ export async function cleanSegments(
   const first = group[0]!;
   const copy: { file?: DiskFile; writer?: SegmentWriter } = {};
 
-  /** Starts the copy with the unchanged batches below an offset. */
+  /** Creates the segment's compacted copy, and writes the unchanged batches below an offset to it. */
   async function start(below: number): Promise<void> {
     copy.file = await createOrEmpty(state.context.ports.disk, path);
     copy.writer = new SegmentWriter(state, first.base, copy.file, freeBytesMin);

@@ -47,7 +47,10 @@ export class KeyMap {
     return this.#size;
   }
 
-  /** Empties the map for offsets that start at `from`. A small `keysMax` touches little memory. */
+  /**
+   * Empties the map, to take offsets from `from` on and at most `keysMax` keys. A small `keysMax` touches little
+   * memory.
+   */
   reset(from: number, keysMax: number): void {
     this.#slots.fill(0, 0, this.#slotCount);
     this.#slotCount = Math.min(this.#slots.length, 2 * keysMax + 2);

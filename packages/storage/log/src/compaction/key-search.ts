@@ -1,4 +1,4 @@
-// The first half of a pass: finds the records that the dirty part of a log supersedes.
+// The first half of a compaction pass: finds the records that the dirty part of a log supersedes.
 
 import { queueHeaders, type Steps, type TopicId } from "@varve/model";
 import { attributesOf, isControl, RecordReader, redriveMarkOf } from "@varve/record";
@@ -27,8 +27,8 @@ function isRedriven(reader: RecordReader, topicId: TopicId | undefined): boolean
 
 export class KeySearch {
   /**
-   * The keys that did not fit into memory and went to disk, if any. The compaction pass deletes the spill at its
-   * end.
+   * The temporary files for the record keys that did not fit into memory, if any. The compaction pass deletes them
+   * at its end.
    */
   spill: KeySpill | undefined;
   readonly #state: LogState;

@@ -29,16 +29,19 @@ export class KeySpill implements SupersededRecords {
   readonly #keys: BucketFile;
   /** The offsets of each bucket's superseded records. */
   readonly #superseded: BucketFile;
-  /** The unfinished buckets of `#superseded`, each at its first offset beyond the window. */
+  /**
+   * A cursor for each bucket of superseded offsets that has entries left. Each stands at its first offset beyond
+   * the bitmap that `has` looks records up in.
+   */
   readonly #cursors = new Set<BucketCursor>();
   #window = new Uint8Array(0);
   #windowStart = 0;
 
   /**
-   * Creates an empty spill.
+   * Creates empty on-disk buckets for a log's keys.
    * @param map is full, which shows how many of this log's keys it holds.
    * @param keysMax bounds the number of keys that supersede others.
-   * @param freeBytesMin as in `BucketFileOptions`.
+   * @param freeBytesMin the disk space that must stay free.
    */
   constructor(state: LogState, map: KeyMap, keysMax: number, freeBytesMin: number) {
     const bufferBytes = map.bytesMax / 4;
@@ -63,7 +66,10 @@ export class KeySpill implements SupersededRecords {
     return this.#keys.writtenBytes + this.#superseded.writtenBytes;
   }
 
-  /** Adds the reader's current record, which has a key. @returns whether to `flush` before the next call. */
+  /**
+   * Adds the key and offset of the reader's current record, which must have a key, to the key's bucket.
+   * @returns whether the caller must `flush` before the next call.
+   */
   add({ window, keyAt, keyLength, offset }: RecordReader, supersedes: boolean): boolean {
     // With the map's own seed, a bucket's keys would crowd into some of its slots.
     const bucket = hashKey(~this.#map.seed, window, keyAt, keyAt + keyLength) % this.#bucketCount;
@@ -76,10 +82,12 @@ export class KeySpill implements SupersededRecords {
   }
 
   /**
-   * Works out which of the added records are superseded, one bucket at a time.
+   * Works out which of the added records a later record with the same key supersedes, one bucket of keys at a
+   * time.
    * @param from and `below` bound the records that supersede others.
    * @param check throws to stop the work.
-   * @returns the offset below which all of those were mapped: `below`, unless a bucket did not fit.
+   * @returns the offset up to which superseding records were taken into account: `below`, unless a bucket did not
+   * fit into the key map.
    */
   async join(from: number, below: number, check: () => void): Promise<number> {
     const map = this.#map;

@@ -29,9 +29,9 @@ export class PassReader {
   }
 
   /**
-   * Visits the verified batches that overlap `range`, in steps. `visit` may lower `range.below`.
-   * Its `isAborted` is final only below the last stable offset.
-   * @throws {CorruptionError} if a batch is corrupt or missing: a gap batch would hide the loss.
+   * Calls `visit` for each verified batch that overlaps `range`, and yields to the event loop now and then.
+   * `visit` may lower `range.below`. Its `isAborted` argument is final only below the last stable offset.
+   * @throws {CorruptionError} if a batch is corrupt or missing: compacting past it would hide the loss.
    */
   async scan(
     segments: readonly SegmentView[],

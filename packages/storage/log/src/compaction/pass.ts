@@ -19,13 +19,19 @@ import { deleteObsolete, swapSegments } from "./swap.ts";
 /** The memory and limits that the broker's log cleaner lends to one compaction pass. */
 export interface PassResources {
   keyMap(): KeyMap;
-  /** Disk space that a segment's copy must leave free: half of the broker's reserve. */
+  /**
+   * The disk space that a segment's compacted copy must leave free: half of the free space below which the broker
+   * rejects appends.
+   */
   readonly freeBytesMin: number;
   /** Returns how far this log may be compacted, at most up to `wanted`. See `CompactionGate`. */
   readonly limitOf?: ((wanted: Offset) => Offset | Promise<Offset>) | undefined;
 }
 
-/** What a compaction pass needs from the journaled log. `pinned` and `exclusive` must not nest. */
+/**
+ * The locks and operations that a compaction pass needs from the log that it compacts. Calls of `pinned` and
+ * `exclusive` must not nest.
+ */
 export interface PassHost extends PassResources {
   highWatermark(): Offset;
   isOnline(): boolean;
@@ -149,8 +155,9 @@ class Pass {
   }
 
   /**
-   * Builds the test for batches that must stay because they carry a producer's state. It goes by a committed
-   * snapshot, since the batches in the live producer table may yet be truncated.
+   * Returns a function that tells whether compaction must keep a batch's header, because a replica rebuilds a
+   * producer's state from it. The function goes by a committed producer snapshot, since the batches in the live
+   * producer table may yet be truncated.
    */
   async #producerRule(): Promise<CleaningRules["carriesProducerState"]> {
     const state = this.#state;

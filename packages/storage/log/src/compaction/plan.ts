@@ -104,8 +104,8 @@ export function isWorthMerging([first, ...others]: readonly ClosedSegment[]): bo
 }
 
 /**
- * Whether this replica is still copying the range that others have compacted. It then compacts that range once,
- * afterwards.
+ * Whether this replica is still fetching offsets that other replicas have already compacted. If so, it postpones
+ * compaction, and compacts those offsets once when it has them all.
  */
 function isCatchingUp({ cleaner }: LogState, highWatermark: Offset): boolean {
   return (cleaner.replicas?.targetOffset ?? 0) > highWatermark;

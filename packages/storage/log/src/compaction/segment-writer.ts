@@ -17,7 +17,10 @@ export class SegmentWriter {
   readonly #file: DiskFile;
   readonly #freeBytesMin: number;
   readonly #segment: ActiveSegment;
-  /** Stretches of consecutive valid batches. Corrupt bytes that were carried over lie between them. */
+  /**
+   * The byte ranges of the new segment file that hold consecutive valid batches. Between them lie corrupt bytes
+   * that a repair copied unchanged.
+   */
   readonly #runs: { readonly from: ScanPosition; endBytes: number }[] = [];
   #buffer = new Uint8Array(0);
   #bufferedBytes = 0;
@@ -89,7 +92,7 @@ export class SegmentWriter {
         if (done.kind !== "end") throw done.readError ?? new CorruptionError(path, done.bytes, done.problem);
       }
     } finally {
-      // The next copy has the same path.
+      // Close the read handle, since the next copy of this segment has the same path.
       await context.files.forget(path);
     }
   }

@@ -1,4 +1,5 @@
-// Keeps the ballast file a little larger than the deferred work, which may never exceed it.
+// Sizes the ballast file, a placeholder that reserves disk space for the log creations and appends that are
+// acked but not yet in their files (deferred work). It is kept a little larger than that work, and never smaller.
 // Rules: docs/formats/journal.md, "The ballast file".
 
 import type { Clock, Disk } from "@varve/runtime";
@@ -6,19 +7,22 @@ import { growBallast, isShortage, shrinkBallast } from "./ballast-file.ts";
 import { type DeferredWrites, deferredFileBytesMax, emptyLogBytes } from "./deferred-writes.ts";
 
 /**
- * How much larger than the deferred work the ballast file is kept, per log. This slack covers a burst of appends
- * while the file grows.
+ * The disk space that is reserved per log beyond what postponed writes need. This slack covers a burst of appends
+ * while the placeholder file that reserves the space (the ballast) grows.
  */
 const slackBytesPerLog = 16_384;
 const slackBytesMin = 65_536;
 const slackBytesMax = 134_217_728;
-/** The backoff after the ballast file could not be resized. */
+/** The backoff after a failed resize of the ballast, the placeholder file that reserves disk space. */
 const retryMs = 1_000;
 
 export interface BallastOptions {
   readonly ports: { readonly disk: Disk; readonly clock: Clock };
   readonly writes: DeferredWrites;
-  /** Whether the ballast file may be resized, which it may while the store has many logs and has not stopped. */
+  /**
+   * Whether the placeholder file that reserves disk space (the ballast) may be resized. That is so while the store
+   * has many logs and has not stopped.
+   */
   readonly mayResize: () => boolean;
   readonly freeBytesMin: number;
   /** Counts the store's logs, including those that are being created. */
@@ -42,24 +46,24 @@ export class Ballast {
   }
 
   /**
-   * Whether the ballast file has space to defer one more log's creation. The caller must defer it before it next
-   * awaits.
+   * Whether enough disk space is reserved to ack one more log's creation before its files are made. The caller
+   * must register that postponed creation before it next awaits.
    */
   get coversNewLog(): boolean {
     return this.#deferred.diskBytes + emptyLogBytes <= this.#deferred.diskBytesMax;
   }
 
   /**
-   * The running resize of the ballast file, if deferred appends have used the file up. Waiting for it costs a
-   * burst of appends less than opening every segment.
+   * The running resize of the file that reserves disk space for postponed appends, if those appends have used the
+   * reservation up. Waiting for it costs a burst of appends less than opening every segment.
    */
   get awaitedGrowth(): Promise<void> | undefined {
     return this.#deferred.coversAppend(deferredFileBytesMax) ? undefined : this.#resizing;
   }
 
   /**
-   * Tries to grow the ballast file until it covers one more log (`coversNewLog`). Concurrent calls share one
-   * growth.
+   * Tries to reserve enough disk space to postpone the creation of one more log's files (see `coversNewLog`), by
+   * growing the ballast file. Concurrent calls share one growth.
    */
   async growForNewLog(): Promise<void> {
     this.#awaitedBytes += emptyLogBytes;
@@ -70,7 +74,8 @@ export class Ballast {
   }
 
   /**
-   * Resizes the ballast file if its spare space is off the target by more than half.
+   * Resizes the ballast file, which reserves disk space for postponed writes, if its spare space is off the target
+   * by more than half.
    * @returns the running resize, if any.
    */
   adjust(): Promise<void> | undefined {
@@ -91,7 +96,7 @@ export class Ballast {
     return this.#resizing;
   }
 
-  /** The running resize of the ballast file, if any. */
+  /** The running resize of the placeholder file that reserves disk space, if any. */
   get resizing(): Promise<void> | undefined {
     return this.#resizing;
   }

@@ -12,7 +12,10 @@ import { removeBallast } from "./ballast-file.ts";
 import { type DeferredWrites, deferredFileBytesMax, filesPerLog } from "./deferred-writes.ts";
 import { SettledMarker } from "./settled-marker.ts";
 
-/** What `Deferral` needs from a store that has recovered its logs. */
+/**
+ * What {@link Deferral}, which postpones file creations and small appends in a store with many logs, needs from a
+ * store that has finished recovery.
+ */
 export interface ServingOptions {
   readonly generation: Generation;
   /** The free space below which the store rejects appends. */
@@ -31,7 +34,10 @@ interface Serving {
   readonly marker: SettledMarker;
 }
 
-/** The phase of the store, which decides what work may be deferred. The phases follow each other in this order. */
+/**
+ * The phase of the store, which decides whether it may postpone (defer) creating a log's files and writing small
+ * appends to them. The phases follow each other in this order.
+ */
 type DeferralState =
   /**
    * The store is recovering. It acks nothing, so it reserves no disk space, and only memory limits the deferred
@@ -39,11 +45,11 @@ type DeferralState =
    */
   | { readonly kind: "recovering" }
   /**
-   * The store is serving. Work is deferred only as far as the ballast file has reserved disk space for it. A store
-   * with few logs has no ballast, and defers nothing.
+   * The store is serving. It postpones file writes only as far as a placeholder file (the ballast) has reserved
+   * disk space for them. A store with few logs reserves nothing, and postpones nothing.
    */
   | ({ readonly kind: "serving" } & Serving)
-  /** The store is closing or has failed. The ballast file keeps its size. */
+  /** The store is closing or has failed. The file that reserves disk space for postponed writes keeps its size. */
   | ({ readonly kind: "stopped" } & Serving);
 
 export class Deferral {
@@ -59,8 +65,9 @@ export class Deferral {
   #mayWriteMarker = false;
 
   /**
-   * Starts in the recovering phase.
-   * @param manyLogsMin the number of logs from which a store defers work.
+   * Creates the policy that decides which file creations and appends a store postpones. It starts in the
+   * recovering phase.
+   * @param manyLogsMin the number of logs from which a store postpones such work.
    */
   constructor(ports: { readonly disk: Disk; readonly clock: Clock }, writes: DeferredWrites, manyLogsMin: number) {
     this.writes = writes;
@@ -68,14 +75,17 @@ export class Deferral {
     this.#manyLogsMin = manyLogsMin;
   }
 
-  /** Whether the store has had enough logs to defer work (`manyLogsMin`) at any time since it was opened. */
+  /**
+   * Whether the store has had so many logs, at any time since it was opened, that it postpones creating their
+   * files and writing small appends to them. The threshold is `manyLogsMin`.
+   */
   get hasManyLogs(): boolean {
     return this.#hasManyLogs;
   }
 
   /**
-   * Ends the recovering phase. From now on, work is deferred only if the ballast file has reserved disk space for
-   * it.
+   * Notes that the store has finished recovery. From now on, a file write is postponed only if a placeholder file
+   * (the ballast) has reserved disk space for it.
    */
   endRecovery(options: ServingOptions): void {
     invariant(this.#state.kind === "recovering", "a store finished its recovery twice");
@@ -86,7 +96,8 @@ export class Deferral {
   }
 
   /**
-   * Creates the ballast file if the store has many logs. Call before the first append.
+   * Creates the placeholder file that reserves disk space for postponed writes (the ballast), if the store has
+   * many logs. Call before the first append.
    * @param hasDirtyLogs whether opening the logs has changed their files without syncing them.
    */
   async createBallast(hasDirtyLogs: boolean): Promise<void> {
@@ -96,16 +107,16 @@ export class Deferral {
   }
 
   /**
-   * Notes the cluster's feature level, which may allow the settled marker. It takes effect at the next
-   * `noteLogCount`.
+   * Notes the cluster's feature level, which may allow the marker file that lets recovery skip the fsyncs of idle
+   * logs ({@link SettledMarker}). It takes effect at the next `noteLogCount`.
    */
   noteFeatureLevel(level: number): void {
     this.#mayWriteMarker ||= level >= featureLevels.settledMarker;
   }
 
   /**
-   * Notes how many logs the store has, and updates `hasManyLogs`, the ballast file's size and the settled marker
-   * to match.
+   * Notes how many logs the store has. With many, it also resizes the file that reserves disk space for postponed
+   * writes, and writes the marker file that lets recovery skip the fsyncs of idle logs.
    */
   noteLogCount(count: number): void {
     this.#hasManyLogs ||= count >= this.#manyLogsMin;
@@ -116,9 +127,10 @@ export class Deferral {
   }
 
   /**
-   * Decides on a journaled append to a segment that has no descriptor.
-   * @returns true if the append may be deferred now, and false if the segment must be opened. A promise means that
-   *   the ballast is growing: ask again once it resolves.
+   * Decides whether a journaled append to a segment whose file is closed may wait in memory, instead of opening
+   * the file.
+   * @returns true if it may, and false if the segment must be opened. A promise means that more disk space is
+   * being reserved for such appends: ask again once it resolves.
    */
   admitAppend(path: string, bytes: number): boolean | Promise<void> {
     // A serving store with few logs has a ballast of 0 bytes, and so no capacity.
@@ -127,39 +139,52 @@ export class Deferral {
     return this.#state.ballast.awaitedGrowth ?? false;
   }
 
-  /** Starts to grow the ballast if only its size keeps `admitsCreation` false. @returns that growth, if any. */
+  /**
+   * Starts reserving more disk space, if only the lack of it keeps a new log's files from being created later (see
+   * `admitsCreation`).
+   * @returns a promise for the end of that attempt, if one was started.
+   */
   prepareCreation(config: TopicConfig): Promise<void> | undefined {
     const { ballast } = this.#serving;
     return this.#suitsCreation(config) && !ballast.coversNewLog ? ballast.growForNewLog() : undefined;
   }
 
-  /** Whether a new log's files may wait for its first sync. The caller must defer them before it next awaits. */
+  /**
+   * Whether creating a new log's files may be postponed until its first sync. If so, the caller must register the
+   * postponed creation before it next awaits.
+   */
   admitsCreation(config: TopicConfig): boolean {
     return this.#suitsCreation(config) && this.#serving.ballast.coversNewLog;
   }
 
   /**
-   * Revokes the settled marker. Await this before truncating the bytes of a failed append, which no journal frame
-   * records.
+   * Removes the marker file that lets recovery skip the fsyncs of idle logs. Await this before truncating the
+   * bytes of a failed append, because the journal does not record that truncation.
    * @throws {DiskError}
    */
   async beforeUnjournaledTruncation(): Promise<void> {
     if (this.#state.kind !== "recovering") await this.#state.marker.revoke();
   }
 
-  /** Keeps the ballast file at its size from now on. Resolves when its I/O has finished. */
+  /**
+   * Stops resizing the file that reserves disk space for postponed writes. Resolves when a running resize has
+   * finished.
+   */
   async stop(): Promise<void> {
     this.#state = { ...this.#serving, kind: "stopped" };
     await this.#state.ballast.resizing;
   }
 
-  /** Stops resizing the ballast file, and deletes it. Call once every log is closed, so that no work is deferred. */
+  /**
+   * Deletes the placeholder file that reserves disk space for postponed writes (the ballast). Call once every log
+   * is closed, so that no write is still postponed.
+   */
   async removeBallast(): Promise<void> {
     await this.stop();
     if (this.#hasManyLogs) await removeBallast(this.#ports.disk);
   }
 
-  /** Resolves when the settled marker's I/O has finished. */
+  /** Resolves when any write of the marker file that lets recovery skip the fsyncs of idle logs has finished. */
   awaitMarker(): Promise<void> {
     return this.#serving.marker.close();
   }

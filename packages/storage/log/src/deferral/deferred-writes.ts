@@ -8,13 +8,16 @@ import { invariant } from "@varve/model";
  * file.
  */
 export const deferredFileBytesMax = 16_384;
-/** The memory that the deferred appends of all segments may take. */
+/**
+ * The most memory that all segments together may use for appends that wait for their file to be opened (deferred
+ * appends).
+ */
 export const deferredBytesMax = 33_554_432;
-/** The estimated memory of the objects around one deferred append. */
+/** The estimated memory overhead of the objects around one append that waits for its segment's file to be opened. */
 const appendOverheadBytes = 256;
 /**
- * The disk space reserved for each segment with deferred appends. Even a tiny append may take two new blocks: in
- * its segment, and for its leader epoch.
+ * The extra disk space that is reserved for each segment whose latest appends are only in memory. Even a tiny
+ * append may take two new blocks: in its segment, and for its leader epoch.
  */
 const rangeOverheadBytes = 8_192;
 /** The estimated disk space of an empty log's directory and files. */
@@ -36,9 +39,15 @@ export class DeferredWrites {
   readonly #memoryBytesMax: number;
   /** The paths of the new logs' segments that are not created yet. */
   readonly missing: Set<string> = new Set();
-  /** The bound on `diskBytes`, which is the size of the ballast file. Recovery has no bound, since it acks nothing. */
+  /**
+   * The most disk space that postponed creations and appends (`diskBytes`) may need. It is the size of the ballast
+   * file, which reserves that space. Recovery has no bound, since it acks nothing.
+   */
   diskBytesMax: number = Number.POSITIVE_INFINITY;
-  /** Called when an append asks for capacity, and when deferred work ends. */
+  /**
+   * Called when the disk space needed for postponed writes may change: an append asks for capacity, or a segment's
+   * postponed writes have ended.
+   */
   onDemandChange: () => void = () => {};
 
   constructor(memoryBytesMax: number) {
@@ -54,7 +63,10 @@ export class DeferredWrites {
     return this.#ranges.get(path);
   }
 
-  /** Whether memory and the ballast allow this append. It calls `onDemandChange`, which may start to grow the ballast. */
+  /**
+   * Whether there is enough memory and reserved disk space to keep this append in memory instead of writing it to
+   * its segment. It calls `onDemandChange`, which may start to reserve more space.
+   */
   requestCapacity(path: string, bytes: number): boolean {
     const range = this.#ranges.get(path);
     const deferredBytes = range === undefined ? 0 : range.end - range.position;
@@ -79,7 +91,7 @@ export class DeferredWrites {
     this.#memoryBytes += bytes.length + appendOverheadBytes;
   }
 
-  /** Forgets a segment's deferred work, once its file is complete or closed. */
+  /** Forgets a segment's postponed creation and appends, once its file has them or is closed. */
   delete(path: string): void {
     this.missing.delete(path);
     const range = this.#ranges.get(path);
@@ -90,7 +102,10 @@ export class DeferredWrites {
   }
 }
 
-/** The content of a deferred range. Later appends do not change the result. */
+/**
+ * Concatenates the appends that a segment keeps in memory and its file lacks. Later appends do not change the
+ * result.
+ */
 export function contentOf({ position, end, appends }: DeferredRange): Uint8Array {
   if (appends.length === 1) return appends[0]!;
   const content = new Uint8Array(end - position);

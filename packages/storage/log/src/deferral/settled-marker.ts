@@ -42,7 +42,8 @@ export class SettledMarker {
   }
 
   /**
-   * Removes the marker file for the rest of this process's lifetime.
+   * Removes the marker file that lets recovery skip the fsyncs of idle logs, and keeps this process from writing
+   * it again.
    * @throws {DiskError} and can be retried.
    */
   async revoke(): Promise<void> {
@@ -54,8 +55,9 @@ export class SettledMarker {
 }
 
 /**
- * Removes the settled marker at startup, because opening the logs may truncate them.
- * @returns whether `generation` wrote it.
+ * Reads and removes the marker file that lets recovery skip the fsyncs of idle logs. It must go at startup,
+ * because opening the logs may truncate them.
+ * @returns whether the broker process that `generation` identifies wrote it.
  */
 export async function takeSettledMarker(disk: Disk, generation: Generation): Promise<boolean> {
   const content = await readSideFile(disk, settledMarkerFile, markerBytesMax);

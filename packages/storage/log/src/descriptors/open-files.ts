@@ -15,8 +15,8 @@ interface Entry {
 
 export class OpenFiles {
   /**
-   * The batches that may be sent straight from the page cache. Undefined on the portable data path, which cannot
-   * do that.
+   * Tracks the batches whose checksums were verified and that may be sent straight from the page cache. Undefined
+   * if the disk cannot map files into memory.
    */
   readonly verified: VerifiedRanges | undefined;
   readonly #disk: Disk;
@@ -25,7 +25,10 @@ export class OpenFiles {
   /** The open read handles by path, least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #closing = new Set<Promise<void>>();
-  /** Paths whose handles close as soon as they are idle; see `bypass`. */
+  /**
+   * The paths of files that are being deleted or replaced. Their handles close as soon as they are idle; see
+   * `bypass`.
+   */
   readonly #bypassed = new Set<string>();
   /** The serial numbers of the reads in progress, oldest first. */
   readonly #pendingReads = new Set<number>();
@@ -52,7 +55,8 @@ export class OpenFiles {
   }
 
   /**
-   * Reads from a segment's file, as `DiskFile.read` does. Deferred appends count as part of the file.
+   * Reads from a segment's file, as `DiskFile.read` does. Appends that are still only in memory count as part of
+   * the file.
    * @throws {DiskError} with a missing file reported as unreadable.
    */
   read(path: string, into: Uint8Array, position: number): Promise<number> {

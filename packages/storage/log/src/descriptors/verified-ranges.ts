@@ -20,11 +20,14 @@ const spansMax = 65_536;
 const readaheadBytesMax = 8_388_608;
 /** The largest page size, and so how far before its start a read may load bytes. */
 const pageBytesMax = 65_536;
-/** How often, at most, verified spans near a read are checked for evicted pages. Spans within the read always are. */
+/**
+ * The least time between two checks that verified batches near a read are still in the page cache. Batches within
+ * the read are checked every time.
+ */
 const recheckMs = 1_000;
 /**
- * After a pause of this length, an append first checks whether another process has written to the file, since the
- * append would overwrite that modification time.
+ * An append that comes this long after the previous one first checks whether another process has written to the
+ * file, since the append would overwrite that modification time.
  */
 const appendPauseMs = 10;
 
@@ -41,7 +44,7 @@ interface TrackedSpan extends Span {
 }
 
 interface TrackedFile {
-  /** The file's verified spans of batches, in file order and without overlaps. */
+  /** The file's byte ranges of batches whose checksums were verified, in file order and without overlaps. */
   spans: TrackedSpan[];
   /**
    * The latest modification time that this process can account for. A later one means that another process has
@@ -67,7 +70,10 @@ export class VerifiedRanges {
       this.#dropIfModified(file, target);
   }
 
-  /** Records the batches that were just written at `position`. */
+  /**
+   * Records the batches that were just written at `position` as verified, so that they can be sent from the page
+   * cache without being read.
+   */
   noteWritten(path: string, position: number, batches: Uint8Array): void {
     const file = this.#files.get(path) ?? this.#addFile(path);
     // The clock rounds down.
@@ -76,8 +82,8 @@ export class VerifiedRanges {
   }
 
   /**
-   * Starts tracking a file. Call before a read whose batches go to `noteVerified`, so that the read sees the
-   * modification time.
+   * Starts tracking which of a file's batches have had their checksums verified. Call before a read whose batches
+   * go to `noteVerified`, so that the read sees the modification time.
    */
   track(path: string): void {
     if (!this.#files.has(path)) this.#addFile(path);
@@ -109,8 +115,8 @@ export class VerifiedRanges {
   }
 
   /**
-   * The batches from offset `from` that are verified and still cached, within the limits of
-   * `PartitionLog.read`.
+   * Finds the byte range of the batches from offset `from` whose checksums were verified and that are still in the
+   * page cache, within the limits of `PartitionLog.read`.
    * @param hint the position of the batch that starts at `from`, if known.
    */
   find(
@@ -233,7 +239,10 @@ export class VerifiedRanges {
   }
 }
 
-/** Selects the verified spans that serve a read. See `VerifiedRanges.find`. */
+/**
+ * Returns the contiguous byte range of verified batches that starts at offset `from`, within the limits `bytesMax`
+ * and `below`. Undefined if there is none. See `VerifiedRanges.find`.
+ */
 function select(
   spans: readonly Span[],
   from: number,

@@ -26,17 +26,23 @@ export interface DescriptorPool {
  * call needs it, and back to `released` when it is evicted.
  */
 export type FileState =
-  /** The file's creation is deferred, as are its appends. Each attempt to create it calls `makeDirectory` first. */
+  /**
+   * The file does not exist yet, and its appends wait in memory. Each attempt to create it calls `makeDirectory`
+   * first.
+   */
   | { readonly kind: "uncreated"; readonly makeDirectory: () => Promise<void> }
   /**
-   * The file has `size` bytes and no descriptor, so its appends are deferred. `eviction` syncs and closes its last
-   * descriptor.
+   * The file has `size` bytes and no descriptor, so new appends wait in memory. `eviction` resolves when its last
+   * descriptor is synced and closed.
    */
   | { readonly kind: "released"; readonly size: number; readonly eviction?: Promise<void> }
   /** The file has a descriptor and all its appends. */
   | { readonly kind: "open"; readonly handle: DiskFile };
 
-/** A `DiskFile` whose asynchronous calls reopen it as needed. Unless it is open, `writeSync` defers the append. */
+/**
+ * A segment's file for writing, which may give up its descriptor and reopens when an asynchronous call needs it.
+ * While it is closed, `writeSync` keeps the append in memory.
+ */
 export class WriteFile implements DiskFile {
   readonly path: string;
   readonly #pool: DescriptorPool;
@@ -46,8 +52,8 @@ export class WriteFile implements DiskFile {
   #reopening: Promise<void> | undefined;
   readonly #calls = new Set<Promise<unknown>>();
   /**
-   * The number of appends that `reopen` has woken. Each keeps the file open for one turn of the event loop, in
-   * which to write.
+   * The number of appends that have just waited for `reopen`. Each keeps the file open for one turn of the event
+   * loop, in which to write.
    */
   #reservations = 0;
   #changes = 0;
@@ -76,17 +82,23 @@ export class WriteFile implements DiskFile {
     return this.#state.kind !== "uncreated";
   }
 
-  /** Whether the file's creation or some of its appends are waiting for `flush`. */
+  /** Whether the file has yet to be created, or lacks appends that are only in memory. `flush` completes it. */
   get isDeferred(): boolean {
     return !this.exists || this.#pool.deferred.get(this.path) !== undefined;
   }
 
-  /** Whether a sync or an eviction has failed. The file can then not be synced or reopened. */
+  /**
+   * Whether an fsync of the file, or closing it to free its descriptor, has failed. The file can then not be
+   * synced or reopened.
+   */
   get hasFailed(): boolean {
     return this.#failure !== undefined;
   }
 
-  /** Creates the file and writes its deferred appends, as every other asynchronous call but `close` does first. */
+  /**
+   * Creates the file if needed, and writes the appends that were only in memory. Every other asynchronous call but
+   * `close` does this first.
+   */
   flush(): Promise<void> {
     return this.#use(async () => {});
   }
@@ -151,7 +163,7 @@ export class WriteFile implements DiskFile {
     return isSynced && !this.isDeferred ? Promise.resolve() : this.#use(() => this.#sync(this.#handle));
   }
 
-  /** Closes the file once the running calls have ended. Discards any deferred appends. */
+  /** Closes the file once the running calls have ended. Discards any appends that are only in memory. */
   async close(): Promise<void> {
     invariant(!this.#isClosed, `${this.path}: closed twice`);
     this.#isClosed = true;

@@ -11,8 +11,8 @@ import { type DescriptorPool, WriteFile } from "./write-file.ts";
  */
 const evictionsAtOnceMax = 2;
 /**
- * Waiting opens resume in groups of up to this many, so that their appends share a journal commit
- * and a replication message.
+ * The most opens that resume together after waiting for a free descriptor. They resume as a group so that their
+ * appends share a journal commit and a replication message.
  */
 const resumedAtOnceMax = 64;
 /** How many idle files an eviction looks at to find one that needs no sync. */
@@ -32,8 +32,8 @@ export class WriteFiles implements DescriptorPool {
    */
   readonly #filesTarget: number;
   /**
-   * How many waiting opens resume together. It is a small part of the pool, since these slots stay unused while
-   * the group fills.
+   * How many opens resume together after waiting for a descriptor. It is a small part of the pool, since freed
+   * descriptors stay unused until there are enough for the group.
    */
   readonly #groupSize: number;
   /** Files that hold a descriptor and are not being evicted, in the order they were opened. */

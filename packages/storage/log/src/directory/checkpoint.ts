@@ -20,11 +20,11 @@ export const logStartFile = "log-start-offset-checkpoint";
 
 /** The content of the recovery point checkpoint. */
 export interface RecoveryCheckpoint {
-  /** The process incarnation (generation) that writes the journal after this checkpoint. */
+  /** Identifies the broker process that writes the journal after this checkpoint. */
   readonly generation: Generation;
   /**
-   * The lowest live journal sequence number (LSN). All frames below it are obsolete, and no new frame is numbered
-   * below it.
+   * The lowest journal sequence number (LSN) that recovery still needs. All journal entries (frames) below it are
+   * obsolete, and no new one is numbered below it.
    */
   readonly floorLsn: number;
   readonly recoveryPoints: ReadonlyMap<string, PartitionRecoveryPoint>;

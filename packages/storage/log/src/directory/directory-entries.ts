@@ -12,8 +12,8 @@ export class DirectoryEntries {
   }
 
   /**
-   * Notes a new entry of the data directory. Call once the entry exists.
-   * @returns its number, for `sync`.
+   * Notes that a new log directory was created in the data directory, which needs an fsync to keep it.
+   * @returns the entry's serial number, to pass to `sync`.
    */
   added(): number {
     return ++this.#added;

@@ -10,8 +10,8 @@ import { render } from "./checkpoint.ts";
 
 export const generationHistoryFile = "generation-history";
 /**
- * How many of the data directory's starts (generations) are remembered. A restored copy that starts more often
- * than this before it registers is not recognized.
+ * How many of the latest broker starts on this data directory are remembered, so that the controller can recognize
+ * a restored copy of it. A copy that starts more often than this before it registers is not recognized.
  */
 export const generationsMax = 1_000;
 
@@ -20,7 +20,7 @@ type HistoryPorts = Pick<Ports, "compression" | "disk" | "logger">;
 const encoder = new TextEncoder();
 
 /**
- * Reads the history of the data directory's starts (generations).
+ * Reads the ids of the recent broker starts on this data directory, one `Generation` per start.
  * @param checkpointed the generation in the recovery point checkpoint, which every release writes.
  * @returns the known generations, oldest first, ending with `current`.
  */
@@ -46,8 +46,9 @@ export async function readGenerations(
 }
 
 /**
- * Writes the history of the data directory's starts (generations). Call only once the last is durably
- * checkpointed. Before that, a crash would let the next process take the same number with another salt.
+ * Writes the ids of the recent broker starts on this data directory, one `Generation` per start. Call only once
+ * the last is durably checkpointed. Before that, a crash would let the next process take the same number with
+ * another salt.
  */
 export async function writeGenerations(
   ports: HistoryPorts,

@@ -51,8 +51,8 @@ export class HighWatermarkCheckpoint {
   }
 
   /**
-   * How far `log` is known to be committed. It may have been truncated or replaced since the
-   * checkpoint, but two logs with the same epoch at an offset are equal up to there (KIP-101).
+   * Returns the saved high watermark of `log`, as far as it still applies. The log may have been truncated or
+   * replaced since the checkpoint, but two logs with the same epoch at an offset are equal up to there (KIP-101).
    */
   restore(log: PartitionLog): Offset | undefined {
     const entry = this.#get(log.id);

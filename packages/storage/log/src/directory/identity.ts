@@ -45,7 +45,7 @@ export async function lockDirectory(disk: Disk): Promise<DiskLock> {
 
 export interface StoredIdentity {
   readonly identity: LogStoreIdentity;
-  /** Whether the format is `directoryFormat`, so that no older release opens the directory. */
+  /** Whether the data directory has the newest format (`directoryFormat`), so that no older release opens it. */
   readonly isFormatRaised: boolean;
 }
 

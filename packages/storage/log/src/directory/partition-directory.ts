@@ -10,7 +10,7 @@ import { isCorruption, readWithRetries } from "../io/read-retries.ts";
 import { partitionDirectoryPattern } from "./identity.ts";
 import { partitionMetadataFile, readPartitionMetadata } from "./partition-metadata.ts";
 
-/** A complete partition directory. */
+/** A partition's directory that was found on disk and has its partition.metadata file. */
 export interface FoundPartition {
   readonly id: PartitionId;
   /** The partition's key, which is also its directory's name. */

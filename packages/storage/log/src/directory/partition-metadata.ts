@@ -13,7 +13,7 @@ const encoder = new TextEncoder();
 /**
  * Writes a log's partition.metadata, which is durable once the caller has synced the directory.
  * @param topicName only informs operators. Recovery does not know it.
- * @param incarnation the LSN of the log's `create` frame.
+ * @param incarnation the sequence number of the journal entry that created the log.
  */
 export async function writePartitionMetadata(
   disk: Disk,
@@ -33,7 +33,8 @@ export async function writePartitionMetadata(
 }
 
 /**
- * Reads a log's incarnation from its partition.metadata.
+ * Reads a log's incarnation from its partition.metadata: the sequence number of the journal entry that created the
+ * log.
  * @returns undefined if the file is missing.
  * @throws {CorruptionError}
  */

@@ -42,7 +42,10 @@ export async function readSmallFile(disk: Disk, path: string, bytesMax: number):
   }
 }
 
-/** Like `readSmallFile`, for files that can be rebuilt: an unreadable one counts as missing. */
+/**
+ * Reads a whole file that can be rebuilt, such as an index. Returns undefined if it is missing, unreadable or
+ * larger than `bytesMax`.
+ */
 export async function readSideFile(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
   const bytes = await unlessUnreadable(readSmallFile(disk, path, bytesMax));
   return bytes instanceof DiskError ? undefined : bytes;

@@ -5,8 +5,8 @@ import { isCorruption } from "./read-retries.ts";
 
 const [logsAtOnceMin, logsAtOnceMax] = [8, 32];
 /**
- * How many descriptors of `ulimit -n` are set aside per log that is worked on concurrently. Each briefly opens a
- * few files outside the pools.
+ * How many descriptors of `ulimit -n` are set aside for each log that startup or shutdown works on concurrently.
+ * Each such log briefly opens a few files outside the descriptor pools.
  */
 const descriptorsPerLog = 64;
 

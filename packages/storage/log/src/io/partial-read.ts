@@ -7,7 +7,7 @@ const blockBytes = 4096;
 
 export interface PartialRead {
   readonly bytes: number;
-  /** Set if the read stopped at an unreadable block. */
+  /** The disk's error, if the read stopped at an unreadable block. */
   readonly readError: DiskError | undefined;
 }
 

@@ -15,7 +15,10 @@ export class Pins {
     }
   }
 
-  /** Resolves when no `hold` call is running, so that the log's files may be closed. */
+  /**
+   * Resolves when no read or sync that was started through `hold` is running, so that the log's files may be
+   * closed.
+   */
   async released(): Promise<void> {
     while (this.#count > 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }

@@ -15,7 +15,7 @@ export async function readWithRetries<Value>(clock: Clock, read: () => Promise<V
   return retry(read, { clock, backoff: backoffMs, shouldRetry });
 }
 
-/** Whether the error means that the log must be replicated again. */
+/** Whether the error shows corrupt or unreadable data, so that the log must be replicated again. */
 export function isCorruption(error: unknown): boolean {
   return error instanceof CorruptionError || isUnreadable(error);
 }

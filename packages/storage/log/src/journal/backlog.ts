@@ -8,7 +8,7 @@ export class Backlog<Item> {
   #found: Item[] = [];
 
   /**
-   * Creates an empty backlog.
+   * Creates a queue that hands out the due items of a large collection, a few at a time.
    * @param search lists the items that may be due, most urgent first. It runs again only once its last result is
    * used up.
    * @param isDue is checked as an item is handed out.

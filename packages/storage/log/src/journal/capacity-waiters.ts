@@ -11,7 +11,7 @@ export class CapacityWaiters {
     this.#metrics = metrics;
   }
 
-  /** Resolves at the next `notify`. */
+  /** Returns a promise for an append that is waiting for journal capacity. It resolves at the next `notify`. */
   wait(): Promise<void> {
     this.#promise ??= new Promise<void>((resolve) => {
       this.#resolve = resolve;

@@ -19,9 +19,12 @@ export class CommitBuffer {
   length = 0;
   frames = 0;
   firstLsn = 0;
-  /** Whether the buffer holds something that needs a commit. Recovery points alone do not set this. */
+  /**
+   * Whether the buffer holds something that needs a group commit. Recovery points alone do not, since they can
+   * wait for a later commit.
+   */
   isDue = false;
-  /** The partitions that have an append or control frame in this commit. */
+  /** The partitions that have an append, a truncation or another change in this group commit. */
   members: JournalPartition[] = [];
   readonly recoveryPoints: { readonly partition: JournalPartition; readonly recoveryPoint: RecoveryPoint }[] = [];
   /** Log starts that take effect once the commit is durable. */
@@ -29,8 +32,9 @@ export class CommitBuffer {
   waiters: CommitWaiter[] = [];
 
   /**
-   * Reserves a frame and writes its header; the caller writes the payload.
-   * @returns its position.
+   * Reserves space in the buffer for one journal entry (a frame), and writes its header. The caller writes the
+   * payload.
+   * @returns the frame's byte position.
    */
   put(kind: FrameKind, partition: Uint8Array, lsn: number, frameBytes: number): number {
     const at = this.length;
@@ -42,7 +46,7 @@ export class CommitBuffer {
     return at;
   }
 
-  /** Notes that `partition` has a frame in this commit. */
+  /** Notes that `partition` has a journal entry in this group commit. */
   join(partition: JournalPartition): void {
     if (partition.buffer === this) return;
     partition.buffer = this;
@@ -50,8 +54,8 @@ export class CommitBuffer {
   }
 
   /**
-   * Completes all frames and pads them to a page boundary. A partial write to an uncached page
-   * would make the kernel read it first, blocking the event loop.
+   * Fills in the checksums of the buffered journal entries, and pads them to a page boundary. A partial write to
+   * an uncached page would make the kernel read it first, blocking the event loop.
    * @returns the bytes to write.
    */
   seal(generation: Generation, compression: Compression): Uint8Array {

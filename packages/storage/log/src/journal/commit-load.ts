@@ -4,8 +4,8 @@
 /** The weight of the newest commit in the moving average of a partition's bytes per commit. */
 const weight = 1 / 4;
 /**
- * The average bytes per commit are capped at this multiple of the threshold for direct commits, so that the
- * average soon follows a falling load.
+ * The cap on a partition's average bytes per commit, as a multiple of the threshold at which it syncs its own
+ * segments instead of using the journal. The cap lets the average soon follow a falling load.
  */
 const averageFactorMax = 4;
 

@@ -1,5 +1,5 @@
 // Slows commits while many logs must be synced before a journal file can be reused. At full speed they would use up
-// the ring, and then wait for all of those syncs at once. Rules: docs/formats/journal.md, "Reusing files".
+// the journal, and then wait for all of those syncs at once. Rules: docs/formats/journal.md, "Reusing files".
 
 import type { JournalTuning } from "../journal-tuning.ts";
 
@@ -15,7 +15,7 @@ export class CommitPacer {
   #owedBytes = 0;
 
   /**
-   * Creates a pacer that does not slow commits yet.
+   * Creates the throttle that slows journal commits while many logs await a sync. It starts inactive.
    * @param onAllowed called when `allowsCommit` may have become true.
    */
   constructor(tuning: JournalTuning, onAllowed: () => void) {
@@ -31,7 +31,10 @@ export class CommitPacer {
     return this.#owedBytes < this.burstBytes;
   }
 
-  /** The most journal space that paced commits may use in advance of syncs. It also bounds the size of one commit. */
+  /**
+   * The most journal space that commits may use ahead of the log syncs that free it, while commits are slowed
+   * down; otherwise infinite. It also bounds the size of one commit.
+   */
   get burstBytes(): number {
     if (this.#bytesPerSync === undefined) return Number.POSITIVE_INFINITY;
     return Math.max(this.#tuning.burstBytesMin, this.#tuning.burstSyncs * this.#bytesPerSync);

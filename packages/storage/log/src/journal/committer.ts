@@ -45,7 +45,7 @@ export class Committer {
     return this.#nextLsn;
   }
 
-  /** The LSN of the first frame whose commit has not started. */
+  /** The sequence number (LSN) of the first journal entry whose group commit has not started. */
   get firstWaitingLsn(): number {
     return this.#collecting.frames > 0 ? this.#collecting.firstLsn : this.#nextLsn;
   }
@@ -55,7 +55,7 @@ export class Committer {
     return this.#state === "starved";
   }
 
-  /** Whether every commit in the journal's files is durable, and its partitions know that. */
+  /** Whether every commit in the journal's files is durable, and its partitions' durable ends have advanced. */
   get isSettled(): boolean {
     return this.#state !== "running" && this.#state !== "failed";
   }
@@ -107,7 +107,12 @@ export class Committer {
     this.#schedule(buffer);
   }
 
-  /** Queues the `create` frame of a partition that has no journal state yet. Resolves and throws as `control`. */
+  /**
+   * Queues the journal entry that records a new partition's creation.
+   * @param onQueued called with the entry's sequence number (LSN) as soon as it is queued.
+   * @returns that LSN, once the entry is durable.
+   * @throws {ClusterError} KAFKA_STORAGE_ERROR if the disk fails first.
+   */
   async create(partition: Uint8Array, onQueued: (lsn: number) => void): Promise<number> {
     while (!this.#hasCapacity(frameHeaderBytes)) await this.#waitForCapacity();
     if (this.#state === "failed") throw diskFailed();
@@ -146,9 +151,9 @@ export class Committer {
   }
 
   /**
-   * Records in the journal how far a partition's segments are synced (its recovery point): with the next commit,
-   * or alone after `JournalTuning.markDelayMsMax`.
-   * @param mayWait it may wait for the next recovery point that is queued.
+   * Queues a journal entry that records how far a partition's segments are synced (its recovery point). It is
+   * written with the next commit, or alone after `JournalTuning.markDelayMsMax`.
+   * @param mayWait true starts no timer for it, because another recovery point will be queued later.
    */
   queueRecoveryPoint(partition: JournalPartition, mayWait: boolean): void {
     if (this.#state === "failed") return;
@@ -197,7 +202,7 @@ export class Committer {
     return this.#inFlight;
   }
 
-  /** Cancels the timers. No frame may be queued afterwards. */
+  /** Cancels the committer's timers. Nothing may be queued for the journal afterwards. */
   close(): void {
     this.#recoveryPointTimer?.cancel();
     this.#options.stallDetector.close();
@@ -295,7 +300,10 @@ export class Committer {
     this.#inFlight = written.then(this.#complete, onFailure);
   }
 
-  /** Writes `bytes` from `from` on, and syncs the file. */
+  /**
+   * Writes a group commit's bytes, starting at the index `from`, to their place in a journal file, and syncs the
+   * file.
+   */
   #write(bytes: Uint8Array, slot: RingSlot, from: number): Promise<void> {
     const { file } = slot.file;
     const { clock, metrics } = this.#options;

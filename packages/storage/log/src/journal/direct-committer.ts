@@ -32,7 +32,10 @@ export class DirectCommitter {
   readonly #waiting = new Map<JournalPartition, number>();
   #waitingBytes = 0;
   readonly #running = new Map<JournalPartition, Promise<void>>();
-  /** Partitions whose sync hit a transient disk error. Each keeps its slot in `#running`. */
+  /**
+   * The retry timers of partitions whose sync hit a transient disk error. Each still counts toward the limit on
+   * concurrent syncs.
+   */
   readonly #retrying = new Map<JournalPartition, Timer>();
   readonly #capacity: CapacityWaiters;
   #isScheduled = false;

@@ -5,9 +5,15 @@ import { openOrCreate, temporarySuffix } from "../io/files.ts";
 import { journalDirectory } from "./ring-files.ts";
 import type { StallDetector } from "./stall-detector.ts";
 
-/** The file that tests an idle disk. Every release ignores it, and the next probe reuses one that a crash has left. */
+/**
+ * The path of the small file that is written to test whether an idle disk responds. Every release ignores it, and
+ * the next test reuses one that a crash has left.
+ */
 const probePath = `${journalDirectory}/probe${temporarySuffix}`;
-/** How long the disk must have been idle before it is probed. A more recent commit or probe has tested it already. */
+/**
+ * How long the disk must have been idle before a test write checks that it responds. A more recent commit or test
+ * has shown that already.
+ */
 const idleMsMin = 5_000;
 
 export class DiskProbe {
@@ -17,7 +23,7 @@ export class DiskProbe {
   #running: Promise<void> | undefined;
 
   /**
-   * Creates the probe for an idle disk.
+   * Creates the check that tests an idle disk with one small synced write.
    * @param onFailure gets an I/O error, which is as fatal here as in a commit.
    */
   constructor(disk: Disk, stallDetector: StallDetector, onFailure: (error: unknown) => void) {
@@ -26,7 +32,7 @@ export class DiskProbe {
     this.#onFailure = onFailure;
   }
 
-  /** The disk probe in progress, if any. It never rejects. */
+  /** The running test write to the idle disk, if any. It never rejects. */
   get running(): Promise<void> | undefined {
     return this.#running;
   }
@@ -50,7 +56,10 @@ export class DiskProbe {
     await this.#disk.unlink(probePath).catch(() => {});
   }
 
-  /** Writes and syncs the probe file. An fsync without a write would not reach a device that has no volatile cache. */
+  /**
+   * Writes one byte to the test file, and syncs it. An fsync without a write would not reach a device that has no
+   * volatile cache.
+   */
   async #write(): Promise<void> {
     const file = await openOrCreate(this.#disk, probePath);
     try {

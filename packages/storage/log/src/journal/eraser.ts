@@ -16,7 +16,10 @@ export interface EraserOptions {
   readonly tuning: JournalTuning;
   /** Whether commits are waiting for a free journal file. */
   readonly isStarved: () => boolean;
-  /** Called when journal files in use must be freed so that they can be erased. Call `resume` once one is free. */
+  /**
+   * Called when journal files that are in use must be freed so that they can be overwritten with zeros. Call
+   * `Eraser.resume` once one is free.
+   */
   readonly onRetired: () => void;
   /** Called when commits may use a journal file again, after its erasure. */
   readonly onReturned: () => void;
@@ -41,9 +44,9 @@ export class Eraser {
   }
 
   /**
-   * Schedules the erasure of the journal files of earlier processes. Call once a durable checkpoint has made their
-   * frames obsolete. Their age is unknown, and a broker that restarts often would never see the end of a whole
-   * interval, so this first erasure is early.
+   * Schedules overwriting the journal files of earlier processes with zeros. Call once a durable checkpoint has
+   * made their contents obsolete. This first erasure is early, because their age is unknown, and a broker that
+   * restarts often would never see the end of a whole interval.
    */
   start(): void {
     const { ring, tuning } = this.#options;
@@ -78,8 +81,8 @@ export class Eraser {
   }
 
   /**
-   * Erases the next expired journal file. Free files come first, so that commits have a clean one when the active
-   * file is retired.
+   * Starts zeroing the next journal file that is due for erasure. Free files come first, so that commits have a
+   * clean one when the active file's turn comes.
    */
   #eraseNext(): void {
     const { ring, onRetired, onFailure } = this.#options;

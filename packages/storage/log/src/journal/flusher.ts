@@ -16,11 +16,11 @@ export interface FlusherOptions {
   readonly ring: Ring;
   readonly pacer: CommitPacer;
   readonly tuning: JournalTuning;
-  /** Returns the LSN of the first frame that is not in the journal's files yet. */
+  /** Returns the sequence number (LSN) of the first journal entry that is not in the journal's files yet. */
   readonly firstWaitingLsn: () => number;
   /**
-   * Durably saves the lowest live LSN and every partition's synced position, both captured when it calls
-   * `floorLsn`.
+   * Durably saves a checkpoint: the lowest journal sequence number that recovery needs, which `floorLsn` returns,
+   * and how far each partition is synced at the moment of that call.
    */
   readonly saveCheckpoint: (floorLsn: () => number) => Promise<void>;
   /** Whether commits are waiting for a free journal file. */
@@ -38,14 +38,17 @@ export interface FlusherOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** The shortest delay of the sync timer while the journal has all unsynced data, as a fraction of `unsyncedMsMax`. */
+/**
+ * The shortest delay of the timer for background syncs, as a fraction of `unsyncedMsMax`. It applies while all
+ * unsynced segment data is also in the journal, and so already durable.
+ */
 const timerShareMin = 0.2;
 
 /**
- * The sync of journaled data waits one `unsyncedMsMax` for every this many dirty logs. Such data is already
- * durable, and syncing it only shortens recovery and shutdown. The wait keeps the fsyncs out of a burst of
- * creations or a catch-up. A larger backlog is then synced at that rate, since at full speed it would take most of
- * a core.
+ * How many dirty logs lengthen the wait before a background sync by one `unsyncedMsMax`, if the journal has their
+ * data. Such data is already durable, and syncing it only shortens recovery and shutdown. The wait keeps the
+ * fsyncs out of a burst of creations or a catch-up. A larger backlog is then synced at this many logs per
+ * interval, since at full speed it would take most of a core.
  */
 const dirtyLogsPerInterval = 1_000;
 /** The longest that journaled data stays unsynced in its segments, in multiples of `unsyncedMsMax`. */
@@ -55,7 +58,7 @@ export class Flusher {
   readonly #options: FlusherOptions;
   /** When each partition with unsynced bytes became dirty, oldest first. */
   readonly #dirty = new Map<JournalPartition, number>();
-  /** When each partition of `#dirty` first had data that the journal lacks, oldest first. */
+  /** When each partition first had unsynced data that the journal lacks too, oldest first. */
   readonly #exposed = new Map<JournalPartition, number>();
   /** The partitions that must be synced before the oldest journal file can be reused. */
   readonly #pinning = new Backlog(
@@ -78,9 +81,12 @@ export class Flusher {
   #state: "idle" | "running" | "stopped" = "idle";
   #needsRerun = false;
   #timer: Timer | undefined;
-  /** Whether the sync timer has found overdue partitions. It is set again when the run that syncs them ends. */
+  /**
+   * Whether the timer for background syncs is left unset, because overdue partitions are being synced right now.
+   * It is set again when those syncs end.
+   */
   #isTimerPaused = false;
-  /** The current or most recent run of background syncs. */
+  /** Resolves when the current or most recent series of background syncs has ended. */
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: FlusherOptions) {
@@ -105,7 +111,10 @@ export class Flusher {
     if (this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax) this.check();
   }
 
-  /** Starts a run of background syncs if one is needed. Call it after any event that could create or unblock work. */
+  /**
+   * Starts syncing segments in the background, if any are due. Call it after any event that could create or
+   * unblock such work.
+   */
   check(): void {
     if (this.#state === "stopped") return;
     if (this.#state === "running") {
@@ -120,7 +129,7 @@ export class Flusher {
     );
   }
 
-  /** Syncs one partition now. Its recovery point goes into the next commit. */
+  /** Syncs one partition's segments now, and queues its new recovery point for the next journal commit. */
   async sync(partition: JournalPartition, scope: SyncScope = "all"): Promise<void> {
     // While a partition writes frames, its recovery point must not pass its durable end. A pending
     // truncation is harmless, because its frame comes after the recovery point and stays live.
@@ -217,8 +226,8 @@ export class Flusher {
   }
 
   /**
-   * Whether the eraser is waiting for the oldest journal file. That is not urgent, so many logs are synced at the
-   * usual rate.
+   * Whether the oldest journal file must be freed so that it can be overwritten with zeros. That is not urgent, so
+   * a large number of logs is still synced at the usual rate.
    */
   #hasRetired(): boolean {
     return this.#options.ring.oldest?.isRetired === true;
@@ -248,7 +257,10 @@ export class Flusher {
     );
   }
 
-  /** Whether a sync now would release the partition's frames in the oldest journal file. */
+  /**
+   * Whether a partition has entries that keep the oldest journal file in use, and that a sync of its segments now
+   * would make obsolete.
+   */
   #isPinning(partition: JournalPartition): boolean {
     const lsn = this.#options.ring.oldest?.newest.get(partition);
     return lsn !== undefined && !partition.isObsolete(lsn) && partition.canCover(lsn);
@@ -297,8 +309,8 @@ export class Flusher {
   }
 
   /**
-   * Frees the oldest journal files whose frames recovery no longer needs, using one checkpoint.
-   * @returns whether it wrote one.
+   * Frees the oldest journal files whose entries recovery no longer needs, by writing one checkpoint.
+   * @returns whether it wrote a checkpoint.
    */
   async #free(): Promise<boolean> {
     const { ring, saveCheckpoint, firstWaitingLsn, onFreed } = this.#options;

@@ -9,17 +9,20 @@ import { isNewer } from "./journal-partition.ts";
 /** What recovery knows of a partition from its directory and the checkpoints, before it reads the journal. */
 export interface KnownPartition {
   /**
-   * The LSN of the directory's `create` frame. Older frames belong to a deleted log with the same
-   * id.
+   * The sequence number (LSN) of the journal entry that created the log in this directory. Older entries belong to
+   * a deleted log with the same id.
    */
   readonly incarnation: number;
   /** The log's recovery point according to the checkpoint, if it has one. */
   readonly recoveryPoint: RecoveryPoint | undefined;
-  /** The log's start offset according to the checkpoint, with the LSN as of which it holds. */
+  /**
+   * The log's start offset according to the checkpoint, with the journal sequence number (LSN) as of which it
+   * holds.
+   */
   readonly start: { readonly offset: Offset; readonly lsn: number } | undefined;
 }
 
-/** A frame that moved the log end to `offset`. */
+/** A journal entry that truncated or reset a log, and so moved its end to `offset`. */
 interface Truncation {
   readonly kind: "truncate" | "reset";
   readonly lsn: number;
@@ -33,10 +36,13 @@ export type RecoveryPlan =
       readonly kind: "present";
       /** The point below which the log's segments are known to be correct. */
       readonly trusted: Trusted;
-      /** If set, the log is emptied and restarted at this offset before redo. */
+      /** If set, recovery empties the log and restarts it at this offset before it replays the journal's appends. */
       readonly resetAt: Offset | undefined;
       readonly logStart: Offset;
-      /** Whether the journal's frames determine the log end. If not, valid batches after `trusted` are kept. */
+      /**
+       * Whether the journal's entries determine where the log ends. If not, recovery keeps the valid batches that
+       * follow the part known to be correct (`trusted`).
+       */
       readonly isBounded: boolean;
       /**
        * The highest sequence number (LSN) among the partition's journal frames; at least that of its `create`
@@ -68,7 +74,10 @@ class PartitionFold {
     this.lastLsn = Math.max(known.incarnation, this.recoveryPoint?.coveredLsn ?? 0, this.start.lsn);
   }
 
-  /** The LSN up to which this partition's journal frames are obsolete. */
+  /**
+   * The sequence number (LSN) up to which this partition's journal entries need no replay, because its segments
+   * have them.
+   */
   get covered(): number {
     return this.recoveryPoint?.coveredLsn ?? this.known.incarnation;
   }
@@ -114,8 +123,8 @@ class PartitionFold {
   }
 
   /**
-   * The point up to which the segments are trusted: the recovery point, unless a later frame truncated below it or
-   * reset the log.
+   * Returns the point up to which the log's segments are known to be correct: the recovery point, unless a later
+   * journal entry truncated below it or reset the log.
    */
   trusted(): { readonly trusted: Trusted; readonly resetAt: Offset | undefined; readonly redoAfterLsn: number } {
     // Without a recovery point nothing is known to be synced, not even below a raised log start.
@@ -141,7 +150,10 @@ class PartitionFold {
   }
 }
 
-/** Accumulates the journal frames of all partitions into recovery plans. Frames must be added in LSN order. */
+/**
+ * Works out from the journal's entries (frames) the state to which each log must be recovered. Frames must be
+ * added in the order of their sequence numbers.
+ */
 export class Fold {
   readonly #partitions = new Map<string, PartitionFold>();
   readonly #dropped = new Set<string>();
@@ -161,12 +173,15 @@ export class Fold {
     } else if (frame.kind !== "create") this.#missing.add(frame.key);
   }
 
-  /** Dropped partitions without a complete directory. Any leftover files must be deleted. */
+  /** The keys of deleted partitions that have no complete directory. Any leftover files must be deleted. */
   get dropped(): ReadonlySet<string> {
     return this.#dropped;
   }
 
-  /** Partitions that have frames, but neither a directory nor a `drop` frame. */
+  /**
+   * The keys of partitions that have entries in the journal, but neither a directory nor an entry that deletes
+   * them.
+   */
   get missing(): ReadonlySet<string> {
     return this.#missing;
   }
@@ -201,8 +216,8 @@ export class RedoFilter {
   }
 
   /**
-   * Returns the offset below which an append frame's batches survive later truncations, or undefined to skip the
-   * frame.
+   * Returns the offset below which the batches of the journaled append with sequence number `lsn` survive later
+   * truncations. Undefined means that recovery skips the append.
    */
   limit(key: string, lsn: number): number | undefined {
     const partition = this.#partitions.get(key);

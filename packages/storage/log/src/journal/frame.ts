@@ -38,7 +38,10 @@ import { batchSize, checksummedAt, crc32c, crcOf, joinedCrc32c } from "@varve/re
 import type { LogPosition } from "../layout/position.ts";
 
 export const frameHeaderBytes = 56;
-/** The size of the segment base offset that precedes an append frame's batches. */
+/**
+ * The size of the field that holds the segment's base offset, which precedes the batches in the journal entry of
+ * an append.
+ */
 export const appendHeaderBytes = 8;
 /** The boundary at which each journal commit starts, so that a scan can find the next one after a corrupt frame. */
 export const commitAlignmentBytes = 4096;
@@ -62,10 +65,13 @@ const kindOf: ReadonlyMap<number, FrameKind> = new Map(
 /** The payload size of every kind of journal frame but append, which has at least `appendHeaderBytes`. */
 export const payloadBytes = { truncate: 12, reset: 8, start: 8, mark: 32, create: 0, drop: 0 } as const;
 
-/** A position below which a partition's segments are synced. Stored in a `mark` frame. */
+/** A position below which a partition's segments are synced. The journal stores it in an entry of kind `mark`. */
 export interface RecoveryPoint {
   readonly position: LogPosition;
-  /** The LSN up to which the partition's journal frames are obsolete. Later ones continue at `position` or truncate. */
+  /**
+   * The sequence number (LSN) up to which recovery can skip the partition's journal entries. Later ones continue
+   * at `position` or truncate.
+   */
   readonly coveredLsn: number;
 }
 
@@ -81,12 +87,15 @@ export function appendFrameBytes(batchBytes: number): number {
   return frameHeaderBytes + appendHeaderBytes + batchBytes;
 }
 
-/** Rounds `position` up to the next commit boundary. */
+/** Rounds a position in a journal file up to the next 4 KiB boundary, where a commit can start. */
 export function alignCommit(position: number): number {
   return Math.ceil(position / commitAlignmentBytes) * commitAlignmentBytes;
 }
 
-/** Writes a journal frame's header, except for generation, commit and checksum, which `sealFrame` adds. */
+/**
+ * Writes the header of a journal entry (frame), except for the fields that `sealFrame` adds when its group commit
+ * starts: the writer's generation, the commit's first sequence number and the checksum.
+ */
 export function writeFrameHeader(
   bytes: Uint8Array,
   at: number,
@@ -111,7 +120,7 @@ export function writeTruncate(bytes: Uint8Array, at: number, end: number, leader
   writeInt32(bytes, at + frameHeaderBytes + 8, leaderEpoch);
 }
 
-/** Writes the offset that is the payload of a `reset` or `start` frame. */
+/** Writes the new log start offset, which is the payload of a journal entry of kind `reset` or `start`. */
 export function writeOffset(bytes: Uint8Array, at: number, offset: number): void {
   writeInt64(bytes, at + frameHeaderBytes, offset);
 }
@@ -124,7 +133,8 @@ export function writeMark(bytes: Uint8Array, at: number, { position, coveredLsn 
 }
 
 /**
- * Completes a frame when its commit starts.
+ * Completes the journal entry (frame) at `at` when its group commit starts: writes the process's generation, the
+ * commit's first sequence number and the checksum.
  * @returns the position of the next frame.
  */
 export function sealFrame(
@@ -142,7 +152,10 @@ export function sealFrame(
   return end;
 }
 
-/** From this batch size, combining the batch's CRC into the frame's is faster than recomputing it. */
+/**
+ * The batch size from which a journal entry's checksum is derived from the batch's own CRC, because that is faster
+ * than reading the batch again.
+ */
 export const joinedBatchBytesMin = 4096;
 
 /** Computes a journal frame's checksum. For large batches it reuses their own CRCs, which were verified on append. */
@@ -209,7 +222,8 @@ interface FrameOf<Kind extends FrameKind> {
 
 export type Frame =
   | (FrameOf<"append"> & {
-      readonly segmentBase: Offset /** A view of the bytes that were read. */;
+      readonly segmentBase: Offset;
+      /** The appended batches, as a view of the bytes that were read from the journal. */
       readonly batches: Uint8Array;
     })
   | (FrameOf<"truncate"> & { readonly end: Offset; readonly leaderEpoch: number })
@@ -220,7 +234,7 @@ export type Frame =
   | FrameOf<"drop">;
 
 /**
- * Decodes a frame with a valid checksum.
+ * Decodes a journal entry (frame) whose checksum has been verified.
  * @returns undefined for an unknown kind or payload size.
  */
 export function decodeFrame(bytes: Uint8Array, at: number, { length, lsn, commit }: FrameHeader): Frame | undefined {

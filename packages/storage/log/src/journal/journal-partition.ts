@@ -6,7 +6,7 @@ import type { LogPosition, SyncScope } from "../layout/position.ts";
 import { CommitLoad } from "./commit-load.ts";
 import { partitionBytes, type RecoveryPoint } from "./frame.ts";
 
-/** The journal's view of a partition's log. */
+/** The operations that the journal needs on a partition's segment files. */
 export interface JournaledSegments {
   /** The position of the log's end in its segments. */
   readonly position: LogPosition;
@@ -17,36 +17,42 @@ export interface JournaledSegments {
 }
 
 /**
- * One partition's journal state: its newest frames, durable end and recovery point. Invariant: `saved ≤ synced ≤
- * durable ≤ position`, by offset and by LSN, except during a truncation. While a log writes no frames, `durable`
- * may trail `synced` until a recovery point after its last frame is saved. "Truncation" includes resets
- * throughout.
+ * Tracks how far one partition's log is durable, synced and recorded as synced, and its newest entries (frames) in
+ * the shared journal. Invariant: `saved ≤ synced ≤ durable ≤ position`, by offset and by journal sequence number
+ * (LSN), except during a truncation. While a log writes no frames, `durable` may trail `synced` until a recovery
+ * point after its last frame is saved. "Truncation" includes resets throughout.
  */
 export class JournalPartition {
   readonly id: PartitionId;
   /** The partition's id, encoded for the headers of journal frames. */
   readonly bytes: Uint8Array;
   readonly segments: JournaledSegments;
-  /** Whether each append is committed at once. Otherwise appends are only synced in the background. */
+  /**
+   * Whether each append is made durable at once (`durability=fsync`). If not, appends are only synced in the
+   * background.
+   */
   isJournaled: boolean;
   /** Whether appends are committed by syncing the segments (direct commits) instead of by writing journal frames. */
   isDirect = false;
   readonly load: CommitLoad = new CommitLoad();
 
-  /** The LSN of the partition's newest append, truncate or reset frame. */
+  /** The sequence number (LSN) of the partition's newest journal entry for an append, truncation or reset. */
   liveLsn: number;
   /**
-   * The LSN of the newest append, truncate or reset frame that is applied to the segments. It trails `liveLsn`
-   * during a truncation.
+   * The sequence number (LSN) of the newest journaled append, truncation or reset that the segments already
+   * reflect. It trails `liveLsn` during a truncation.
    */
   appliedLsn: number;
   /** The position below which the log's data survives a power loss. */
   durable: RecoveryPoint;
   /** The position below which the log's segments are synced. */
   synced: RecoveryPoint;
-  /** The last synced position that is recorded durably, in a `mark` frame or the checkpoint. */
+  /**
+   * The latest position up to which the segments are durably recorded as synced, in the journal or the checkpoint.
+   * Recovery starts there.
+   */
   saved: RecoveryPoint;
-  /** The durable log start offset, and the LSN of the frame that set it. */
+  /** The durable log start offset, and the sequence number (LSN) of the journal entry that set it. */
   start: { readonly offset: Offset; readonly lsn: number };
   /** The number of appended bytes that are neither journaled nor synced. */
   unjournaledBytes = 0;
@@ -99,40 +105,52 @@ export class JournalPartition {
     return this.isJournaled && !this.isDirect;
   }
 
-  /** Whether recovery would replay frames of this partition, and truncate whatever follows them. */
+  /**
+   * Whether recovery would replay journal entries of this partition, and truncate whatever follows them in its
+   * segments.
+   */
   get hasLiveFrames(): boolean {
     return this.liveLsn > this.saved.coveredLsn;
   }
 
-  /** Whether recovery can do without the frames up to `lsn`, once a checkpoint holds `synced`. */
+  /**
+   * Whether recovery can do without the partition's journal entries up to sequence number `lsn`, once a checkpoint
+   * records how far its segments are synced.
+   */
   isObsolete(lsn: number): boolean {
     if (this.drop !== undefined && lsn >= this.drop.lsn) return this.drop.state === "gone";
     return this.synced.coveredLsn >= lsn || (this.drop !== undefined && this.drop.state !== "put");
   }
 
-  /** Whether a sync now would make the frames up to `lsn` obsolete. */
+  /**
+   * Whether syncing the segments now would let recovery do without the partition's journal entries up to sequence
+   * number `lsn`.
+   */
   canCover(lsn: number): boolean {
     if (this.writesFrames) return this.durable.coveredLsn >= lsn;
     return !this.isTruncating && this.appliedLsn >= lsn;
   }
 
-  /** The LSN of the partition's newest frame that keeps a journal file in use. */
+  /** The sequence number (LSN) of the partition's newest journal entry that keeps a journal file in use. */
   get newestLsn(): number {
     return this.drop?.lsn ?? this.liveLsn;
   }
 
-  /** The current end of the segments. */
+  /** Returns the current end of the segments, as the recovery point that a sync now would give. */
   currentEnd(): RecoveryPoint {
     return { position: this.segments.position, coveredLsn: this.appliedLsn };
   }
 
-  /** Records a queued append frame. */
+  /** Records that an append was queued for the journal with sequence number `lsn`. */
   appended(lsn: number): void {
     this.liveLsn = lsn;
     this.appliedLsn = lsn;
   }
 
-  /** Records a queued truncate or reset frame. The segments change once it is durable. */
+  /**
+   * Records that a truncation or reset was queued for the journal with sequence number `lsn`. The segments change
+   * once that entry is durable.
+   */
   beginTruncation(lsn: number): void {
     this.liveLsn = lsn;
     this.isTruncating = true;
@@ -172,8 +190,8 @@ export class JournalPartition {
   }
 
   /**
-   * Records that the segments are synced up to `recoveryPoint`. For a partition that writes frames, it must not be
-   * above `durable`.
+   * Records that the segments are synced up to `recoveryPoint`. If the partition's appends go through the journal,
+   * it must not be above `durable`.
    */
   syncedUpTo(recoveryPoint: RecoveryPoint): void {
     if (isNewer(recoveryPoint, this.synced)) this.synced = recoveryPoint;
@@ -181,7 +199,7 @@ export class JournalPartition {
     if (!this.writesFrames && !this.hasLiveFrames) this.#advanceToSynced();
   }
 
-  /** Records that `recoveryPoint` is durable. */
+  /** Records that `recoveryPoint` is now stored durably, in the journal or the checkpoint. */
   savedUpTo(recoveryPoint: RecoveryPoint): void {
     if (isNewer(recoveryPoint, this.saved)) this.saved = recoveryPoint;
     this.syncedUpTo(recoveryPoint);
@@ -198,8 +216,8 @@ export class JournalPartition {
 }
 
 /**
- * Whether `recoveryPoint` is later than `other`. A truncation raises the LSN, and between truncations offsets only
- * rise.
+ * Whether `recoveryPoint` is later than `other`. It compares journal sequence numbers first and then offsets,
+ * since a truncation raises the former, and between truncations offsets only rise.
  */
 export function isNewer(recoveryPoint: RecoveryPoint, other: RecoveryPoint): boolean {
   return (

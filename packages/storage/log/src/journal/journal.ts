@@ -1,5 +1,6 @@
 // The redo log shared by all partitions of a broker. Wires together the ring, the committers, the
-// flusher and the eraser. Design: docs/formats/journal.md.
+// flusher and the eraser. An entry of the journal is a *frame*, and its sequence number is its *LSN*.
+// Design: docs/formats/journal.md.
 
 import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
@@ -37,8 +38,8 @@ export interface JournalOptions {
   /** The sequence number (LSN) of the first journal frame that this process writes. */
   readonly nextLsn: number;
   /**
-   * Durably saves the lowest live LSN and every partition's synced position and log start, captured when it calls
-   * `floorLsn`.
+   * Durably saves a checkpoint: the lowest journal sequence number that recovery needs, which `floorLsn` returns,
+   * and each partition's synced position and log start at the moment of that call.
    */
   readonly saveCheckpoint: (floorLsn: () => number) => Promise<void>;
   /** Called when a write has hit a transient disk error. Call `retryFreeing` when it may succeed. */
@@ -153,7 +154,7 @@ export class Journal {
     });
   }
 
-  /** Opens the journal's files. All frames that are already in them must be obsolete. */
+  /** Opens the journal's files for writing. Recovery must no longer need anything that is already in them. */
   static async open(ports: JournalPorts, options: JournalOptions): Promise<Journal> {
     return new Journal(ports, options, await Ring.open(ports, { ...options, ...options.tuning }));
   }
@@ -221,8 +222,8 @@ export class Journal {
   }
 
   /**
-   * Records batches already written to their segment, and copies what it keeps. The capacity check
-   * must have just returned true.
+   * Starts making batches durable that were just written to their segment: through the journal, which copies them,
+   * or by syncing the segment. `checkCapacity` must have just returned true.
    */
   append(partition: JournalPartition, segmentBase: Offset, batches: Uint8Array): void {
     if (partition.isJournaled) this.#commit(partition, segmentBase, batches);
@@ -239,9 +240,9 @@ export class Journal {
   }
 
   /**
-   * Journals a partition's creation.
-   * @param onQueued called with the frame's LSN before any commit or checkpoint can include it.
-   * @returns its incarnation: the frame's LSN, once durable.
+   * Records a partition's creation in the journal.
+   * @param onQueued called with the entry's sequence number (LSN) before any commit or checkpoint can include it.
+   * @returns that LSN, which identifies this incarnation of the log, once the entry is durable.
    */
   create(id: PartitionId, onQueued: (lsn: number) => void): Promise<number> {
     return this.#committer.create(partitionBytes(id), onQueued);
@@ -253,14 +254,14 @@ export class Journal {
   }
 
   /**
-   * Journals a change to a log other than an append, and resolves to the frame's LSN once it is durable. See
-   * `Committer.control`.
+   * Records in the journal a change to a log other than an append, such as a truncation or deletion. Resolves to
+   * the entry's sequence number (LSN) once it is durable. See `Committer.control`.
    */
   control(partition: JournalPartition, control: Control): Promise<number> {
     return this.#committer.control(partition, control);
   }
 
-  /** Notes that a `truncate` or `reset` frame has been applied to the segments. */
+  /** Notes that a journaled truncation or reset has been applied to the segments, and schedules their sync. */
   truncationApplied(partition: JournalPartition): void {
     partition.truncationApplied();
     this.#flusher.markDirty(partition, 0);
@@ -268,8 +269,8 @@ export class Journal {
   }
 
   /**
-   * Syncs a partition and durably saves a recovery point at or above its current end. Without
-   * concurrent appends, this leaves it no live frames. Must not overlap with a truncation.
+   * Syncs a partition and durably saves a recovery point at or above its current end. Without concurrent appends,
+   * recovery then needs none of its journal entries. Must not overlap with a truncation.
    */
   async saveRecoveryPoint(partition: JournalPartition): Promise<void> {
     const { offset } = partition.segments.position;
@@ -302,7 +303,7 @@ export class Journal {
   }
 
   /**
-   * Syncs a partition's segments without waiting for its recovery point.
+   * Syncs a partition's segments, but does not wait until its new recovery point is stored.
    * @throws {DiskError}
    */
   syncSegments(partition: JournalPartition): Promise<void> {
@@ -315,7 +316,10 @@ export class Journal {
     this.#flusher.check();
   }
 
-  /** Lets the journal reuse the frames of a deleted log. Call once the partition's directory is durably deleted. */
+  /**
+   * Lets the journal reuse the space of a deleted log's entries. Call once the partition's directory is durably
+   * deleted.
+   */
   releaseDropped(partition: JournalPartition): void {
     partition.drop = { lsn: partition.newestLsn, state: "gone" };
     this.#ring.unpin(partition);
@@ -336,7 +340,10 @@ export class Journal {
     ]);
   }
 
-  /** Commits the queued appends and frames, and stops background syncs. No frame may be queued afterwards. */
+  /**
+   * Commits everything that is queued for the journal, and stops background syncs. Nothing may be queued
+   * afterwards.
+   */
   async quiesce(): Promise<void> {
     await this.#direct.drain();
     await this.#committer.barrier();

@@ -12,16 +12,16 @@ export interface RingFile {
   /** The bytes used in this journal file, which is the position of the next commit. */
   usedBytes: number;
   firstLsn: number;
-  /** The newest LSN of each partition that keeps this journal file in use. */
+  /** For each partition that keeps this journal file in use, the sequence number (LSN) of its newest entry here. */
   readonly newest: Map<JournalPartition, number>;
   /**
-   * The round of erasing (`Ring.#sweeps`) in which this file was first written since its last erasure; undefined
-   * if it is all zeros.
+   * How many periodic erasures of the journal had begun when this file was first written after it was last zeroed.
+   * Undefined if it is all zeros.
    */
   writtenInSweep: number | undefined;
   /**
-   * Whether the file awaits erasure. It then takes no more commits, and must be freed even if the journal has
-   * space.
+   * Whether the journal file is waiting to be overwritten with zeros. It then takes no more commits, and must be
+   * freed even if the journal has space.
    */
   isRetired: boolean;
 }

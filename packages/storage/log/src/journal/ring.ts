@@ -18,7 +18,7 @@ import {
   zeros,
 } from "./ring-files.ts";
 
-/** The journal's files grow by `growthFactor` when the load would fill all of them within this time. */
+/** If commits fill all the journal's files within this time, the files grow by `growthFactor`. */
 const lapMsMin = 30_000;
 const growthFactor = 4;
 /** The journal's files grow to at least this size per log, since reusing a file takes a checkpoint of every log. */
@@ -83,7 +83,7 @@ export class Ring {
     this.#lapStartedMs = ports.clock.monotonicMs();
   }
 
-  /** Opens the existing journal files, whose frames must all be obsolete, or creates the first one. */
+  /** Opens the existing journal files, or creates the first one. Recovery must no longer need anything in them. */
   static async open(ports: RingPorts, wanted: RingOptions): Promise<Ring> {
     const options = { ...wanted, fileBytes: alignCommit(wanted.fileBytes) };
     const { disk } = ports;
@@ -130,7 +130,7 @@ export class Ring {
     return this.#used;
   }
 
-  /** The file with the oldest frames; undefined before the first commit. */
+  /** The journal file with the oldest entries; undefined before the first commit. */
   get oldest(): RingFile | undefined {
     return this.#used[0];
   }
@@ -157,7 +157,7 @@ export class Ring {
     if (active !== undefined) active.usedBytes = active.sizeBytes;
   }
 
-  /** Frees the oldest file. A durable checkpoint must already have made its frames obsolete. */
+  /** Frees the oldest journal file for reuse. A durable checkpoint must already have made its entries obsolete. */
   release(file: RingFile): void {
     invariant(file === this.#used[0], `${file.name} is not the oldest journal file`);
     this.#used.shift();
@@ -167,7 +167,10 @@ export class Ring {
     this.#free.push(file);
   }
 
-  /** Marks every journal file that may hold frames as *expired*, which means that it must be erased. */
+  /**
+   * Marks every journal file that has been written as *expired*, which means that it must be overwritten with
+   * zeros.
+   */
   expireWritten(): void {
     this.#sweeps++;
   }
@@ -177,8 +180,8 @@ export class Ring {
   }
 
   /**
-   * Takes a free journal file that must be erased, and withholds it from commits until `giveBack`. It picks the
-   * last in line, so that commits do not wait for it.
+   * Takes a free journal file that must be overwritten with zeros, and withholds it from commits until `giveBack`.
+   * It picks the file that commits would use last, so that they do not wait for it.
    */
   takeExpired(): RingFile | undefined {
     invariant(this.#erasing === undefined, "two journal files are being erased");
@@ -206,8 +209,8 @@ export class Ring {
     file?.writtenInSweep !== undefined && file.writtenInSweep < this.#sweeps;
 
   /**
-   * Stops a partition from keeping journal files in use, once its frames are all obsolete for good. On a quiet
-   * broker, those files would otherwise refer to it for long.
+   * Removes a partition from the journal files' lists of users, once recovery will never need its entries again.
+   * On a quiet broker, those files would otherwise keep it in memory for a long time.
    */
   unpin(partition: JournalPartition): void {
     for (const file of this.#used) file.newest.delete(partition);
@@ -233,7 +236,10 @@ export class Ring {
     return mustGrow;
   }
 
-  /** The free journal file that `grow` would extend: the last in line, so that commits do not wait for it. */
+  /**
+   * The free journal file that is below the target size and that `grow` would extend next, if any. It is the one
+   * that commits would use last, so that they do not wait for it.
+   */
   get undersized(): RingFile | undefined {
     return this.#free.findLast(
       (file) => file.sizeBytes < this.#targetBytes && file.name !== ringName(0) && file !== this.#erasing,
@@ -241,8 +247,8 @@ export class Ring {
   }
 
   /**
-   * Creates missing files and extends undersized ones with synced zeros, so that a commit never
-   * changes a file's length.
+   * Creates missing journal files and extends undersized ones with synced zeros, so that a commit never changes a
+   * file's length.
    * @param isStopped checked between files.
    * @param onTransientError called if a retry may succeed.
    */

@@ -26,19 +26,22 @@ export interface ScanPorts {
   readonly compression: Compression;
 }
 
-/** The consecutive valid frames of one journal file. */
+/** The consecutive valid entries (frames) that recovery found in one journal file. */
 export interface ScannedRun {
   readonly name: string;
   readonly firstLsn: number;
-  /** The end of the last valid frame. */
+  /** The byte position in the journal file at which the last valid entry ends. */
   readonly endBytes: number;
 }
 
 export interface Scan {
   readonly runs: readonly ScannedRun[];
-  /** The LSN of the last frame in the unbroken sequence; one below the lowest live LSN if there is none. */
+  /**
+   * The sequence number (LSN) of the last journal entry before the first invalid one. If there is none, it is one
+   * below the lowest LSN that recovery needs.
+   */
   readonly lastLsn: number;
-  /** The highest LSN found anywhere, including after a torn frame. */
+  /** The highest sequence number (LSN) found anywhere in the journal, including after a torn entry. */
   readonly newestLsn: number;
   /** Where the journal's last commit is stored. It may exist only in the page cache. */
   readonly lastCommit: { readonly name: string; readonly position: number; readonly endBytes: number } | undefined;
@@ -105,8 +108,9 @@ export async function scanJournal(
 }
 
 /**
- * Reads the frames that `scanJournal` has found a second time.
- * @param visit as for `scanJournal`; awaited when it returns a promise.
+ * Reads the valid journal entries (frames) that `scanJournal` has found a second time, so that recovery can replay
+ * them.
+ * @param visit called with each frame in order, and awaited if it returns a promise.
  */
 export async function replayRuns(
   ports: ScanPorts,
@@ -149,8 +153,8 @@ interface FoundFrame {
 }
 
 /**
- * Reads the next journal frame, which either follows directly in the same commit, or starts one at the next
- * boundary.
+ * Reads the journal entry (frame) with sequence number `lsn`. It either lies at `at`, in the same commit, or
+ * starts a new commit at the next 4 KiB boundary.
  */
 async function nextFrame(file: RingReader, at: number, lsn: number, commit: number): Promise<FoundFrame | undefined> {
   const same = at === 0 ? undefined : await frameAt(file, at, lsn);
@@ -175,7 +179,10 @@ async function frameAt(file: RingReader, at: number, lsn: number): Promise<Found
   return frame === undefined ? undefined : { at, header, frame };
 }
 
-/** Finds valid frames at every commit boundary, and directly after each frame found. */
+/**
+ * Calls `found` for each valid journal entry (frame) from the position `from` on. It looks at every 4 KiB
+ * boundary, where commits start, and directly after each frame that it finds.
+ */
 async function findLaterFrames(
   file: RingReader,
   from: number,
@@ -191,8 +198,8 @@ async function findLaterFrames(
 }
 
 /**
- * Opens the files that hold this generation's frames, oldest first, then those with an invalid
- * first frame.
+ * Opens the journal files that hold entries of the broker process `generation`, oldest first, followed by the
+ * files whose first entry is invalid.
  */
 async function openRing(ports: ScanPorts, generation: Generation, floorLsn: number): Promise<readonly RingReader[]> {
   const used: { readonly file: RingReader; readonly firstLsn: number }[] = [];
@@ -245,10 +252,10 @@ class RingReader {
   readonly sizeBytes: number;
   readonly #ports: ScanPorts;
   readonly #generation: Generation;
-  /** The loaded window of the journal file: `bytes[0]` is at file position `start`. */
+  /** The part of the journal file that is in memory: `bytes[0]` is at file position `start`. */
   bytes: Uint8Array = new Uint8Array(0);
   start = 0;
-  /** Whether the last request failed on an unreadable sector. */
+  /** Whether the last attempt to load a range of the journal file failed on an unreadable sector. */
   isUnreadable = false;
   #buffer: Uint8Array = new Uint8Array(0);
   #budgetEndsMs: number;
@@ -280,8 +287,8 @@ class RingReader {
   }
 
   /**
-   * Loads a range of the file unless the window has it.
-   * @returns whether the window now holds the whole range.
+   * Loads a range of the journal file into memory, unless it is there already.
+   * @returns whether the whole range is now in memory.
    */
   async #ensureLoaded(at: number, length: number): Promise<boolean> {
     const isCutShort = !this.#holds(at, length) && (await this.#load(at, length));
@@ -295,8 +302,8 @@ class RingReader {
   }
 
   /**
-   * Fills the window from the file position `at`.
-   * @returns whether the window ends at an unreadable sector.
+   * Reads the next part of the journal file into memory, from the position `at`.
+   * @returns whether the read stopped at an unreadable sector.
    */
   async #load(at: number, length: number): Promise<boolean> {
     const { clock } = this.#ports;

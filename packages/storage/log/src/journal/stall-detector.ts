@@ -36,7 +36,10 @@ interface Commit {
 
 export class StallDetector {
   readonly #options: StallDetectorOptions;
-  /** The latest commit of each committer. A poll removes those that have ended. */
+  /**
+   * The latest commit of each source of commits: the journal, a partition that syncs its own segments, or the test
+   * of an idle disk. The periodic check removes those that have ended.
+   */
   readonly #commits = new Map<object, Commit>();
   readonly #totals = { count: 0, durationMs: 0, bytes: 0 };
   #lastEndedMs: number;

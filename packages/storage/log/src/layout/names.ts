@@ -41,5 +41,8 @@ export function parseSegmentName(name: string): SegmentFileName | undefined {
  * meanwhile.
  */
 export const truncationCopySuffix = ".truncated";
-/** The suffix of a repaired segment's copy, which likewise differs from compaction's `.tmp`. */
+/**
+ * The suffix of a repaired segment's copy. It differs from `.tmp`, which a compaction pass may be writing
+ * meanwhile.
+ */
 export const repairCopySuffix = ".repaired";

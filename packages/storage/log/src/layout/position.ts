@@ -13,7 +13,10 @@ export interface LogPosition {
 export type Trusted =
   /** The whole log is intact, after a clean shutdown at which it ended at `end`. */
   | { readonly kind: "all"; readonly end?: Offset | undefined }
-  /** Everything below the recovery point is intact. With `isSettled`, a log that ends there also does so on disk. */
+  /**
+   * Everything below the recovery point is intact. With `isSettled`, a segment file that appears to end there is
+   * known to end there on disk too, so it needs no fsync.
+   */
   | { readonly kind: "position"; readonly position: LogPosition; readonly isSettled?: boolean }
   /**
    * Everything is intact below an offset whose byte position is unknown: the start of a log without a recovery
@@ -21,7 +24,10 @@ export type Trusted =
    */
   | { readonly kind: "offset"; readonly offset: Offset };
 
-/** What became of the batches past a log's trusted end when it was opened. See `SegmentedLog.adoptTail`. */
+/**
+ * How much of the data past a log's recovery point was kept, and how much was truncated, when the log was opened
+ * after a crash. See `SegmentedLog.adoptTail`.
+ */
 export interface AdoptedTail {
   /** The new log end. */
   readonly end: Offset;

@@ -14,7 +14,7 @@ export class FlushSchedule {
   #isFlushing = false;
 
   /**
-   * Creates the schedule for one log.
+   * Creates the schedule that applies `flush.ms` and `flush.messages` to one log.
    * @param flush syncs the log, and handles its own errors.
    */
   constructor(clock: Clock, flush: () => Promise<void>) {

@@ -142,7 +142,7 @@ export class JournaledLog implements PartitionLog {
     return this.#changes.blockedBy !== undefined || !this.#changes.locks.end.isFree || this.#reads.areStalled;
   }
 
-  /** Whether the log is stalled, or may become so without another call to `onBusy`. */
+  /** Whether the log is stalled or has disk reads pending, and so must still be watched for a stall. */
   get isBusy(): boolean {
     return this.isStalled || !this.#reads.isIdle;
   }
@@ -363,7 +363,7 @@ export class JournaledLog implements PartitionLog {
 
   /**
    * Deletes the log; can be retried.
-   * @param markIncomplete called once the `drop` frame is durable, before the files are deleted.
+   * @param markIncomplete called once the journal has durably recorded the deletion, before the files are deleted.
    */
   drop(markIncomplete: () => Promise<void>): Promise<void> {
     const remove = async () => {

@@ -80,8 +80,8 @@ export class LogChanges {
   }
 
   /**
-   * Runs a change to the log as `exclusive` does, for a caller that already holds the locks on the log's start and
-   * end.
+   * Finishes any pending truncation and then runs a change to the log, for a caller that already holds the locks
+   * on the log's start and end.
    */
   async withBothLocksHeld<Value>(change: () => Promise<Value>): Promise<Value> {
     invariant(!this.locks.end.isFree && !this.locks.start.isFree, "a whole-log change runs without both locks");
@@ -131,7 +131,10 @@ export class LogChanges {
   }
 }
 
-/** Awaits a change and swallows its `ClusterError`, which is already recorded and which the next append reports. */
+/**
+ * Awaits a change to a log and swallows its `ClusterError`. The log has already recorded that error, and its next
+ * append reports it.
+ */
 export async function ignoreClusterError(changed: Promise<void>): Promise<void> {
   try {
     await changed;

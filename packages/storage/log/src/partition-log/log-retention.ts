@@ -78,8 +78,9 @@ export class LogRetention {
   }
 
   /**
-   * Rolls an active segment that blocks retention. Runs after the closed ones were deleted, because
-   * a roll needs a little disk space. @returns how many segments that deleted.
+   * Rolls the active segment if it keeps retention from freeing space, and deletes what that allows. It runs after
+   * the closed segments were deleted, because a roll needs a little disk space.
+   * @returns the number of deleted segments.
    */
   async #releaseActive(): Promise<number> {
     const { segments, changes, roll } = this.#options;

@@ -57,8 +57,8 @@ export class LogRewrites {
   }
 
   /**
-   * Makes a recovery point durable that refers to no segment below `end`. Implements
-   * `RepairHost.moveRecoveryPoint`.
+   * Durably moves the log's recovery point into a segment at or above `end`, so that a repair can replace the
+   * earlier ones. Implements `RepairHost.moveRecoveryPoint`.
    */
   async #moveRecoveryPoint(end: Offset): Promise<void> {
     const { segments, journal, partition, changes, truncator } = this.#options;

@@ -11,7 +11,7 @@ export interface OpenedLog {
   readonly id: PartitionId;
   readonly segments: SegmentedLog;
   readonly config: TopicConfig;
-  /** The log end, which must be synced. */
+  /** The log's end when it is opened, up to which its segments must be synced. */
   readonly recoveryPoint: RecoveryPoint;
   readonly start: { readonly offset: Offset; readonly lsn: number };
 }
@@ -30,7 +30,10 @@ export interface JournaledLogOptions {
   readonly onOversized: (id: PartitionId, excessBytes: number) => void;
   /** Called when an append or change has failed. Call `resumeWrites` when a retry may succeed. */
   readonly onTransientError: (error: DiskError) => void;
-  /** Called when a log has started something that may stall it. */
+  /**
+   * Called when a log has started a roll, truncation or disk read, or has hit a disk error, any of which may stall
+   * it.
+   */
   readonly onBusy: (id: PartitionId) => void;
   /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;

@@ -33,7 +33,10 @@ export class PendingReads {
     throw new ClusterError("KAFKA_STORAGE_ERROR", `${partitionKey(id)}: disk reads are stalled`);
   }
 
-  /** Runs searches of the log one at a time. They can be slow on a healthy disk too, so no timeout applies. */
+  /**
+   * Runs a long disk operation on the log, such as a search by timestamp, after the earlier ones have finished.
+   * Such operations can be slow on a healthy disk too, so no timeout applies.
+   */
   serialize<Value>(search: () => Promise<Value>): Promise<Value> {
     const found = this.#lastSearch.then(search);
     this.#lastSearch = found.catch(() => {});

@@ -10,7 +10,7 @@ export class Truncator {
   readonly #onApplied: () => void;
   /** The truncation that has not been applied yet. */
   #unfinished: (() => Promise<unknown>) | undefined;
-  /** Whether a log that writes no journal frames was truncated, and its new recovery point is not durable yet. */
+  /** Whether a log whose appends bypass the journal was truncated, and its new recovery point is not durable yet. */
   #needsRecoveryPoint = false;
   #applying: Promise<void> | undefined;
 
@@ -29,7 +29,7 @@ export class Truncator {
     return this.#unfinished !== undefined;
   }
 
-  /** Whether `finish` must run before any other change to the log. */
+  /** Whether a truncation has steps left, so that `finish` must run before any other change to the log. */
   get isUnfinished(): boolean {
     return this.isUnapplied || this.#needsRecoveryPoint;
   }

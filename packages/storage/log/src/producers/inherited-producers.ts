@@ -5,8 +5,8 @@ import { isTransactionalProducerId } from "@varve/model";
 import { none, type Producer } from "./producer.ts";
 
 /**
- * Where a promoted mirror's own records begin. Batches below this leader epoch, and so below this offset, came
- * from the source cluster.
+ * The leader epoch and offset at which a mirror topic was promoted to a writable one. Earlier batches came from
+ * the source cluster.
  */
 export interface Promotion {
   readonly epoch: number;
@@ -38,7 +38,9 @@ export function isOnlyInherited(producer: Producer, promotion: Promotion): boole
 }
 
 /**
- * Whether a batch with the sequences of the producer's batch at `index` is a retry of it.
+ * Whether a batch that repeats the sequence numbers of the producer's remembered batch at `index` is a retry of
+ * it. In a former mirror topic, it may instead come from a local producer with the same id as one of the source
+ * cluster.
  * @param timestampMs its max timestamp; undefined if the log stores its own timestamps.
  */
 export function isSameBatch(

@@ -17,10 +17,13 @@ export const evictedRetryWindowMs = 86_400_000;
  */
 const inFlightWindowMs = 60_000;
 const rejectedProducersMax = 100;
-/** A full memory budget evicts producers that have been idle this long: Kafka's default delivery timeout. */
+/**
+ * How long a producer must have been idle before its state is evicted under memory pressure. It is Kafka's default
+ * delivery timeout.
+ */
 export const sheddableIdleMs = 120_000;
 /**
- * A full memory budget evicts no producers while there are only this many entries, which take too little memory to
+ * The number of producer entries up to which memory pressure evicts none, because they take too little memory to
  * matter.
  */
 export const unsheddableEntries = 10_000;
@@ -28,7 +31,10 @@ const rowsPerShed = 5_000;
 /** The heap that one producer entry takes, in its partition's map and in the list of tables. */
 const entryHeapBytes = 50;
 
-/** The largest producer id, epoch and timestamp among evicted batches. A retry exceeds none of them. */
+/**
+ * The largest producer id, epoch and timestamp among the batches of producers that a partition has evicted. A
+ * batch that exceeds any of them cannot be an evicted producer's retry.
+ */
 export interface EvictedBounds {
   readonly id: number;
   readonly epoch: number;
@@ -93,13 +99,13 @@ export class EvictionGuard {
 interface Table extends PartitionProducers {
   /** Makes a partition forget a producer. The implementation must call `ProducerBudget.remove`. */
   evict(id: number, nowMs: number): void;
-  /** Tells the table that a producer's row has another number now. */
+  /** Tells a partition's producer table that a producer's state has moved to another row of the broker-wide store. */
   renumber(id: number, row: number): void;
 }
 
 /**
- * Holds and bounds the producer entries of all partitions. It evicts them in second-chance order, which costs a
- * known producer's append only a flag.
+ * Stores the producer state of all partitions on a broker, and limits its number of entries. It evicts entries in
+ * second-chance (clock) order, so an append by a known producer only sets a flag.
  */
 export class ProducerBudget implements ProducerUsage {
   /** The number of open transactions over all partitions, whose producer tables keep it current. */
@@ -140,7 +146,10 @@ export class ProducerBudget implements ProducerUsage {
     return this.#rows.at(row);
   }
 
-  /** Stores a copy of `producer`, and may first evict others. @returns its row. */
+  /**
+   * Stores a copy of a producer's state for a partition, and may first evict other producers.
+   * @returns the number of the row that holds the state.
+   */
   add(producer: Producer, table: Table): number {
     if (this.entries >= this.entriesMax) this.#evict(producer.lastSeenMs);
     this.partitions.add(table);
@@ -148,7 +157,10 @@ export class ProducerBudget implements ProducerUsage {
     return this.#rows.add(producer);
   }
 
-  /** Frees a producer's row. Call once the row's table has forgotten it. */
+  /**
+   * Frees the row that holds a producer's state. Call once the partition's producer table has forgotten the
+   * producer.
+   */
   remove(row: number): void {
     if (this.#tables[row]!.size === 0) this.partitions.delete(this.#tables[row]!);
     this.#rows.remove(row);

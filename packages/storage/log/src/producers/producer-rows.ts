@@ -80,7 +80,10 @@ export class ProducerRow {
     return hasWritten;
   }
 
-  /** Records a batch or a marker. Another epoch forgets the earlier batches. */
+  /**
+   * Records that the producer has written a batch or a transaction marker. If its epoch has changed, its earlier
+   * batches are forgotten.
+   */
   noteWrite(epoch: number, timestampMs: number, nowMs: number): void {
     if (epoch !== this.epoch) this.#integers[this.#integerAt + batchCountAt] = 0;
     if (nowMs > this.lastSeenMs) this.#integers[this.#integerAt + hasWrittenAt] = 1;
@@ -162,7 +165,7 @@ export class ProducerRows {
     return this.#count;
   }
 
-  /** The row at the head of the eviction queue, or -1. */
+  /** The number of the row whose producer is next in line for eviction, or -1 if there are no rows. */
   get oldest(): number {
     return this.#oldest;
   }
@@ -190,15 +193,15 @@ export class ProducerRows {
     return row;
   }
 
-  /** Moves a row to the end of the eviction queue. */
+  /** Moves a producer's row to the back of the eviction queue, so that it is evicted last. */
   requeue(row: number): void {
     this.#dequeue(row);
     this.#enqueue(row);
   }
 
   /**
-   * Removes a row. The row with the highest number takes this one's number, and keeps its place in the eviction
-   * queue.
+   * Removes a producer's row. The row with the highest number takes this one's number, and keeps its place in the
+   * eviction queue.
    */
   remove(row: number): void {
     this.#dequeue(row);

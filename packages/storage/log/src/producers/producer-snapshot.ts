@@ -25,7 +25,7 @@ export const snapshotBytesMax = 16_777_216;
 /** The active segment's state at the snapshot offset, so that opening need not scan below it. */
 export interface RestartPoint {
   readonly segmentBase: number;
-  /** The byte position of the snapshot offset. */
+  /** The byte position in the active segment at which the producer snapshot was taken. */
   readonly bytes: number;
   /** The max timestamp of the segment's first batch, or -1. */
   readonly firstTimestampMs: number;
@@ -66,7 +66,10 @@ const evictedBytes = 18;
 const restartFlag = 1;
 const markerEpochsFlag = 2;
 const none = -1;
-/** A placeholder for the bounds of evicted producers, written when a snapshot needs only the section after them. */
+/**
+ * The dummy value that a snapshot stores for its evicted producers when there are none, but a section for ended
+ * transactions must follow that field.
+ */
 const nothingEvicted: EvictedBounds = { id: none, epoch: none, timestampMs: none };
 
 /**

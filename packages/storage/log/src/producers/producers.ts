@@ -139,7 +139,10 @@ export class ProducerTable {
     if (evicted !== undefined) this.evicted.add(evicted, nowMs, nowMs);
   }
 
-  /** Validates a batch's epoch and sequence. A new data batch copies no entry. */
+  /**
+   * Checks a batch's producer epoch and sequence, and tells whether the batch is new, a duplicate or rejected. For
+   * a new data batch it allocates no copy of the producer's state.
+   */
   check(
     batch: Uint8Array,
     nowMs: number,

@@ -16,13 +16,17 @@ export const lostLogsFile = "lost-partitions";
 /** The most logs that are reported as lost one by one. With more, the whole data directory counts as lost. */
 export const lostLogsMax = 1_000;
 
-/** Reads the partition keys from the file of lost logs. Undefined if there is no such file. */
+/**
+ * Reads the keys of the partitions whose logs went missing, from the `lost-partitions` file. Undefined if there is
+ * no such file.
+ */
 export async function readLostLogs(disk: Disk): Promise<readonly string[] | undefined> {
   return (await readTextFile(disk, lostLogsFile))?.split("\n");
 }
 
 /**
- * Updates the file of lost logs, durably: adds the keys in `lost`, and removes those in `present`.
+ * Durably updates the file that lists the partitions whose logs went missing: adds the keys in `lost`, and removes
+ * those in `present`.
  * @returns all logs to report to the controller.
  * @throws {CorruptionError} if there are more than `lostLogsMax`.
  */
@@ -42,12 +46,18 @@ export async function recordLostLogs(
   return keys.map((key) => parseDirectoryName(key)!);
 }
 
-/** Deletes the file of lost logs. Call once the controller knows of them. Durable once the data directory is synced. */
+/**
+ * Deletes the file that lists the partitions whose logs went missing. Call once the controller knows of them.
+ * Durable once the data directory is synced.
+ */
 export async function clearLostLogs(disk: Disk): Promise<void> {
   await unlinkIfExists(disk, lostLogsFile);
 }
 
-/** Quarantines every log because shared state is corrupt. The next open assigns a new directory id. */
+/**
+ * Moves every log, the journal and the checkpoints to `quarantine/`, because state that all logs share is corrupt.
+ * The next open assigns a new directory id.
+ */
 export async function quarantineDataDirectory(disk: Disk, logger: Logger, error: CorruptionError): Promise<void> {
   logger.error(
     "the data directory is corrupt; quarantining its logs and replicating them from other brokers where possible",

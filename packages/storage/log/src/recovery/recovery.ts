@@ -26,7 +26,7 @@ export interface RecoveredLog {
 
 export interface Recovery {
   readonly logs: readonly RecoveredLog[];
-  /** The LSN for the next journal frame, which is higher than that of any frame written so far. */
+  /** The sequence number (LSN) for the next journal entry, which is higher than that of any written so far. */
   readonly nextLsn: number;
   /** The logs that have gone missing, and are not reported to the controller yet. */
   readonly lost: readonly PartitionId[];
@@ -56,7 +56,10 @@ export interface RecoveryOptions {
   readonly incomplete: readonly string[];
 }
 
-/** Opens the logs after a clean shutdown, reading only listings, side files and short tails. */
+/**
+ * Opens the logs after a clean shutdown. It reads only directory listings, checkpoints, snapshots and the last few
+ * batches.
+ */
 export async function openClean(options: RecoveryOptions, lastLsn: number): Promise<Recovery> {
   const missing = await declareLost(options, findMissing(options, new Set(), []));
   await removeIncomplete(options, options.incomplete, missing);
@@ -120,7 +123,10 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   return { logs, nextLsn: nextLsnOf(options, scan.newestLsn), lost };
 }
 
-/** The logs that were never synced and have no complete directory. */
+/**
+ * Lists the new logs whose directories recovery must create again from the journal, because they were never synced
+ * and have no complete directory.
+ */
 async function findRestorable(
   { isFormatRaised, hasPeers, found, ports }: RecoveryOptions,
   unsynced: UnsyncedLogs,
@@ -133,7 +139,7 @@ async function findRestorable(
 
 /**
  * Creates the missing directories of logs that only the journal knows.
- * @returns the options that a new listing of the data directory would give.
+ * @returns `options`, with these logs among the found ones.
  */
 async function restoreDirectories(options: RecoveryOptions, logs: readonly FoundPartition[]): Promise<RecoveryOptions> {
   await mapConcurrently(options.ports.disk, logs, (log) => restoreDirectory(options.ports.disk, log));
@@ -197,8 +203,9 @@ async function rewriteLastCommit(disk: Disk, { lastCommit }: Scan): Promise<void
 }
 
 /**
- * Finishes interrupted deletions before the `restorable` logs get their directories, which may need the space.
- * @returns the options that a new listing of the data directory would give.
+ * Finishes interrupted deletions of logs before the directories of the `restorable` logs are created, since those
+ * may need the space.
+ * @returns `options`, without the deleted directories.
  */
 async function removeDroppedEarly(
   options: RecoveryOptions,
@@ -320,7 +327,7 @@ function startOf({ starts }: RecoveryOptions, key: string, incarnation: number):
   return start !== undefined && start.lsn >= incarnation ? start.offset : (0 as Offset);
 }
 
-/** One above the highest LSN recorded anywhere on disk. */
+/** Returns the sequence number (LSN) for the next journal entry: one above the highest recorded anywhere on disk. */
 function nextLsnOf({ points, starts, found }: RecoveryOptions, newestLsn: number): number {
   let newest = Math.max(newestLsn, points.floorLsn - 1);
   for (const { coveredLsn } of points.recoveryPoints.values()) newest = Math.max(newest, coveredLsn);
@@ -349,7 +356,7 @@ function findMissing(
 }
 
 /**
- * Records `keys` as lost and quarantines their remains.
+ * Durably records the logs with these keys as lost, and moves what is left of their directories to `quarantine/`.
  * @returns all logs to report to the controller.
  */
 async function declareLost(

@@ -10,12 +10,15 @@ import { writePartitionMetadata } from "../directory/partition-metadata.ts";
 import type { Frame } from "../journal/frame.ts";
 
 /**
- * Tracks the logs whose recovery point is still at offset 0. Recovery trusts nothing in their
- * files, so it can do without their directories. Frames must be added in LSN order.
+ * Tracks the logs whose recovery point is still at offset 0. Recovery trusts nothing in their files, so it can
+ * recreate their directories. Journal entries must be added in the order of their sequence numbers.
  */
 export class UnsyncedLogs {
   readonly #checkpointed: RecoveryCheckpoint["recoveryPoints"];
-  /** By partition key: the LSN above which frames apply to the log. */
+  /**
+   * For each never-synced log, by partition key: the sequence number (LSN) above which journal entries belong to
+   * it.
+   */
   readonly #incarnations = new Map<string, number>();
 
   constructor({ recoveryPoints }: RecoveryCheckpoint) {
@@ -31,7 +34,7 @@ export class UnsyncedLogs {
       this.#incarnations.delete(frame.key);
   }
 
-  /** The tracked logs, except those with these keys. */
+  /** Lists the logs that were never synced, except those with these keys. */
   except(keys: ReadonlySet<string>): readonly FoundPartition[] {
     return [...this.#incarnations]
       .filter(([key]) => !keys.has(key))
@@ -40,8 +43,8 @@ export class UnsyncedLogs {
 }
 
 /**
- * Completes a log's directory and keeps any segments in it. The caller syncs it and the data
- * directory.
+ * Creates a log's directory if it is missing, and writes its partition.metadata. Any segments in it stay. The
+ * caller syncs it and the data directory.
  */
 export async function restoreDirectory(disk: Disk, { id, key, incarnation }: FoundPartition): Promise<void> {
   try {

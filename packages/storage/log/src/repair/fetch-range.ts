@@ -33,7 +33,7 @@ const crcEnd = 21;
 const framingFieldsAt = [0, 4, 8, 12, 21, 23, 57];
 
 /**
- * Gets intact batches for a corrupt range from the sources.
+ * Gets intact batches for a corrupt range from other copies of the log.
  * @returns consecutive batches within the range, from the source that can start lowest; none if no source has any.
  */
 export async function fetchRange(
@@ -63,7 +63,10 @@ export async function fetchRange(
   return best;
 }
 
-/** Splits `bytes` into batches, up to the first that is invalid or belongs to another history. */
+/**
+ * Splits the bytes that another replica supplied into batches, up to the first that is invalid or does not match
+ * this log's offsets and leader epochs.
+ */
 function verifiedBatches(
   state: LogState,
   source: RepairSource,
@@ -126,8 +129,9 @@ function placeProblem(
 }
 
 /**
- * Whether the corrupt batch still has an intact header, and that names other content. Corruption
- * changes a batch's content or its CRC, but hardly both while sparing the fields around the CRC.
+ * Whether a fetched batch is not the one that was stored here, judging by the corrupt local batch's header. That
+ * is so if their other header fields agree, but both CRC and content differ: corruption changes one of the two,
+ * but hardly both while sparing the fields around the CRC.
  */
 async function contradictsLocalBatch(
   state: LogState,

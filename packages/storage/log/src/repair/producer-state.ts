@@ -30,7 +30,7 @@ export async function isProducerStateStale(state: LogState, repaired: SegmentVie
 
 /**
  * Rebuilds the producer snapshots after a repaired segment's start, and the live producer state. The caller holds
- * both locks.
+ * the locks on the log's start and end.
  */
 export async function rebuildProducerState(state: LogState, repaired: SegmentView): Promise<void> {
   const { disk, clock, logger } = state.context.ports;
@@ -58,7 +58,8 @@ export async function rebuildProducerState(state: LogState, repaired: SegmentVie
 }
 
 /**
- * Replays the log, with `repaired` in place, from the newest snapshot before that segment.
+ * Rebuilds the producer state by replaying the log's batches, with the repaired copy in place of its segment, from
+ * the newest snapshot before that segment.
  * @param onClosed called at the end of each closed segment, until a corrupt batch has been skipped.
  */
 async function replay(

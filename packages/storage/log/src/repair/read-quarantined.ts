@@ -12,7 +12,8 @@ import { scanBatches, scanBytes } from "../segments/scanning/scan.ts";
 import { indexCacheBytesMax, type SegmentContext } from "../segments/state/context.ts";
 
 /**
- * Reads intact batches from the quarantined copies of a log. Implements `LogStore.readQuarantined`.
+ * Reads intact batches from the copies of a log that were set aside under `quarantine/`. Implements
+ * `LogStore.readQuarantined`.
  * @param key the partition's directory name.
  */
 export async function readQuarantined(

@@ -22,12 +22,18 @@ import { fetchRange, type WantedRange } from "./fetch-range.ts";
 import { isProducerStateStale, rebuildProducerState } from "./producer-state.ts";
 import { SegmentCopy } from "./segment-copy.ts";
 
-/** What a repair needs from the journaled log. `pinned` must not nest with the calls that take a lock. */
+/**
+ * The locks and operations that a repair needs from the log that it repairs. `pinned` must not nest with the calls
+ * that take a lock.
+ */
 export interface RepairHost extends Pick<PassHost, "freeBytesMin" | "isOnline" | "pinned" | "exclusive" | "roll"> {
   readonly sources: readonly RepairSource[];
   /** Runs `work` while appends, truncation and retention wait. */
   withoutAppends(work: () => Promise<void>): Promise<void>;
-  /** Makes a recovery point durable that refers to no segment below `end`, a segment's base. */
+  /**
+   * Durably moves the log's recovery point into a segment at or above `end`, a segment's base, so that the earlier
+   * segments can be replaced.
+   */
   moveRecoveryPoint(end: Offset): Promise<void>;
 }
 
@@ -69,8 +75,8 @@ function nextCorrupt(state: LogState, offset: number): OffsetRange | undefined {
 }
 
 /**
- * Finds the ranges that a log has lost, by reading on from where the loss may begin. Opening the log tells only
- * that start.
+ * Finds the offset ranges that a log has lost, by reading from the first offset that was found missing to the log
+ * end. Opening the log finds only that first offset.
  */
 async function locateLoss(state: LogState, host: RepairHost): Promise<void> {
   while (state.lostFrom !== undefined && host.isOnline()) {
@@ -91,7 +97,10 @@ function readAt(state: LogState, offset: Offset, bytesMax: number): Promise<Read
 class SegmentRepair {
   readonly #state: LogState;
   readonly #host: RepairHost;
-  /** The segment that holds the range or precedes it, or else the one that follows it. */
+  /**
+   * The existing segment that holds the corrupt range or precedes it, or else the one that follows it. The repair
+   * is aborted if this segment is replaced meanwhile.
+   */
   #neighbour: SegmentView | undefined;
 
   constructor(state: LogState, host: RepairHost) {
@@ -135,7 +144,8 @@ class SegmentRepair {
 
   /**
    * Writes a repaired copy of a segment, and puts it in place.
-   * @param original what holds the segment's offsets now: itself, or its predecessor if it is missing.
+   * @param original the segment that covers these offsets now: the segment itself, or its predecessor if it is
+   * missing.
    */
   async #replace(segment: SegmentView, original: ClosedSegment | undefined): Promise<Offset> {
     const state = this.#state;

@@ -28,16 +28,19 @@ export interface CopyOptions {
 }
 
 export class SegmentCopy {
-  /** Where each range starts that is still corrupt in the copy. */
+  /** The first offset of each range that is still corrupt in the segment's repaired copy, because no replica had it. */
   readonly holes: Offset[] = [];
-  /** Fetched batches whose epoch the log's history lacks. */
+  /**
+   * The offset ranges of fetched batches whose leader epoch differs from the log's epoch cache, which must be
+   * corrected.
+   */
   readonly epochFixes: { readonly epoch: number; readonly from: Offset; readonly below: Offset }[] = [];
   fetchedBytes = 0;
   readonly #state: LogState;
   readonly #segment: SegmentView;
   readonly #options: CopyOptions;
   readonly #writer: SegmentWriter;
-  /** The next offset to write, and its position in the original. */
+  /** The next offset to write to the repaired copy. `#position` is its byte position in the original segment. */
   #next: Offset;
   #position = 0;
 
@@ -83,8 +86,9 @@ export class SegmentCopy {
   }
 
   /**
-   * Replaces the start of the corrupt range at the current position, or carries the range over.
-   * @returns false if the copy ends here.
+   * Writes batches from other replicas in place of the start of the corrupt range at the current position. If no
+   * replica has them, it copies the corrupt bytes unchanged.
+   * @returns false if the segment's copy ends here.
    */
   async #replaceCorrupt(): Promise<boolean> {
     const segment = this.#segment;

@@ -298,7 +298,7 @@ class DiskSegmentedLog implements SegmentedLog {
     return this.#change(() => dropLog(this.#state, dispose));
   }
 
-  /** Runs a change to the log's files, after creating any deferred directory and writing any deferred appends. */
+  /** Runs a change to the log's files, after creating its directory and writing its appends if those were postponed. */
   #changeFiles<Value>(run: () => Promise<Value>, sides?: readonly LogSide[]): Promise<Value> {
     const { file } = this.#state;
     return this.#change(file.isDeferred ? () => file.flush().then(run) : run, sides);
@@ -336,8 +336,9 @@ export async function createSegmentedLog(
 }
 
 /**
- * Opens a log that ends at `trusted`, scanning only from the newest snapshot. If `hasResidue`, call
- * `adoptTail` or `truncate(logEnd)` before appending. A log without segments starts at `logStart`.
+ * Opens an existing log up to the end of the part that is known to be intact (`trusted`), scanning only from the
+ * newest snapshot. If more data follows (`hasResidue`), call `adoptTail` or `truncate(logEnd)` before appending. A
+ * log without segments starts at `logStart`.
  * @throws {DiskError} not-found if the directory is missing.
  */
 export async function openSegmentedLog(

@@ -29,7 +29,7 @@ export interface SegmentedLog {
   /** The active segment's base offset and length. */
   readonly activeBase: Offset;
   readonly activeBytes: number;
-  /** The position of `logEnd`. */
+  /** The log end offset, with its segment and its byte position there. */
   readonly position: LogPosition;
   /** The end offset and size of the first segment with records. */
   readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
@@ -45,12 +45,16 @@ export interface SegmentedLog {
   /** The number of rolled segments that stay open until the next `sync`. */
   readonly sealedFiles: number;
   /**
-   * Whether `appendStamped` can take this many bytes now, into the active segment's file or as a deferred append.
-   * @param hasFrame whether the journal has the bytes or will get them. Only then may the append be deferred.
+   * Whether `appendStamped` can take this many bytes now: into the active segment's file or, while that is closed,
+   * into memory.
+   * @param hasFrame whether the journal has the bytes or will get them. Only then may they wait in memory.
    * @returns true, or a promise after which to ask again. The promise may reject with a `DiskError`.
    */
   checkWritable(bytes: number, hasFrame: boolean): true | Promise<void>;
-  /** Whether bytes past the log end must be adopted or truncated before the next append. */
+  /**
+   * Whether the files hold bytes past the log end, left by a crash or a failed append. `adoptTail` or `truncate`
+   * must deal with them before the next append.
+   */
   readonly hasResidue: boolean;
   /** Whether any segments lie wholly below `logStart`, so that `deleteBelowStart` would delete them. */
   readonly hasExpired: boolean;
@@ -133,8 +137,8 @@ export interface SegmentedLog {
    */
   truncatedEnd(end: Offset): Promise<Offset>;
   /**
-   * Truncates the log and its derived state to `truncatedEnd(end)`. At `logEnd` it only removes
-   * residue. Not synced; can be retried.
+   * Truncates the log and its derived state to `truncatedEnd(end)`. At `logEnd` it only removes leftover bytes
+   * past the end. Not synced; can be retried.
    * @returns the new end.
    */
   truncate(end: Offset): Promise<Offset>;
@@ -150,8 +154,8 @@ export interface SegmentedLog {
   deleteBelowStart(): Promise<number>;
 
   /**
-   * After opening, keeps and rewrites the valid batches past the trusted end, and truncates the
-   * rest.
+   * After a crash, adds to the opened log the valid batches past the part that is known to be intact, and
+   * truncates the rest. It writes those batches again, so that the next sync covers them.
    */
   adoptTail(): Promise<AdoptedTail>;
 
@@ -190,8 +194,8 @@ export interface SegmentedLog {
   expireProducers(nowMs: number): number;
 
   /**
-   * Describes the closed segment that holds `from`, for an upload. `LogTiering` documents this and the next
-   * members.
+   * Describes the closed segment that holds `from`, for an upload to tiered storage. See
+   * `LogTiering.exportSegment`.
    */
   exportSegment(from: Offset, below: Offset): Promise<ExportedSegment | undefined>;
   producersAt(offset: Offset): Promise<Uint8Array | undefined>;
@@ -203,10 +207,16 @@ export interface SegmentedLog {
   /** Gives an empty log the producer state of `snapshot`, and saves and syncs it at the log's base. */
   seedProducers(snapshot: Uint8Array | undefined): Promise<void>;
 
-  /** Sets the active segment's length again unless it is known to be durable, so that the next sync covers it. */
+  /**
+   * Truncates the active segment's file to its current length, unless that length is known to be durable. The next
+   * sync then covers a truncation that an earlier process left unsynced.
+   */
   rewriteLength(): Promise<void>;
 
-  /** Writes the indexes and a producer snapshot unless a scan is cheaper, syncs everything and closes all files. */
+  /**
+   * Syncs the log and closes all its files. It first writes the indexes and a producer snapshot, unless scanning
+   * the last batches at the next startup is cheaper.
+   */
   close(): Promise<void>;
   /**
    * Closes the log and deletes its directory; can be retried. The caller syncs the parent.

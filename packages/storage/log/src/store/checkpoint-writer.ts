@@ -20,8 +20,8 @@ export class CheckpointWriter {
   #savedStarts: ReadonlyMap<string, LogStartPoint>;
 
   /**
-   * Creates the writer of a store's checkpoints.
-   * @param logs the store's own map, by partition key.
+   * Creates the writer of a store's recovery point and log start checkpoints.
+   * @param logs the store's own map of its logs, by partition key.
    */
   constructor(opened: OpenedDirectory, logs: ReadonlyMap<string, JournaledLog>, creator: LogCreator) {
     this.#opened = opened;

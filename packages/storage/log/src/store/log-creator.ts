@@ -26,7 +26,7 @@ export interface NewLog {
    * before the log is used.
    */
   readonly isRestorable: boolean;
-  /** Whether a restorable log may wait until its first sync to make its directory. */
+  /** Whether the log's directory may be created as late as its first sync. It applies only if `isRestorable`. */
   readonly mayDefer: boolean;
 }
 
@@ -36,11 +36,11 @@ export class LogCreator {
   readonly #journal: Pick<Journal, "create">;
   readonly #entries: DirectoryEntries;
   readonly #syncs = new Semaphore(creationSyncsAtOnceMax);
-  /** The new logs that have a `create` frame in the journal, but that the store has not registered yet. */
+  /** The new logs whose creation is in the journal, but that the store has not added to its map of logs yet. */
   readonly #unregistered = new Map<string, PartitionRecoveryPoint>();
   /**
-   * Directories whose removal is not durable yet. It is retried on the next attempt or at
-   * shutdown.
+   * The directories of failed creations whose removal is not durable yet. The removal is retried on the next
+   * attempt or at shutdown.
    */
   readonly #leftovers = new Set<string>();
 
@@ -57,7 +57,8 @@ export class LogCreator {
 
   /**
    * Creates a log, which survives a power loss when this resolves.
-   * @param register adds the log to those that checkpoints list. `incarnation` is the LSN of its `create` frame.
+   * @param register adds the log to those that checkpoints list. `incarnation` is the sequence number of the
+   * journal entry that created it.
    * @throws {ClusterError} KAFKA_STORAGE_ERROR if the directory already holds records.
    * @throws {DiskError}
    */
@@ -97,7 +98,10 @@ export class LogCreator {
     }
   }
 
-  /** The unregistered new logs that a checkpoint must list, because it makes their `create` frames obsolete. */
+  /**
+   * Returns the logs that are still being created and whose creation was journaled below the sequence number
+   * `floorLsn`. A checkpoint at `floorLsn` must list them, because it makes those journal entries obsolete.
+   */
   unregisteredBelow(floorLsn: number): readonly (readonly [key: string, PartitionRecoveryPoint])[] {
     return [...this.#unregistered].filter(([, { coveredLsn }]) => coveredLsn < floorLsn);
   }

@@ -15,19 +15,25 @@ import type { LogCleaner } from "./log-cleaner.ts";
 export const stepMsMax = 5_000;
 /** The interval between the steps of the scrub, the background search for corruption. */
 export const scrubStepMs = 1_000;
-/** Each log counts as at least this much of the scrub's rate, since it costs an open and a seek. */
+/**
+ * The fewest bytes that each log counts toward the read rate of the background search for corruption (the scrub),
+ * since it costs an open and a seek.
+ */
 export const scrubbedLogBytesMin = 16_384;
 /**
- * The interval between full scrubs. A single node, which cannot repair, also waits this long for
- * the first.
+ * The interval between two background searches of all logs for corruption (scrubs). A single node, which cannot
+ * repair, also waits this long for the first.
  */
 export const scrubIntervalMs = 86_400_000;
 /**
- * The delay before the first scrub on a broker with peers. It is short, to repair corruption from while the broker
- * was down.
+ * The delay before the first background search for corruption (scrub) on a broker with peers. It is short, to
+ * repair corruption from while the broker was down.
  */
 export const scrubFirstMs = 10_000;
-/** A log gives up its descriptor after one to two of these intervals without a write. */
+/**
+ * The interval at which unused segment files are closed, while many are open. A log gives up its descriptor after
+ * one to two intervals without a write.
+ */
 export const unusedFileCheckMs = 30_000;
 /**
  * By how much a log must exceed its size limit for retention to run before the periodic check. So small segments
@@ -55,8 +61,8 @@ export interface MaintenanceOptions {
 
 interface ScrubOutcome {
   /**
-   * Whether the log has more to scrub, is done or is unreadable. "done" also covers a log that has to be skipped
-   * for now.
+   * Whether the background search for corruption has more of this log to read, is done with it, or found it
+   * unreadable. "done" also covers a log that has to be skipped for now.
    */
   readonly kind: "more" | "done" | "unreadable";
   readonly readBytes: number;
@@ -69,7 +75,7 @@ export class Maintenance {
   readonly #options: MaintenanceOptions;
   readonly #timers = new Set<Timer>();
   readonly #running = new Set<Promise<void>>();
-  /** Running retention checks. */
+  /** The running retention checks, by log. */
   readonly #retaining = new Map<JournaledLog, Promise<void>>();
   /** The running background reads that check logs for corruption (the scrub), by log. */
   readonly #scrubbing = new Map<JournaledLog, Promise<void>>();
@@ -141,7 +147,10 @@ export class Maintenance {
     return this.#waitBounded(this.#retaining, log, unlessOffline(log.retain(nowMs, this.gateOf?.(log.id))));
   }
 
-  /** Waits for `work` for at most `stepMsMax`. The log stays in `busy` until the work settles. */
+  /**
+   * Waits for a maintenance task on one log, but for at most `stepMsMax`. The log stays in the map `busy` until
+   * the task settles.
+   */
   #waitBounded(busy: Map<JournaledLog, Promise<void>>, log: JournaledLog, work: Promise<void>): Promise<void> {
     const { clock, onFailure } = this.#options;
     return new Promise((resolve) => {

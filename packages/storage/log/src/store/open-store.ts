@@ -130,8 +130,8 @@ async function readPoints(disk: Disk, compression: Compression): Promise<Recover
 }
 
 /**
- * Whether a clean-shutdown marker belongs to the checkpoint's generation or the one before. An interrupted startup
- * may already have written the next generation's checkpoint.
+ * Whether a clean-shutdown marker was written by the broker process that the checkpoint names, or by the one
+ * before. An interrupted startup may already have written a checkpoint for the next process.
  */
 function matchesCheckpoint(marker: CleanMarker, { generation }: RecoveryCheckpoint): boolean {
   return marker.generation === generation.number || marker.generation + 1 === generation.number;

@@ -29,8 +29,8 @@ export interface OpenedDirectory {
   /** The number and salt that mark the journal frames of this process. */
   readonly generation: Generation;
   /**
-   * The data directory's recent starts (generations), oldest first, ending with this one. Empty on a broker
-   * without peers.
+   * The ids of the recent broker starts on this data directory, oldest first, ending with the current one. Empty
+   * on a broker without peers.
    */
   readonly generations: readonly Generation[];
   /** The result of recovery, without the recovered logs, which would otherwise stay in memory after their deletion. */

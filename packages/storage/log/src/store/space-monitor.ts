@@ -13,9 +13,9 @@ const appendedShare = 8;
 /** Rejected appends resume once the free space reaches this multiple of `freeBytesMin`. */
 const resumeFactor = 1.5;
 /**
- * The largest disk reserve for writes that let a backlog drain. The reserve is `freeBytesMin`, up to this.
- * Overflow writes may add a quarter of it, while half of it is free. State writes leave the last quarter, for
- * metadata, segment rolls and a restart.
+ * The largest disk reserve, which is the space that commits, acks and dead letters may still use once user writes
+ * are rejected. The reserve is `freeBytesMin`, up to this. Overflow writes may add a quarter of it, while half of
+ * it is free. State writes leave the last quarter, for metadata, segment rolls and a restart.
  */
 export const reserveBytesMax = 268_435_456;
 
@@ -27,7 +27,7 @@ export interface SpaceMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly freeBytesMin: number;
-  /** The space that accepted writes have yet to take, which does not count as free. */
+  /** Returns the disk space that acked writes will take once they reach their files. It does not count as free. */
   readonly owedBytes: () => number;
   /** Called when writes that failed earlier should be retried. */
   readonly onRetry: () => void;
@@ -65,8 +65,8 @@ export class SpaceMonitor {
   }
 
   /**
-   * The error for a write of this class while the disk is nearly full, unless the reserve has space left for the
-   * class.
+   * Returns the error that a write of this class gets because the disk is nearly full. Undefined if the write is
+   * allowed, since some classes may use part of the remaining space.
    */
   rejectionOf(writeClass: WriteClass): Failure | undefined {
     if (this.#rejection === undefined || writeClass === "user") return this.#rejection;
@@ -133,7 +133,10 @@ export class SpaceMonitor {
     this.#timer?.cancel();
   }
 
-  /** Runs `check` in the background, unless one is running. */
+  /**
+   * Measures the free disk space in the background, and rejects or resumes appends accordingly. A no-op while a
+   * measurement is running.
+   */
   checkInBackground(): void {
     if (this.#isChecking || this.#isClosed) return;
     this.#isChecking = true;

@@ -38,7 +38,7 @@ export class StoreShutdown {
     this.#options = options;
   }
 
-  /** Makes a clean shutdown that has begun throw `error`, which would otherwise block it. */
+  /** Makes a running clean shutdown fail with a disk error that would otherwise block it. */
   abort(error: DiskError): void {
     this.#abort?.(error);
   }
@@ -98,8 +98,8 @@ export class StoreShutdown {
   }
 
   /**
-   * Waits for all pending changes, concurrently: one log may be waiting for a journal pinned by
-   * another log, and only that other log's error can abort the wait.
+   * Waits for the pending changes of all logs and of the journal. It waits for the logs concurrently: one may need
+   * journal space that another keeps in use, and only that other log's error can abort the wait.
    */
   async #quiesce(): Promise<void> {
     const { logs, changing, journal, maintenance } = this.#options;

@@ -57,7 +57,10 @@ export class JournaledLogStore implements LogStore {
   #raisingFormat: Promise<void> | undefined;
   #isFormatRaised: boolean;
   #lostLogs: readonly PartitionId[];
-  /** The partition keys in the file of lost logs, which stays until shutdown. */
+  /**
+   * The keys of the partitions whose logs were recorded as missing at startup. That record stays on disk until
+   * shutdown.
+   */
   readonly #lostKeys: ReadonlySet<string>;
   #state: "open" | "closing" | "closed" | "failed" = "open";
   /** The fatal disk error, if any. */
@@ -255,8 +258,9 @@ export class JournaledLogStore implements LogStore {
   }
 
   /**
-   * Tries once to delete a log. Its `drop` frame pins the journal until the files are gone. The store must do the
-   * retrying, because the caller's retry could queue behind tasks that wait for the journal.
+   * Tries once to delete a log. The journal cannot reuse the file that records the deletion until the log's files
+   * are gone. So the store must do the retrying, because the caller's retry could queue behind tasks that wait for
+   * the journal.
    * @returns false if the deletion should be retried.
    */
   async #tryRemove(log: JournaledLog, key: string): Promise<boolean> {

@@ -6,13 +6,13 @@ import { release, retain, slabBytesMin, slabs } from "@varve/runtime";
 
 const sharedSlabBytes = 32_768;
 /**
- * The most slabs that small copies from the tail cache share. One unsent copy pins a whole slab, which its
- * listener does not count, so this bounds what stalled readers can pin.
+ * The most pooled buffers (slabs) that small copies of cached batches share. One unsent copy keeps a whole slab in
+ * use, which its listener does not count, so this bounds the memory that stalled readers can hold.
  */
 export const sharedSlabsMax = 128;
 
 export class TailCopies {
-  /** The slab into which small copies go next, from the position `#end`. */
+  /** The pooled buffer (slab) into which small copies of batches go next, from the position `#end`. */
   #slab: Uint8Array | undefined;
   #end = 0;
   #slabCount = 0;

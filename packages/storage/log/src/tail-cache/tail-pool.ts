@@ -6,23 +6,23 @@
 import { isLeased, isSliver, release, retain, slabBytesMin, slabs } from "@varve/runtime";
 import { TailCopies } from "./tail-copies.ts";
 
-/** The initial number of slots for cached batches. The number is always a power of two. */
+/** The initial length of the arrays that describe the cached batches. The length is always a power of two. */
 const slotsMin = 16;
 const sharedBlockBytesMax = 262_144;
 /**
- * The fewest shared blocks into which the tail cache is divided. A block is freed as a whole, so it must be a
- * small part of the cache.
+ * The fewest memory blocks into which the cache of recent batches is divided for small batches. A block is freed
+ * as a whole, so it must be a small part of the cache.
  */
 const sharedBlocksMin = 16;
 
 export interface TailOwner {
-  /** Called when the tail cache has dropped this log's oldest batch. */
+  /** Called when the cache of recent batches has evicted this log's oldest batch. */
   evict(): void;
 }
 
 interface Block {
   readonly bytes: Uint8Array;
-  /** The bytes that this block counts toward the tail cache's limit. */
+  /** The bytes that this block of memory counts toward the size limit of the cache of recent batches. */
   readonly costBytes: number;
   batchCount: number;
 }
@@ -31,7 +31,10 @@ export class TailPool {
   readonly bytesMax: number;
   readonly copies: TailCopies = new TailCopies();
   readonly #sharedBlockBytes: number;
-  /** Each batch's owner, block and position in it. A batch's slot is its serial number modulo the length. */
+  /**
+   * The log that owns each cached batch. This and the next two arrays, for the batch's block and its position
+   * there, are indexed by the batch's serial number modulo their length.
+   */
   #owners: (TailOwner | undefined)[] = new Array<undefined>(slotsMin).fill(undefined);
   #blocks: (Block | undefined)[] = new Array<undefined>(slotsMin).fill(undefined);
   #positions: number[] = new Array<number>(slotsMin).fill(0);
@@ -41,11 +44,14 @@ export class TailPool {
   /** The block into which small batches are copied next, from the position `#sharedEnd`. */
   #shared: Block | undefined;
   #sharedEnd = 0;
-  /** The slab of the last large batch, which may also hold the next. */
+  /**
+   * The pooled buffer in which the last large batch arrived, and which the cache retains. It may also hold the
+   * next large batch.
+   */
   #retained: Block | undefined;
 
   /**
-   * Creates an empty tail cache.
+   * Creates the empty cache that holds the newest batches of all logs.
    * @param bytesMax 0 disables the cache.
    */
   constructor(bytesMax: number) {
@@ -54,8 +60,9 @@ export class TailPool {
   }
 
   /**
-   * Retains or copies a batch of at most `bytesMax`, and evicts the oldest.
-   * @returns its serial number.
+   * Caches a batch of at most `bytesMax`, by retaining its buffer or copying it, and evicts the oldest batches to
+   * make space.
+   * @returns the batch's serial number in the cache.
    */
   put(owner: TailOwner, batch: Uint8Array): number {
     let block: Block;
@@ -97,7 +104,10 @@ export class TailPool {
     this.#owners[serial % this.#owners.length] = undefined;
   }
 
-  /** Borrows a batch that has not been evicted. */
+  /**
+   * Returns a view of the cached batch with this serial number, which must not have been evicted. The caller only
+   * borrows it.
+   */
   view(serial: number, length: number): Uint8Array {
     const slot = serial % this.#owners.length;
     const position = this.#positions[slot]!;

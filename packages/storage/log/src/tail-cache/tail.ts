@@ -6,12 +6,12 @@ import type { ReadResult } from "../log.ts";
 import type { TailOwner, TailPool } from "./tail-pool.ts";
 
 /**
- * A chunk that is read from the tail cache may pin a slab of at most this multiple of its size. Listeners count
- * only the length of unsent chunks.
+ * A cached batch is handed out without a copy only if its pooled buffer is at most this multiple of its size. The
+ * unsent batch keeps the whole buffer in use, but listeners count only its length.
  */
 const pinFactorMax = 4;
 /**
- * The initial number of slots for one log's cached batches, a power of two. Most logs of a large broker have
+ * The initial capacity of one log's list of cached batches, a power of two. Most logs of a large broker have
  * hardly any.
  */
 const slotsMin = 2;
@@ -21,7 +21,10 @@ const skippedBytesMin = 4_096;
 /** One log's cached batches, contiguous up to its end. */
 export class LogTail implements TailOwner {
   readonly #pool: TailPool;
-  /** Each batch's serial number in the pool, size and end offset: a ring of `#count` entries from `#head`. */
+  /**
+   * Each cached batch's serial number in the shared cache. With `#sizes` and `#ends`, it forms a ring buffer of
+   * `#count` entries from `#head`.
+   */
   #serials: number[] = [];
   #sizes: number[] = [];
   #ends: number[] = [];
@@ -66,7 +69,7 @@ export class LogTail implements TailOwner {
   }
 
   /**
-   * Reads batches from the tail cache.
+   * Reads whole batches from the log's recent ones that are cached in memory.
    * @param from below the log's end.
    * @param memory unless it is `owned`, large batches are not copied.
    * @returns undefined when the batch that holds `from` is not in memory.

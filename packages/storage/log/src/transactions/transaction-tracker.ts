@@ -25,7 +25,7 @@ export interface UnreplicatedTransaction {
 export interface EndedTransactions {
   /** The offset of the newest abort marker that ended a transaction, or -1. */
   readonly lastAbortOffset: number;
-  /** The newest run of consecutive markers, as [start, end). */
+  /** The offsets [start, end) of the newest consecutive transaction markers in the log. */
   readonly markerRun: { readonly start: number; readonly end: number };
   /**
    * The ended transactions whose markers are not known to be committed. Their first and their marker offsets both

@@ -15,7 +15,8 @@ export class BlockIndexer {
   #checksum = 0;
 
   /**
-   * Starts dividing a segment into blocks.
+   * Creates the indexer that divides a segment into blocks (checksummed ranges of whole batches) while it is
+   * uploaded.
    * @param targetBytes a block is longer only if it holds a single batch.
    */
   constructor(compression: Compression, targetBytes: number) {
@@ -24,7 +25,7 @@ export class BlockIndexer {
   }
 
   /**
-   * Adds the next chunk of a segment to its blocks.
+   * Adds the next chunk of the segment that is being uploaded to its index of blocks.
    * @param chunk whole batches that follow those added before.
    * @returns the chunk's CRC-32C.
    */

@@ -39,7 +39,10 @@ export class BlockReader implements RemoteReader {
   readonly #blocks: LoadingCache<Uint8Array>;
   readonly #demandRequests = new Semaphore(demandRequestsMax);
   readonly #sidecarRequests = new Semaphore(sidecarRequestsMax);
-  /** Prefetched blocks, cached or in flight, that no read has used. */
+  /**
+   * The size of each prefetched block that no read has used yet, cached or in flight, and how many blocks were
+   * prefetched with it.
+   */
   readonly #unread = new Map<string, { readonly bytes: number; readonly window: number }>();
   readonly #unreadBytesMax: number;
   #unreadBytes = 0;
@@ -158,7 +161,7 @@ export class BlockReader implements RemoteReader {
     }
   }
 
-  /** The block, if it is cached. The caller releases it. */
+  /** Returns a remote segment's block if it is cached. The caller releases it. */
   #retained(blockKey: string): Uint8Array | undefined {
     const bytes = this.#blocks.cached(blockKey);
     if (bytes !== undefined) retain(bytes);
@@ -171,7 +174,10 @@ export class BlockReader implements RemoteReader {
     return requests.run(() => load(this.#loadSignal()));
   }
 
-  /** Returns a new abort signal for one load, which keeps the listeners of `#closed` few. */
+  /**
+   * Returns a new abort signal for one load from the object store, which aborts when the node closes. This keeps
+   * the listeners of `#closed` few.
+   */
   #loadSignal(): AbortSignal {
     return anySignal([this.#closed]);
   }
@@ -215,7 +221,7 @@ export class BlockReader implements RemoteReader {
 
   /**
    * Marks a prefetched block as read.
-   * @returns the size of the window that prefetched it, if it was unread.
+   * @returns how many blocks ahead the prefetch that loaded it reached, if it was unread.
    */
   #takeUnread(blockKey: string): number | undefined {
     const unread = this.#unread.get(blockKey);

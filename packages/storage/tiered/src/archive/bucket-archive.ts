@@ -104,7 +104,7 @@ export class BucketArchive implements Archive {
     return keptTopics(this.#view, id, signal);
   }
 
-  /** The topics that have objects, including deleted ones whose last upload landed late. */
+  /** Lists the topics that have objects in the bucket, including deleted ones whose last upload landed late. */
   listTopics(signal: AbortSignal): Promise<readonly TopicId[]> {
     return this.#view.topics(signal);
   }

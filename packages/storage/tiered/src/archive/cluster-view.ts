@@ -32,7 +32,10 @@ export class ClusterView {
     return (await this.#client.listDirectories(this.layout.root, signal)).filter(isTopicDirectory);
   }
 
-  /** The partitions that may have a manifest, ascending. */
+  /**
+   * Lists the numbers of a topic's partitions that may have a manifest (a list of remote segments) in the bucket,
+   * ascending.
+   */
   async partitions(topicId: TopicId, signal: AbortSignal): Promise<number[]> {
     const names = await this.#client.listDirectories(this.layout.topicManifests(topicId), signal);
     return names
@@ -41,7 +44,7 @@ export class ClusterView {
       .sort((one, other) => one - other);
   }
 
-  /** Lists a partition's manifests in the bucket, oldest first. */
+  /** Lists the versions of a partition's manifest (its list of remote segments) in the bucket, oldest first. */
   async manifests(id: PartitionId, signal: AbortSignal): Promise<ListedManifest[]> {
     const prefix = this.layout.manifests(id);
     const manifests: ListedManifest[] = [];
@@ -52,7 +55,10 @@ export class ClusterView {
     return manifests.sort((one, other) => (one.key < other.key ? -1 : 1));
   }
 
-  /** Lists a partition's data objects and their sidecars. Skips keys that it does not recognize. */
+  /**
+   * Lists the objects of a partition's remote segments: their data, and their sidecars with index and state. Skips
+   * keys that it does not recognize.
+   */
   async *segmentObjects(
     id: PartitionId,
     signal: AbortSignal,
@@ -64,7 +70,7 @@ export class ClusterView {
     }
   }
 
-  /** Reads a segment's manifest entry from its sidecar, the object with its index and state. */
+  /** Reads a remote segment's offsets, size and max timestamp from its sidecar, the object with its index and state. */
   async describe(
     id: PartitionId,
     { baseOffset, uploadId }: SegmentName,
@@ -79,8 +85,8 @@ export class ClusterView {
   }
 
   /**
-   * Reads a partition's newest manifest. If that is corrupt, an older one is no substitute, since it would hide
-   * records.
+   * Reads a partition's newest manifest (its list of remote segments) from the bucket. If that is corrupt, it
+   * throws: an older one is no substitute, since it would hide records.
    */
   async readManifest(id: PartitionId, signal: AbortSignal): Promise<BucketManifest | undefined> {
     let failure: { readonly key: string; readonly error: Error } | undefined;

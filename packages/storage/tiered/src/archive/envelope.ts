@@ -51,7 +51,10 @@ export class EnvelopeWriter extends ByteWriter {
   }
 }
 
-/** Reads the fields of a sidecar or manifest. Every method throws a `RemoteObjectError` that names the object. */
+/**
+ * Reads the fields of one of tiered storage's metadata objects, after checking its checksum, magic number and
+ * version. Every method throws a `RemoteObjectError` that names the object.
+ */
 export class EnvelopeReader extends ByteReader {
   readonly version: number;
   readonly #key: string;

@@ -11,9 +11,9 @@ import type { StoreClient } from "./store-client.ts";
 const historiesMax = 100;
 
 /**
- * The topic id and partition under which the bucket saves the `index`th set of remote segments that a partition
- * cannot serve, because they do not continue its log. The id derives from the topic's, so that a successor
- * continues an interrupted copy. Each id holds one such set of one partition, so its directory gains nothing
+ * Returns the topic id and partition under which the bucket saves remote segments that do not continue a
+ * partition's log. `index` numbers the sets of such segments. The id derives from the topic's, so that the next
+ * leader continues an interrupted copy. Each id holds one set of one partition, so its directory gains nothing
  * between an operator's restore and deletion.
  */
 function keptId({ topicId, partition }: PartitionId, index: number): PartitionId {
@@ -21,7 +21,10 @@ function keptId({ topicId, partition }: PartitionId, index: number): PartitionId
   return { topicId: (prefix + topicId.slice(prefix.length)) as TopicId, partition };
 }
 
-/** Lists the bucket-only topics in which `keepHistory` has saved the partition's segments. */
+/**
+ * Lists the topics, which exist only in the bucket, in which `keepHistory` has saved remote segments that do not
+ * continue this partition's log.
+ */
 export async function keptTopics(view: ClusterView, id: PartitionId, signal: AbortSignal): Promise<TopicId[]> {
   const topicIds: TopicId[] = [];
   // An operator may have deleted any of them.
@@ -34,8 +37,8 @@ export async function keptTopics(view: ClusterView, id: PartitionId, signal: Abo
 }
 
 /**
- * Copies segments that a partition cannot serve to a topic that exists only in the bucket. Implements
- * `Archive.keep`.
+ * Saves remote segments that do not continue a partition's log, by copying them to a topic that exists only in the
+ * bucket, from which an operator can restore them. Implements `Archive.keep`.
  */
 export async function keepHistory(
   client: StoreClient,

@@ -38,7 +38,7 @@ export class Layout {
     return `${this.root}${topicId}/`;
   }
 
-  /** The prefix of an empty object that is named after the topic from which this one was restored. */
+  /** The key prefix of an empty marker object, whose name identifies the topic from which this one was restored. */
   sources(topicId: TopicId): string {
     return `${this.topic(topicId)}restored-from/`;
   }

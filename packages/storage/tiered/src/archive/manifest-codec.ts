@@ -4,7 +4,7 @@ import type { Compression, Offset } from "@varve/model";
 import type { BucketManifest, RemoteSegment } from "../contract.ts";
 import { EnvelopeReader, EnvelopeWriter } from "./envelope.ts";
 
-/** The magic number that starts a manifest: "VMAN" in ASCII. */
+/** The magic number that starts a manifest object (a partition's list of remote segments): "VMAN" in ASCII. */
 const magic = 0x56_4d_41_4e;
 
 export function encodeManifest(manifest: BucketManifest, compression: Compression): Uint8Array {
@@ -32,7 +32,7 @@ export function encodeManifest(manifest: BucketManifest, compression: Compressio
 }
 
 /**
- * Decodes the bucket's copy of a partition's manifest.
+ * Decodes the object in the bucket that lists a partition's remote segments (its manifest).
  * @throws {RemoteObjectError} if it is corrupt.
  */
 export function decodeManifest(key: string, bytes: Uint8Array, compression: Compression): BucketManifest {

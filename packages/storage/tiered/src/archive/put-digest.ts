@@ -10,7 +10,10 @@ export interface CheckedRange {
   readonly checksum: number;
 }
 
-/** The size from which a range of an uploaded object is closed. Each range is read back with one request. */
+/**
+ * The size at which one checksummed range of an uploaded object ends and the next begins. To verify the upload,
+ * each range is read back with one request.
+ */
 const rangeBytesMin = 2_097_152;
 const tailBytesMax = 256;
 

@@ -21,15 +21,16 @@ interface SegmentReadOptions {
 export interface SegmentCopyOptions extends SegmentReadOptions {
   readonly source: PartitionPrefix;
   readonly target: PartitionPrefix;
-  /** The keys that the target has from an earlier attempt. */
+  /** The object keys that already exist under the target's prefix, from an earlier attempt at the copy. */
   readonly existing: ReadonlySet<string>;
 }
 
 const readAheadBlocks = 4;
 
 /**
- * Copies a remote segment to another topic's prefix, and writes its sidecar last.
- * @throws {RemoteObjectError} if the source is missing or corrupt, or as `StoreClient`.
+ * Copies a remote segment to another topic's prefix: first its data, and then its sidecar, the object with its
+ * index and state.
+ * @throws {RemoteObjectError} if the source is missing or corrupt. Otherwise as `StoreClient`.
  */
 export async function copySegment(options: SegmentCopyOptions, segment: RemoteSegment): Promise<void> {
   const { client, source, target, onBytes, signal } = options;
@@ -41,8 +42,8 @@ export async function copySegment(options: SegmentCopyOptions, segment: RemoteSe
 }
 
 /**
- * Whether a remote segment's objects exist and match their checksums.
- * @throws as `StoreClient`, unless an object is missing or corrupt.
+ * Whether a remote segment's objects exist and match their checksums. It reads them in full.
+ * @throws {ClusterError} if the object store fails.
  */
 export async function isSegmentIntact(
   options: SegmentReadOptions,

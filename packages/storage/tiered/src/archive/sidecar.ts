@@ -19,7 +19,7 @@ export interface Sidecar extends SegmentState {
   readonly blocks: readonly Block[];
 }
 
-/** The magic number that starts a sidecar: "VSEG" in ASCII. */
+/** The magic number that starts a sidecar object (a remote segment's index and state): "VSEG" in ASCII. */
 const magic = 0x56_53_45_47;
 /** The largest valid block of a remote segment, which is above the largest `max.message.bytes`. */
 const blockBytesMax = 16_777_216;

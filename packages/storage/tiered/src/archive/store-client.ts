@@ -81,7 +81,8 @@ export class StoreClient {
   }
 
   /**
-   * Writes and verifies an object. One attempt, since the body cannot be read again. Its errors pass through.
+   * Streams an object to the store, and verifies it. It makes one attempt, since the body cannot be read again. An
+   * error from reading the body passes through.
    * @param checksumOf returns the CRC-32C of each chunk in turn, for a caller that computes it anyway.
    */
   async putStream(
@@ -143,7 +144,10 @@ export class StoreClient {
     return this.#get(key, position, length, verify, signal);
   }
 
-  /** Reads adjacent blocks with one request, and any that arrives corrupt again. The caller releases each. */
+  /**
+   * Reads adjacent blocks of a remote segment with one request. A block that arrives corrupt is requested again.
+   * The caller releases each block.
+   */
   getBlocks(key: string, blocks: readonly Block[], signal: AbortSignal): Promise<Uint8Array>[] {
     const [first, second] = blocks;
     if (first === undefined || second === undefined) return blocks.map((block) => this.getBlock(key, block, signal));
@@ -179,7 +183,10 @@ export class StoreClient {
     return this.#retry("delete", key, signal, (deadline) => this.#store.delete(key, deadline));
   }
 
-  /** Reads the object back. If the store confirmed its checksum, the last bytes prove that it has kept it. */
+  /**
+   * Verifies an uploaded object by reading it back. If the store has confirmed its checksum, reading the last
+   * bytes is enough to prove that the store has kept it.
+   */
   async #verifyPut(key: string, digest: PutDigest, { isConfirmed }: PutReceipt, signal: AbortSignal): Promise<void> {
     try {
       for (const range of isConfirmed ? digest.tail : digest.ranges) release(await this.getBlock(key, range, signal));

@@ -85,7 +85,7 @@ export class ArchiveBrowser {
   }
 
   /**
-   * Reads the manifest from which a partition is restored.
+   * Reads the list of remote segments (the manifest) from which a partition is restored.
    * @returns undefined if the partition has no objects.
    * @throws {RemoteObjectError} also if it has segments but no manifest.
    */
@@ -112,7 +112,7 @@ export class ArchiveBrowser {
   }
 
   /**
-   * Reads the first readable manifest among these partitions.
+   * Reads the first intact manifest (list of remote segments) among these partitions of a topic in the bucket.
    * @throws {RemoteObjectError} if there are only corrupt ones.
    */
   async #firstManifest(

@@ -8,8 +8,8 @@ import { Inventory } from "../inventory.ts";
 import { uploadChain } from "../upload-chain.ts";
 
 /**
- * Extends a manifest by the uploads below its `originOffset`. One that is corrupt, or overlaps a listed
- * segment, becomes a gap.
+ * Adds to a partition's list of remote segments those in the bucket from before the list began (`originOffset`). A
+ * segment that is corrupt, or overlaps a listed one, becomes a gap.
  */
 export async function withOlderSegments(
   view: ClusterView,

@@ -17,7 +17,10 @@ export interface CopyOptions {
   /** Limits the segments that the node copies at once. */
   readonly slots: Semaphore;
   readonly request: RestoreRequest;
-  /** What the new manifest says about the new topic. */
+  /**
+   * The restored topic's name, partition count and config, and the time, to store with its partitions' lists of
+   * segments.
+   */
   readonly topic: Pick<BucketManifest, "topicName" | "partitionCount" | "config" | "writtenAtMs">;
   readonly signal: AbortSignal;
 }
@@ -36,7 +39,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Copies the partition's segments, and then writes its manifest.
+   * Copies a partition's remote segments for a restore, and then writes the list of them (the manifest) that marks
+   * it as done.
    * @throws {ClusterError} or the signal's reason.
    */
   async run(): Promise<ArchivedPartition> {
@@ -90,8 +94,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Copies the source's segments.
-   * @returns those that are now in place.
+   * Copies the source topic's remote segments to the restored topic's prefix.
+   * @returns the segments that are now in place.
    */
   async #copySegments(source: Layout, segments: readonly RemoteSegment[]): Promise<RemoteSegment[]> {
     const { archive, slots, request, signal } = this.#options;

@@ -122,8 +122,8 @@ export class Restorer implements RestoreApi {
   }
 
   /**
-   * Deletes the copied objects if their topic no longer exists. The topic's own deletion may have run before the
-   * copy's last put.
+   * Deletes the objects that a restore has copied, if their topic no longer exists. The topic's own deletion may
+   * have run before the restore's last put.
    */
   async #removeIfDeleted(topicId: TopicId, topic: string): Promise<void> {
     const { archive, logger, targetOf, closed } = this.#options;

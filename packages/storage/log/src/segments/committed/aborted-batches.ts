@@ -38,8 +38,9 @@ export class AbortedBatches {
 }
 
 /**
- * Adds to a read the aborted transactions that have records in it. Others are left out: compaction may have
- * removed their markers, and a reader that waited for one would drop the producer's later commits.
+ * Adds to a read's result the aborted transactions that have records in it. Other aborted transactions are left
+ * out: compaction may have removed their markers, and a reader that waited for one would drop the producer's later
+ * commits.
  */
 export function withAborted(
   read: Extract<ReadResult, { kind: "batches" }>,

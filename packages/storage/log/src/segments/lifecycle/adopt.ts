@@ -36,7 +36,7 @@ function residueBytes({ residue, active }: LogState): number {
 }
 
 /**
- * Adds the valid batches past the trusted end to the log, segment by segment.
+ * Adds to the log, segment by segment, the valid batches past the part that is known to be intact.
  * @returns why the scan stopped early; undefined if everything was valid.
  */
 async function adoptSegments(state: LogState): Promise<string | undefined> {

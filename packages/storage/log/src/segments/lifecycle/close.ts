@@ -36,8 +36,9 @@ export async function closeLog(state: LogState): Promise<void> {
 }
 
 /**
- * Whether the next startup should read the batches after the newest snapshot, instead of a new snapshot. A truncation may
- * have deleted that snapshot. Transactions always get one, since a corrupt marker would otherwise change an outcome.
+ * Whether closing the log should skip writing a new snapshot, and leave the next startup to read the few batches
+ * after the newest one. A truncation may have deleted that snapshot. A log with transactions always gets a new
+ * one, since a corrupt marker would otherwise change an outcome.
  */
 function prefersRescan({ context, active, checkpointBytes, generation, producers }: LogState): boolean {
   const scanBytes = active.bytes - (generation === 0 ? checkpointBytes : 0);

@@ -18,11 +18,17 @@ import { dropSnapshots } from "../syncing/side-files.ts";
 import { type Inventory, takeInventory } from "./inventory.ts";
 import { outsideSealed } from "./recover-compaction.ts";
 
-/** The steps that a new log's directory still needs. A step that fails runs again. */
+/** The callbacks that create and complete a new log's directory later. A callback that fails is called again. */
 export interface PendingDirectory {
-  /** Makes the directory before the segment's first use. If omitted, the directory exists and the segment is created at once. */
+  /**
+   * Creates the log's directory before its segment is first used. If omitted, the directory exists and the segment
+   * is created at once.
+   */
   readonly make?: (() => Promise<void>) | undefined;
-  /** Runs in the log's first sync, before the directory's fsync. */
+  /**
+   * Finishes the log's directory, by writing its partition.metadata. It runs in the log's first sync, before the
+   * directory's fsync.
+   */
   readonly complete?: () => Promise<void>;
 }
 
@@ -217,8 +223,8 @@ function expectedEndOf(trusted: Trusted, snapshot: TakenSnapshot, done: ScanEnd,
 }
 
 /**
- * Sets where the scan of the active segment starts: at the snapshot's restart point if it applies, or else at the
- * segment's start.
+ * Returns the active segment's state from which to scan its remaining batches: the state that the producer
+ * snapshot has stored, if that applies, or else that of the empty segment.
  */
 function restartAt(state: LogState, snapshot: TakenSnapshot, bytesMax: number): ActiveSegment {
   const { base } = state.active;
@@ -259,8 +265,8 @@ function noteOpened({ active, context }: LogState): void {
 }
 
 /**
- * Continues after corrupt bytes, and forces an index entry for the next batch so that reads can
- * find it.
+ * Moves the active segment's end past corrupt bytes, and forces an index entry for the next batch so that reads
+ * can find it.
  */
 function resumeAfterCorruption(active: ActiveSegment, bytes: number, offset: Offset): void {
   active.bytes = bytes;
@@ -299,8 +305,9 @@ function setResidue(state: LogState, { segments }: Inventory): void {
 }
 
 /**
- * Loads epochs up to the trusted end. The checksummed snapshot comes first. Later epochs come from
- * the checkpoint, which every sync updates, or from the batches if it is missing or corrupt.
+ * Loads an opened log's leader epochs, up to its end. They come first from the producer snapshot, which has a
+ * checksum. Later epochs come from the epoch checkpoint, which every sync updates, or from the batches if that is
+ * missing or corrupt.
  */
 async function loadEpochs(state: LogState, { epochs: checkpoint }: Inventory): Promise<void> {
   const { end } = state.active;

@@ -11,8 +11,9 @@ import type { FoundSegment } from "../state/segment.ts";
 import { deleteSegment } from "../writing/truncate.ts";
 
 /**
- * Deletes the segments that a merged one has replaced. The checkpoint only says where to look:
- * the merge took place if the first segment reaches into the second.
+ * Finishes a merge of segments by compaction that a crash has interrupted, by deleting the segments that the
+ * merged one replaces. The checkpoint only says where to look: the merge took place if the first segment reaches
+ * into the second.
  * @returns the remaining segments.
  */
 export async function finishMerge(
@@ -41,9 +42,9 @@ export async function finishMerge(
 }
 
 /**
- * Moves a trusted point at the end of the last compactable (sealed) segment to the start of the next. Compaction
- * may have rewritten the bytes that it refers to, while the next segment's start is the same offset and does not
- * move.
+ * If the known-intact part of a log ends exactly where the segments that compaction may have rewritten end,
+ * returns that point as the start of the next segment. The offset is the same, but a byte position in a rewritten
+ * segment may no longer be valid.
  */
 export function outsideSealed(trusted: Trusted, { sealedOffset }: CleanerCheckpoint): Trusted {
   if (trusted.kind === "all" || sealedOffset === 0) return trusted;

@@ -46,8 +46,8 @@ export async function findByTime(
 }
 
 /**
- * Reports records missing between this segment and the next, which its max timestamp does not
- * cover.
+ * Returns a corruption result if records are missing between a closed segment's last batch and the next segment. A
+ * search by time must report them, since the segment's max timestamp does not cover them.
  */
 async function missingAfter(
   state: LogState,

@@ -9,8 +9,8 @@ import { inspectBatch } from "../scanning/scan.ts";
 import type { LogState } from "../state/state.ts";
 
 /**
- * Returns verified batches straight from the page cache, without reading them. It needs no lock, since whatever
- * replaces or truncates a file first forgets its verified ranges.
+ * Returns batches straight from the page cache as a memory mapping, if their checksums were verified earlier. It
+ * needs no lock, since any code that replaces or truncates a file first forgets what was verified in it.
  * @param from in [logStart, below).
  * @returns undefined if the batches must be read.
  */

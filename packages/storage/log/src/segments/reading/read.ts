@@ -19,7 +19,10 @@ import { readMapped } from "./read-mapped.ts";
 /** The largest size of one disk read, whatever was requested. */
 export const readBytesMax = 8_388_608;
 const readBytesMin = 4096;
-/** How many later segments to probe when the rest of a segment is unreadable. */
+/**
+ * How many later segments are tried when the rest of a segment is unreadable, to tell a bad sector from a failing
+ * disk.
+ */
 const segmentsProbedMax = 16;
 
 /** Reads whole batches from the cache or the disk. Implements `PartitionLog.read`. */
@@ -45,7 +48,7 @@ export function readFromMemory(
   return cached ?? (memory === "mapped" ? readMapped(state, from, Math.min(bytesMax, readBytesMax), limit) : undefined);
 }
 
-/** Reads whole batches from the disk, bypassing the tail cache. Implements `PartitionLog.readStored`. */
+/** Reads whole batches from the disk, bypassing the cache of recent batches. Implements `PartitionLog.readStored`. */
 export async function readStored(
   state: LogState,
   from: Offset,
@@ -56,7 +59,7 @@ export async function readStored(
   return checkBounds(state, from, below) ?? readFromDisk(state, from, bytesMax, below, memory);
 }
 
-/** The result of an out-of-range or empty read; otherwise undefined. */
+/** Returns the result for a read that is out of range or has nothing to return. Undefined if the read must go ahead. */
 function checkBounds({ logStart, active }: LogState, from: Offset, below: Offset): ReadResult | undefined {
   const logEnd = active.end;
   if (from < logStart || from > logEnd) return { kind: "out-of-range", logStart, logEnd };
@@ -102,8 +105,8 @@ class DiskRead {
   readonly #memory: ReadMemory;
   readonly #generation: number;
   /**
-   * The next batch's position and expected base offset. The offset is unknown after an index
-   * lookup.
+   * The byte position of the next batch in the segment. `#expected` is the base offset that it should have, which
+   * is unknown after an index lookup.
    */
   #position = 0;
   #expected: number | undefined;
@@ -175,8 +178,8 @@ class DiskRead {
   }
 
   /**
-   * Reads and checks one buffer.
-   * @returns undefined if another step is needed.
+   * Reads the next buffer of the segment, and verifies its batches.
+   * @returns the read's result, or undefined if another buffer must be read.
    */
   async #step(segment: SegmentView): Promise<ReadResult | undefined> {
     const { disk } = this.#state.context.ports;

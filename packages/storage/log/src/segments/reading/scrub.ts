@@ -6,9 +6,12 @@ import { readFromDisk } from "./read.ts";
 
 export interface ScrubStep {
   readonly readBytes: number;
-  /** The number of corrupt ranges that this scrub step hit, whether new or already known. */
+  /**
+   * The number of corrupt ranges that this step of the background check for corruption hit, whether new or already
+   * known.
+   */
   readonly corruptRanges: number;
-  /** Whether the scrub step reached the log end, so that the next one starts over. */
+  /** Whether this step of the background check for corruption reached the log end, so that the next one starts over. */
   readonly reachedEnd: boolean;
 }
 

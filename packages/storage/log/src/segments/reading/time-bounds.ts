@@ -28,10 +28,10 @@ export async function maxTimestampOfClosed(state: LogState, segment: ClosedSegme
 }
 
 /**
- * Whether a segment's last time index entry disagrees with its batch or, without an entry, the first batch has a
- * timestamp.
- * @param generation the log's generation at the index lookup. If it has changed, the result is false, since the
- * batch may have been removed or replaced.
+ * Whether a time index entry disagrees with the batch that it points to. Without an entry, whether the segment's
+ * first batch has a timestamp, and so should have one.
+ * @param generation the log's count of truncations and deletions at the index lookup. If it has changed, the
+ * result is false, since the batch may have been removed or replaced.
  */
 export async function contradictsBatch(
   state: LogState,

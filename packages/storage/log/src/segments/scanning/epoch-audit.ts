@@ -26,9 +26,9 @@ export function epochProblem(state: LogState, bytes: Uint8Array, at: number): st
 }
 
 /**
- * Checks the unverified epochs against the batches, once. One mismatch means a corrupt batch;
- * several mean a wrong checkpoint.
- * @returns whether the cache was corrected.
+ * Checks the leader epochs that came only from the checkpoint file, which has no checksum, against the log's
+ * batches. It does so once. One mismatch means a corrupt batch; several mean a wrong checkpoint.
+ * @returns whether the log's epoch cache was corrected.
  */
 export async function auditEpochs(state: LogState): Promise<boolean> {
   const { unverifiedEpochs, generation } = state;
@@ -93,7 +93,7 @@ export async function collectEpochs(
   return runs.filter(({ epoch }) => epoch >= 0).map(({ epoch, startOffset }) => ({ epoch, startOffset }));
 }
 
-/** Whether the cache is consistent with the whole segment having `epoch`. */
+/** Whether the log's leader epoch cache allows that every batch of the segment has `epoch`. */
 function mayBeSingleEpoch({ epochs }: LogState, segment: SegmentView, epoch: number): boolean {
   return [segment.base, segment.end - 1].every((offset) => (epochs.at(offset) ?? epoch) === epoch);
 }
@@ -109,7 +109,10 @@ async function firstEpoch(state: LogState, segment: SegmentView): Promise<EpochS
   return { epoch: leaderEpochOf(batch, 0), startOffset: segment.base };
 }
 
-/** Keeps epochs increasing: of two out-of-order runs, the shorter is taken to be corrupt. */
+/**
+ * Adds a batch's leader epoch to the list of epochs found so far, and keeps that list increasing. Of two epochs
+ * that are out of order, the one with fewer batches is taken to be corrupt.
+ */
 function addRun(runs: EpochRun[], epoch: number, startOffset: Offset): void {
   const run: EpochRun = { epoch, startOffset, batches: 1 };
   for (;;) {

@@ -21,15 +21,15 @@ export interface ScanPosition {
 }
 
 export interface ScanEnd {
-  /** The end of the last valid batch. */
+  /** The byte position at which the last valid batch of the segment scan ends. */
   readonly bytes: number;
-  /** The next expected offset. */
+  /** The base offset that the next batch after the segment scan should have, if known. */
   readonly offset: number | undefined;
   /** Whether the scan reached its end, was stopped by the visitor, or hit an invalid batch. */
   readonly kind: "end" | "stopped" | "bad";
   /** What is wrong with the batch at which the scan ended; empty unless `kind` is `bad`. */
   readonly problem: string;
-  /** Set if the problem is an unreadable block. */
+  /** The disk's error, if the scan ended at an unreadable block. */
   readonly readError?: DiskError;
 }
 

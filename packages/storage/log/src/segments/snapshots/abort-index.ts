@@ -18,7 +18,8 @@ const nothingAborted: readonly AbortedRange[] = [];
 
 /**
  * Finds the aborted transactions that overlap [from, below). It returns a promise only for disk reads. The caller
- * must keep segment swaps out, and discard the result if `state.generation` changes meanwhile.
+ * must keep segments from being replaced, and discard the result if the log is truncated or loses segments
+ * meanwhile (`state.generation` changes).
  * @throws {ClusterError} KAFKA_STORAGE_ERROR during a truncation. Otherwise as `rebuildSnapshot`.
  */
 export function findAborted(

@@ -15,7 +15,10 @@ export interface TakenSnapshot extends ProducerSnapshot {
   readonly offset: Offset;
 }
 
-/** Returns the newest valid, accepted producer snapshot at or below `offset`, or an empty one at the first segment. */
+/**
+ * Returns the newest valid producer snapshot at or below `offset` for which `accepts` holds. If there is none, it
+ * returns an empty one at the first segment's base.
+ */
 export async function newestSnapshot(
   state: LogState,
   offset: number,
@@ -39,7 +42,10 @@ export async function readSnapshot(state: LogState, offset: number): Promise<Pro
     : decodeProducerSnapshot(bytes, compression, clock.monotonicMs(), state.holdsKafkaTransactions);
 }
 
-/** Replaces the contents of `producers`, in order to replay the batches after the snapshot. */
+/**
+ * Replaces the contents of a producer table with a snapshot's, so that the batches after the snapshot can be
+ * replayed.
+ */
 export function loadSnapshot(state: LogState, producers: ProducerTable, snapshot: TakenSnapshot): void {
   // Compaction may have removed the markers of these transactions. All of them have ended, and their
   // aborted records below the snapshot are gone; any later record opens its transaction again.

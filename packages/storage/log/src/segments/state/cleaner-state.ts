@@ -40,9 +40,12 @@ export class CleanerState implements CleaningProgress {
   replicas: ReplicaCleaning | undefined;
   /** Returns true to compact the log whatever its dirty ratio. See `PartitionLog.adviseCompaction`. */
   shouldCompact: (() => boolean) | undefined;
-  /** The high watermark when `shouldCompact` last returned true. */
+  /**
+   * The high watermark when a compaction regardless of the dirty ratio was last requested through `shouldCompact`.
+   * Records below it are due.
+   */
   advisedOffset: Offset = offsetZero;
-  /** Bases of merged segments whose files still have to be deleted. */
+  /** The base offsets of segments that compaction has merged into another, and whose files still have to be deleted. */
   obsolete: Offset[] = [];
   /** The number of calls of `abortPass`. A running compaction pass stops when it changes. */
   aborts = 0;

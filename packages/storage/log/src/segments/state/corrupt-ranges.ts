@@ -22,7 +22,10 @@ export class CorruptRanges {
     return this.#ranges;
   }
 
-  /** Whether any offset from `start` on is corrupt. A read can also pass corrupt batches below it. */
+  /**
+   * Whether any offset from `start` on is known to be corrupt. Ranges wholly below it do not count, although a
+   * read may have recorded them on its way.
+   */
   reaches(start: number): boolean {
     return this.#ranges.some(({ resumeAt }) => resumeAt > start) || this.unreadableEnd.isPersistent;
   }

@@ -50,7 +50,7 @@ export class ActiveSegment {
   firstTimestampMs: number = none;
   maxTimestampMs: number = none;
   maxTimestampOffset: number = none;
-  /** The timestamp of the last time index entry. */
+  /** The timestamp of the last time index entry, or -1. */
   indexedTimestampMs: number = none;
   bytesSinceIndexEntry = 0;
   readonly offsets: GrowingIndex;

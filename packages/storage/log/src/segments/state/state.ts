@@ -23,12 +23,12 @@ export interface Unsynced {
   active: boolean;
   /** Files of closed segments, still open for their last sync. */
   sealed: WriteFile[];
-  /** Paths of rolled segments' indexes and end snapshots. */
+  /** The paths of rolled segments' indexes, and of the producer snapshots at their ends, that still need an fsync. */
   sideFiles: string[];
   epochs: boolean;
   /** Whether files were created, renamed or deleted in the log's directory. */
   directory: boolean;
-  /** Completes a new log's directory during its first sync, and is then cleared. See `createSegmentedLog`. */
+  /** Writes a new log's partition.metadata during its first sync, and is then cleared. See `createSegmentedLog`. */
   completeDirectory: (() => Promise<void>) | undefined;
 }
 
@@ -38,7 +38,10 @@ export interface Residue {
   readonly activeFileBytes: number;
   /** Segments after the active one, in offset order. */
   readonly segments: readonly { readonly base: Offset; readonly bytes: number }[];
-  /** Whether this process left the data past the log end, so that it holds nothing to recover. */
+  /**
+   * Whether this process itself left the data past the log end, by a failed append or a truncation. Such data
+   * holds nothing to recover.
+   */
   readonly isDiscardable: boolean;
 }
 
@@ -63,7 +66,10 @@ export class LogState {
   closedBytes = 0;
   readonly epochs: EpochCache = new EpochCache();
   readonly producers: ProducerTable;
-  /** Set while a truncation has left `producers` out of step with the segments. */
+  /**
+   * Whether a truncation is rebuilding the producer state, or failed while doing so, so that `producers` does not
+   * match the segments.
+   */
   isRestoringProducers = false;
   readonly tail: LogTail;
   readonly corruption: CorruptRanges = new CorruptRanges();
@@ -99,7 +105,7 @@ export class LogState {
   checkpointBytes = 0;
   /** The running write of the indexes and a producer snapshot, if any. */
   checkpointing: Promise<void> | undefined;
-  /** The latest sync; settles after all earlier ones. */
+  /** Settles when the log's latest sync and all earlier ones have ended. */
   syncing: Promise<void> = Promise.resolve();
   /** The positions that running syncs will return. A truncation lowers them. */
   readonly syncResults: Set<{ position: LogPosition }> = new Set<{ position: LogPosition }>();
@@ -108,13 +114,13 @@ export class LogState {
   /** Snapshots that are being rebuilt, by their offset. Allocated on first use. */
   rebuildingSnapshots: Map<Offset, Promise<ProducerSnapshot>> | undefined;
   /**
-   * The log's fingerprint (`version`) as the indexes and snapshot from the last clean shutdown describe it, if
-   * they were intact.
+   * The fingerprint (`version`) that the log had when it was opened, if the indexes and snapshot from the last
+   * clean shutdown were intact. Closing the log does not rewrite them while it is unchanged.
    */
   closedVersion: string | undefined;
   /**
-   * The range whose epochs come only from the checkpoint, which has no checksum. See
-   * epoch-audit.ts.
+   * The offset range whose leader epochs come only from the checkpoint file, which has no checksum. epoch-audit.ts
+   * checks them against the batches.
    */
   unverifiedEpochs: { readonly from: Offset; readonly to: Offset } | undefined;
   /** The entries of the epoch checkpoint on disk; undefined if it is missing or its content is uncertain. */

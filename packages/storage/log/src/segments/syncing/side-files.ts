@@ -56,7 +56,10 @@ export async function writeCheckpoint(state: LogState): Promise<void> {
   await writeSnapshot(state, offset, snapshot);
 }
 
-/** Completes the active segment's indexes and queues them for the next sync. */
+/**
+ * Writes the remaining index entries of the active segment before it is rolled, and leaves their fsync to the
+ * log's next sync.
+ */
 export async function sealIndexes(state: LogState): Promise<void> {
   const { active, context } = state;
   active.indexMaxTimestamp();
@@ -67,7 +70,7 @@ export async function sealIndexes(state: LogState): Promise<void> {
   state.unsynced.directory = true;
 }
 
-/** Writes the snapshot for a new segment at the current log end. */
+/** Writes the producer snapshot at the current log end, where a new segment begins. */
 export async function writeBaseSnapshot(state: LogState): Promise<void> {
   const { active } = state;
   await writeSnapshot(state, active.end, encodeSnapshot(state, state.producers, undefined));

@@ -42,7 +42,10 @@ export async function exportSegment(
   };
 }
 
-/** Encodes a snapshot for a log that has no earlier segment, and so needs none of its aborted ranges. */
+/**
+ * Encodes a producer snapshot for a replica whose local log starts at that snapshot. The list of aborted
+ * transactions is left out, since that replica has no earlier segment.
+ */
 export function encodeExported(
   { context, isPromoted }: LogState,
   producers: ProducerSnapshot["producers"],

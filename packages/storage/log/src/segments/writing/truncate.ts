@@ -1,4 +1,4 @@
-// Truncates or resets a log. The in-memory state changes first, in one turn, so that reads never
+// Truncates or resets a log. The in-memory state changes first, without an await, so that reads never
 // see a partial result. Nothing is synced here; the journal provides durability.
 
 import { type Offset, readInt32, readInt64, toOffset } from "@varve/model";
@@ -247,7 +247,10 @@ async function reopenSegment(state: LogState, { segment, bytes, offset }: Trunca
   return active;
 }
 
-/** The segment's state just before its last surviving indexed batch, including that batch's entry. */
+/**
+ * Rebuilds the state that a segment had just before its last indexed batch that survives a truncation, including
+ * that batch's index entry. Undefined if there is no such batch, or the index does not match it.
+ */
 async function atLastEntry(
   state: LogState,
   segment: SegmentView,
