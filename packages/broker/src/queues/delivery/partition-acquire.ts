@@ -296,7 +296,8 @@ export class PartitionAcquire {
       return recordRuns.length === 0 ? [] : { ...run, lastOffset: (end - 1) as Offset, recordRuns };
     });
     if (queue.place.signal.aborted || ranges.length === 0 || this.#isSuperseded()) return;
-    // A later listing has returned the jobs. Returning them again could end their next delivery.
+    // The member has since reported which jobs it received, and that requeued these. Requeuing them again could
+    // end their next delivery.
     if (queue.listings.of(this.#request.memberId) !== this.#listings) return;
     const now = instant(this.#clock);
     for (const range of ranges)

@@ -55,7 +55,8 @@ export class Subscription implements JobSubscription {
    */
   readonly #creditSource: CreditSource = {
     signal: this.#lifetime.signal,
-    // Requeuing jobs after a hold has ended could undo a lock that the next subscription has taken.
+    // If this subscription kept its member's locks from expiring, requeuing jobs after it has ended could undo a
+    // lock that the next subscription has taken.
     isSuperseded: () => this.#hold !== undefined && this.#lifetime.signal.aborted,
     ended: (dispatch) => {
       const at = this.#dispatches.indexOf(dispatch);

@@ -86,7 +86,7 @@ async function describeAt(search: Search, position: JobPosition): Promise<JobDes
   const topic = context.broker.metadata.image.topics.get(position.id.topicId);
   if (!isOpen(known) || !topic?.partitions.has(position.id.partition)) return known;
   const [{ job, isRead }] = (await inspect(search, [known.position ?? position], { jobId: "" })) as [InspectedJob];
-  // The leader has stored what it read, so the ledger now has any ending that it knew of.
+  // The leader has committed what it read, so the coordinator now has any outcome of the job that the leader knew.
   const latest = await read();
   if (!isOpen(latest)) return latest;
   // The job there has another id, so the log was truncated or the topic created again.

@@ -286,7 +286,8 @@ export class JobTracker {
     const { groupId, partition, signal } = this.#place;
     const { stateEpoch } = this.#options;
     const resets = this.#resets;
-    // The coordinator frees the ids of cancelled jobs, and forgets the claims above a reset, when it stores that.
+    // Only when the queue's state is committed does the coordinator free the ids of cancelled jobs, and forget the
+    // ids registered above an offset reset.
     if (this.#hasFreedIds) {
       this.#hasFreedIds = false;
       await this.#options.commit();
