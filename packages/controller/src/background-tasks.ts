@@ -11,8 +11,8 @@ import { PreferredLeaders } from "./preferred-leaders.ts";
 import { type SessionOptions, Sessions } from "./sessions.ts";
 
 /**
- * A controller that seems cut off from the brokers resigns at most once per this interval. Otherwise it fences
- * them.
+ * The least time between two attempts to resign by a controller that seems cut off from the brokers. In between,
+ * it fences those brokers as usual.
  */
 const resignIntervalMs = 300_000;
 
@@ -41,7 +41,8 @@ export class BackgroundTasks {
   private leadership = new AbortController();
 
   /**
-   * Creates the tasks, which stay idle until `start`.
+   * Creates the active controller's background tasks, broker fencing and preferred leader election, which stay
+   * idle until `start`.
    * @param resign attempts a leadership transfer, and resolves whether or not it succeeds.
    */
   constructor(

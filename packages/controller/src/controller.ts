@@ -48,11 +48,14 @@ export interface ControllerOptions {
   /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
   /**
-   * How long a broker may go unheard before it counts as silent (`broker.silence.timeout.ms`). Default: 0, which
-   * is off.
+   * How long a broker may leave its peers' probes unanswered before it counts as silent and may lose its
+   * leaderships (`broker.silence.timeout.ms`). Default: 0, which is off.
    */
   readonly silenceTimeoutMs?: number;
-  /** Whether degraded brokers are demoted automatically (`auto.demotion.enable`). Default: true. */
+  /**
+   * Whether the controller automatically moves leaderships and ISR seats away from degraded brokers
+   * (`auto.demotion.enable`). Default: true.
+   */
   readonly autoDemotion?: boolean;
   /** Whether leadership returns to preferred replicas automatically (`auto.leader.rebalance.enable`). Default: true. */
   readonly autoLeaderRebalance?: boolean;
@@ -75,7 +78,7 @@ export interface ControllerOptions {
   readonly onStorageFailure: (error: Error) => void;
 }
 
-/** The part of the quorum that the controller uses. */
+/** The committed metadata image, and the index of the last log entry that it includes. */
 export type ControllerLog = MetadataLog &
   Pick<Quorum, "addMember" | "committedIndex" | "describe" | "members" | "removeMember" | "resign" | "voters">;
 
@@ -91,7 +94,7 @@ export interface Controller {
   readonly committed: { readonly image: MetadataImage; readonly index: number };
   readonly leadership: Leadership;
   /**
-   * Calls `listener` synchronously with the current image, then with each committed one, in order.
+   * Calls `listener` synchronously with the current metadata image, then with each committed one, in order.
    * @param listener must be fast and not throw. `index` is the image's last entry.
    * @returns a function that unsubscribes.
    */

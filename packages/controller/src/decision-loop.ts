@@ -22,7 +22,10 @@ import { replayInSteps } from "./replay-in-steps.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { type Submission, submission } from "./submission.ts";
 
-/** A decision with more records than this ends its batch, and is applied in time slices. */
+/**
+ * A controller decision with more metadata records than this is the last of its write batch, and is applied to the
+ * metadata in time slices.
+ */
 const recordsInOneStepMax = 2_000;
 
 export interface DecisionLoopEvents {
@@ -44,7 +47,10 @@ interface Batch {
   readonly requests: readonly DecidedRequest[];
   /** One log entry per decision that has records. */
   readonly entries: (readonly MetadataRecord[])[];
-  /** The rest of the last request's decision, if that has outlasted the time budget. */
+  /**
+   * The generator that finishes deciding the batch's last request, if that took longer than the event loop's time
+   * budget.
+   */
   readonly undecided: Steps<readonly MetadataRecord[]> | undefined;
   /**
    * Whether the batch's last entry is too large to have been applied to the metadata image yet, so that `write`
@@ -88,10 +94,10 @@ export class DecisionLoop implements MetadataLogListener {
   }
 
   /**
-   * Queues an operation. Operations run in call order.
-   * @throws {ClusterError} from `decide`; NOT_CONTROLLER if nothing was written; REQUEST_TIMED_OUT
-   * if leadership was lost and the outcome is unknown; THROTTLING_QUOTA_EXCEEDED; the signal's
-   * reason.
+   * Queues a controller operation, and resolves to its response once its records are committed. Operations run in
+   * call order.
+   * @throws {ClusterError} from `decide`; NOT_CONTROLLER if nothing was written; REQUEST_TIMED_OUT if leadership
+   * was lost and the outcome is unknown; THROTTLING_QUOTA_EXCEEDED; the signal's reason.
    */
   async submit<Response>(decide: Decide<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
@@ -109,8 +115,8 @@ export class DecisionLoop implements MetadataLogListener {
   }
 
   /**
-   * Runs a controller operation as `submit` does, but responds at once from the committed state if its first step
-   * finds nothing to write.
+   * Runs a controller operation against the committed metadata, and responds at once if it quickly finds nothing
+   * to write. If not, it queues the operation with `submit`.
    */
   async readOrSubmit<Response>(decide: Decide<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
@@ -178,8 +184,8 @@ export class DecisionLoop implements MetadataLogListener {
   }
 
   /**
-   * Decides at least one request, then stops at the time budget: even read-only requests block the
-   * event loop.
+   * Decides queued requests in order, and collects them into one batch. It takes at least one, and stops at the
+   * event loop's time budget, since even read-only requests block the loop.
    */
   private decideWaiting(term: number): Batch {
     const stepEndMs = this.clock.monotonicMs() + stepBudgetMs;

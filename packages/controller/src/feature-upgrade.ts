@@ -48,7 +48,7 @@ export class FeatureUpgrade {
     this.#options = options;
   }
 
-  /** Names the nodes that held the feature level back in the last poll. */
+  /** Names the nodes that held the feature level back when the controller last asked them which levels they support. */
   get blockers(): string {
     return this.#blockers;
   }

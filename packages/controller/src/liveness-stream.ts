@@ -6,8 +6,8 @@ import type { BrokerImage } from "@varve/metadata";
 import type { Clock, Timer } from "@varve/runtime";
 
 /**
- * How long a broken liveness stream is reconnected before the broker counts as gone. Connections can break between
- * live nodes.
+ * How long the controller tries to reopen its idle stream to a broker before the broker counts as gone.
+ * Connections can break between live nodes.
  */
 const reconnectGraceMs = 300;
 const reopenDelayMs = 50;
@@ -40,7 +40,7 @@ export class LivenessStream {
     return this.stream !== undefined;
   }
 
-  /** Whether the stream is open and, after a reconnect, has outlasted the grace period. */
+  /** Whether the idle stream to the broker is open and, after a reconnect, has stayed open for `reconnectGraceMs`. */
   get isOpen(): boolean {
     return (
       this.stream !== undefined &&

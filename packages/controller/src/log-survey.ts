@@ -6,11 +6,14 @@ import { ClusterError, failureOf, hostOf, type NodeId, partitionKey } from "@var
 import { type Clock, type Logger, retry, untilAborted } from "@varve/runtime";
 import { type Contest, mostComplete } from "./decide/unclean-recovery.ts";
 
-/** The most partitions in one query for log positions. */
+/**
+ * The most partitions in one query for a broker's log positions, which the controller compares to choose leaders
+ * after a crash.
+ */
 export const queriedPartitionsMax = 1_000;
 /**
- * The timeout of a query for log positions, per `queriedPartitionsMax` partitions in the whole survey. A broker
- * with many partitions is also slow to apply the metadata changes of a crash.
+ * The timeout of a query for a broker's log positions, per `queriedPartitionsMax` partitions that are being
+ * compared in all. A broker with many partitions is also slow to apply the metadata changes of a crash.
  */
 const queryTimeoutMs = 800;
 const queryTimeoutMsMax = 6_000;
@@ -44,8 +47,9 @@ interface KeptSurvey {
 }
 
 /**
- * Collects the log positions that decide who leads after a broker's crash, in at most one survey per broker. A
- * survey outlives the request that started it, because a broker waits only 2 s for each attempt to register.
+ * Asks replicas for their log positions, to decide which of them leads after a broker's crash. At most one such
+ * comparison (a survey) runs per broker. It outlives the request that started it, because a broker waits only 2 s
+ * for each attempt to register.
  */
 export class LogSurveys {
   readonly #ports: SurveyPorts;
@@ -57,9 +61,10 @@ export class LogSurveys {
   }
 
   /**
-   * Finds the replicas that should lead instead of a registering broker. Starts a survey, or joins the one that an
-   * earlier attempt started for the same partitions.
-   * @throws {ClusterError} NOT_CONTROLLER if the survey is cancelled; the signal's reason.
+   * Finds the replicas that have longer logs than a broker returning from a crash, and should lead instead. It
+   * starts comparing the logs, or joins the comparison that an earlier attempt to register started for the same
+   * partitions.
+   * @throws {ClusterError} NOT_CONTROLLER if the comparison is cancelled; the signal's reason.
    */
   async successors(
     registration: BrokerRegistration,
@@ -111,7 +116,7 @@ class Survey {
   readonly #contests: readonly Contest[];
   readonly #signal: AbortSignal;
   readonly #timeoutMs: number;
-  /** Brokers that have failed a query, and get no further ones. */
+  /** The brokers that have failed a query for their log positions, and get no further ones. */
   readonly #failed = new Set<NodeId>();
 
   constructor(ports: SurveyPorts, registration: BrokerRegistration, contests: readonly Contest[], signal: AbortSignal) {

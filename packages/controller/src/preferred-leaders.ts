@@ -17,13 +17,13 @@ import type { DecisionLoop } from "./decision-loop.ts";
 import { balancedLeadersMax } from "./limits.ts";
 
 /**
- * How long a preferred replica must have been able to lead before it gets the leadership back (the hold). Each
- * relapse of its broker triples this.
+ * The shortest time for which a preferred replica must have been able to lead before it gets the leadership back.
+ * It triples each time that its broker loses a leadership again soon after getting it back.
  */
 export const holdMsMin = 3_000;
 /**
- * The shortest wait before a broker gets leaderships back after a drain. A script that ends one may run its own
- * election next, which fails if it is not needed.
+ * The shortest wait before a broker gets leaderships back after an operator has drained it. A script that ends a
+ * drain may run its own election next, which fails if it is not needed.
  */
 export const drainHoldMsMin = 10_000;
 /**
@@ -31,7 +31,10 @@ export const drainHoldMsMin = 10_000;
  * changed the preferred replica. Source: Kafka's leader.imbalance.check.interval.seconds.
  */
 export const holdMsMax = 300_000;
-/** A broker that loses a leadership this soon after it got some back has relapsed. */
+/**
+ * A broker that loses a leadership within this time of getting some back has relapsed, and waits three times as
+ * long for the next ones.
+ */
 const relapseMs = 300_000;
 /** The pause between batches of preferred leader elections, so that brokers apply one before the next arrives. */
 const batchIntervalMs = 250;

@@ -12,7 +12,10 @@ const checksPerTimeout = 10;
 const suspectFraction = 0.5;
 
 export interface SessionOptions {
-  /** The id of this node. Its broker shares the process, so it needs no liveness stream. */
+  /**
+   * The id of this node. Its own broker shares the process, so the controller opens no stream to watch for that
+   * broker's exit.
+   */
   readonly nodeId: NodeId;
   /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
@@ -23,7 +26,10 @@ interface Session {
   broker: BrokerImage;
   /** When the broker's last heartbeat arrived, on the clock that skips this process's own stalls (`awakeNowMs`). */
   lastHeartbeatMs: number;
-  /** Whether this incarnation of the broker has been in contact since its liveness stream opened. */
+  /**
+   * Whether this incarnation of the broker has been in contact since the controller last opened its stream that
+   * watches for the broker's exit.
+   */
   isConfirmed: boolean;
   /** Whether the broker has sent a heartbeat since this controller became active. */
   hasHeartbeat: boolean;
@@ -40,9 +46,9 @@ export class Sessions {
   private readonly onExpired: (broker: BrokerImage) => void;
   private readonly sessions = new Map<NodeId, Session>();
   private brokers: MetadataImage["brokers"] | undefined;
-  /** The time of the last check, on the clock that skips this process's own stalls (`awakeNowMs`). */
+  /** The time of the last check of the sessions, on the clock that skips this process's own stalls (`awakeNowMs`). */
   private awakeMs = 0;
-  /** Monotonic time of the last check. */
+  /** The monotonic time of the last check of the sessions. */
   private lastCheckMs = 0;
   private timer: Timer | undefined;
 
@@ -56,7 +62,10 @@ export class Sessions {
     this.onExpired = onExpired;
   }
 
-  /** Starts tracking sessions, and gives every broker a full session timeout. Liveness streams detect exits sooner. */
+  /**
+   * Starts tracking the brokers' sessions, and gives each a full session timeout. An idle stream to each broker
+   * reveals an exit sooner.
+   */
   start(brokers: MetadataImage["brokers"]): void {
     this.stop();
     this.brokers = brokers;
@@ -97,7 +106,7 @@ export class Sessions {
     session.liveness?.retry();
   }
 
-  /** Why this registration should be fenced, for the log; undefined if it should not. */
+  /** Why this broker should be fenced, as text for the log. Undefined if it should not, or has registered again. */
   expiryReason({ id, epoch }: BrokerImage): string | undefined {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch) return undefined;
@@ -111,7 +120,7 @@ export class Sessions {
       : `it was silent for ${sessionTimeoutMs} ms`;
   }
 
-  /** Whether the broker's process has ended, as far as its liveness stream shows. */
+  /** Whether the broker's process has ended, judging by the end of the controller's idle stream to it. */
   hasExited(brokerId: NodeId): boolean {
     const liveness = this.sessions.get(brokerId)?.liveness;
     return liveness !== undefined && (liveness.hasStopped || liveness.isGone);
@@ -132,7 +141,7 @@ export class Sessions {
     return session.isConfirmed && (session.liveness !== undefined || id === this.options.nodeId);
   }
 
-  /** Whether the broker has missed a heartbeat or lost its liveness stream. */
+  /** Whether the broker has missed a heartbeat, or the controller's idle stream to it has broken. */
   isSuspect({ id, epoch }: BrokerImage): boolean {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch) return false;
@@ -144,9 +153,9 @@ export class Sessions {
   }
 
   /**
-   * Whether this controller may be the partitioned node: most running brokers, and at least two,
-   * are suspect. False if only non-suspects ever sent it heartbeats, since the previous leader then
-   * probably missed the suspects too.
+   * Whether this controller may be the node that is cut off: most running brokers, and at least two, have missed a
+   * heartbeat or lost their connection. False if only other brokers ever sent it heartbeats, since the previous
+   * leader then probably missed the same ones.
    */
   get mayBeIsolated(): boolean {
     const up = [...this.sessions.values()].filter(

@@ -41,7 +41,10 @@ export interface ShrinkVerifierOptions {
   readonly image: () => MetadataImage;
 }
 
-/** How far one registration of a broker has verified a log. */
+/**
+ * How far a broker has checked a log for corruption since it last registered, before a reassignment drops other
+ * replicas.
+ */
 interface Progress {
   readonly brokerEpoch: number;
   nextOffset: Offset;
@@ -54,10 +57,10 @@ interface Progress {
 }
 
 export class ShrinkVerifier {
-  /** The monotonic time at which a verification last advanced. */
+  /** The monotonic time at which a broker last made progress in verifying a reassigned log. */
   lastProgressMs: number = Number.NEGATIVE_INFINITY;
   readonly #options: ShrinkVerifierOptions;
-  /** The running verifications, by partition key. */
+  /** The running checks of reassigned logs for corruption, by partition key. */
   readonly #running = new Map<string, Promise<void>>();
   /** The latest verification call to each broker. A broker gets one at a time, which bounds the load on its disk. */
   readonly #calls = new Map<NodeId, Promise<unknown>>();
@@ -69,7 +72,10 @@ export class ShrinkVerifier {
     this.#options = options;
   }
 
-  /** Starts or stops verifying logs. Call when this controller gains or loses leadership. */
+  /**
+   * Starts or stops having brokers verify the logs that reassignments are waiting for. Call when this controller
+   * gains or loses leadership.
+   */
   setActive(isActive: boolean): void {
     this.#leadership?.abort();
     this.#running.clear();
@@ -80,7 +86,10 @@ export class ShrinkVerifier {
     for (const topic of this.#topics.values()) this.#consider(topic, topic.partitions.keys());
   }
 
-  /** Starts the verifications that reassignments are waiting for. Call after each metadata commit. */
+  /**
+   * Has brokers start verifying their logs where a reassignment waits for that before it drops replicas. Call
+   * after each metadata commit.
+   */
   follow(): void {
     if (this.#topics === undefined) return;
     const { topics } = this.#options.image();
@@ -97,7 +106,10 @@ export class ShrinkVerifier {
     this.#topics = topics;
   }
 
-  /** Wraps the API to delay the response to a reassignment while it is being verified. */
+  /**
+   * Wraps the controller's API so that `reassignPartitions` waits up to a second for the remaining replicas to
+   * verify their logs. A small log has then moved by the response.
+   */
   observing<Api extends Pick<ControllerApi, "reassignPartitions">>(api: Api): Api {
     return {
       ...api,
@@ -158,7 +170,7 @@ export class ShrinkVerifier {
         if (code !== progress.problem && code !== "UNSUPPORTED_VERSION")
           logger.warn("a move waits until a replica that stays is verified", fields);
         progress.problem = code;
-        // Those releases end such a move at once, and their programs wait for that.
+        // Older releases end such a move at once, and their programs wait for that.
         if (targets.every((target) => progresses.get(target)?.problem === "UNSUPPORTED_VERSION")) {
           logger.warn("dropping replicas without verification, since all that stay run an older release", fields);
           await this.#finish(id, broker, signal).catch(failureOf);
@@ -209,8 +221,9 @@ export class ShrinkVerifier {
 }
 
 /**
- * The replicas whose verification would end the partition's move; empty if there is no such move.
- * New replicas come first, since they have just written their logs and serve no clients yet.
+ * The in-sync target replicas of a reassignment that drops replicas, any of which can end it by verifying its log.
+ * Empty if there is no such reassignment. New replicas come first, since they have just written their logs and
+ * serve no clients yet.
  */
 function awaitedTargets(topic: TopicImage | undefined, partition: number): readonly NodeId[] {
   const state = topic?.partitions.get(partition);

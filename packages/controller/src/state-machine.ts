@@ -20,7 +20,10 @@ import { type Replayed, replayInSteps } from "./replay-in-steps.ts";
 export class StateMachine {
   private committedImage: MetadataImage = emptyImage;
   private acceptedImage: MetadataImage = emptyImage;
-  /** Entries that were proposed in `acceptedTerm` and are not committed yet, in order. */
+  /**
+   * The metadata after each entry that this leader has proposed in `acceptedTerm` and that is not committed yet,
+   * in order.
+   */
   private steps: Replayed[] = [];
   private acceptedTerm: number | undefined;
   /**
@@ -85,7 +88,7 @@ export class StateMachine {
     this.steps.push({ after: this.acceptedImage, recordCount: records.length });
   }
 
-  /** Discards the uncommitted records, by resetting the accepted image to the committed one. */
+  /** Discards the uncommitted metadata records, so that the next decision sees only committed state. */
   revertToCommitted(): void {
     this.steps = [];
     this.acceptedTerm = undefined;

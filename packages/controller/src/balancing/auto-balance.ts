@@ -1,13 +1,13 @@
 // Decides when `auto.balance.enable` starts a plan. It compares the brokers with those of the last
-// balance, so a restart is neither a join nor, while it is shorter than the delay, a loss.
+// balance, so a restarted broker does not count as new, nor as lost unless it stays down for the whole delay.
 
 import { effectiveSetting, type MetadataImage } from "@varve/metadata";
 import { type BalanceConfigKey, featureLevels, type NodeId, type ServerConfig } from "@varve/model";
 import { holdsReplicas, type PlanRequest, runningPlan } from "./goal.ts";
 
 /**
- * How long after a plan has ended no automatic plan starts. A command that follows a plan must see it end before
- * the next replaces its status.
+ * How long after a balancing plan has ended no automatic one starts. A command that is watching a plan must see it
+ * end before the next replaces its status.
  */
 const planEndHoldMs = 3_000;
 
@@ -22,7 +22,7 @@ export class AutoBalance {
   readonly #file: BalanceSettings;
   /** When each broker last registered, was fenced or came back. */
   readonly #changes = new Map<NodeId, { readonly epoch: number; readonly isFenced: boolean; readonly atMs: number }>();
-  /** When the stored plan last started or ended. */
+  /** When the balancing plan in the metadata last started or ended. */
   #planChange: { readonly key: string; readonly atMs: number } | undefined;
   #throttleBytes: number | undefined;
 
@@ -30,7 +30,10 @@ export class AutoBalance {
     this.#file = file;
   }
 
-  /** Returns the new throttle rate for the running automatic plan, if its setting has just changed. Call regularly. */
+  /**
+   * Returns the new throttle rate for the running automatic balancing plan, if its setting has just changed. Call
+   * regularly.
+   */
   changedThrottle(image: MetadataImage): number | undefined {
     const before = this.#throttleBytes;
     this.#throttleBytes = effectiveSetting(image, this.#file, "auto.balance.throttle.bytes");

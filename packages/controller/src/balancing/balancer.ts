@@ -36,16 +36,16 @@ export class Balancer {
   /** Why the automatic balancing plan that is due cannot start. */
   #autoObstacle: string | undefined;
   /**
-   * The latest queued computation of a plan. Plans are computed one at a time, since each holds a copy of the
-   * placement.
+   * Settles when the last queued computation of a balancing plan has ended. Plans are computed one at a time,
+   * since each holds a copy of the replica placement.
    */
   #planning: Promise<unknown> = Promise.resolve();
   #waitingPlans = 0;
-  /** Whether a request is storing a new plan. That request then also starts the plan's runner. */
+  /** Whether a request is storing a new balancing plan. That request then also starts running the plan. */
   #isStarting = false;
 
   /**
-   * Creates an inactive balancer.
+   * Creates the controller's service for balancing and decommissioning brokers. It does nothing until `setActive`.
    * @param settings this node's own, which those in the metadata override.
    */
   constructor(context: RunnerContext, metrics: Metrics, settings: BalanceSettings) {

@@ -24,8 +24,8 @@ export const movesPerBrokerMax = 8;
 export const runningMovesMax = 400;
 
 /**
- * Returns the records that store a new balancing plan. Moves that it inherits get its throttle, or are reverted if
- * their destination is not one of its brokers.
+ * Returns the metadata records that store a new balancing plan. Replica moves that it takes over from the previous
+ * plan get its throttle, or are reverted if their destination is not one of its brokers.
  */
 export function startPlan(image: MetadataImage, plan: BalancePlan): readonly MetadataRecord[] {
   const isKept = ({ added }: RunningMove) => added.every((id) => plan.members.includes(id));
@@ -72,7 +72,10 @@ function withRunningMoves(
   return [...records, { kind: "balance-plan", plan: { ...plan, ...undone, running: plan.running.filter(isKept) } }];
 }
 
-/** Counts the moves that have finished, and drops those that an operator has replaced or cancelled. */
+/**
+ * Updates a balancing plan from the metadata: counts the replica moves that have finished, and drops those that an
+ * operator has replaced or cancelled.
+ */
 function settle(image: MetadataImage, plan: BalancePlan): { plan: BalancePlan; overridden: RunningMove[] } {
   const [running, done, overridden]: [RunningMove[], RunningMove[], RunningMove[]] = [[], [], []];
   for (const move of plan.running) {
@@ -98,11 +101,11 @@ export interface Candidates {
 
 export interface Advance {
   readonly started: readonly QueuedMove[];
-  /** The moves that were given up, because their partitions were deleted or reassigned by an operator. */
+  /** The replica moves that were given up, because their partitions were deleted or reassigned by an operator. */
   readonly dropped: readonly RunningMove[];
   /**
-   * Why the balancing plan's remaining moves cannot start or finish. The texts name no topic, since the caller may
-   * not see all.
+   * Why the balancing plan's remaining moves cannot start or finish. The texts name no topic, since their reader
+   * may not be authorized to see every topic.
    */
   readonly obstacles: ReadonlySet<string>;
 }
@@ -182,7 +185,7 @@ export function advancePlan(image: MetadataImage, stored: BalancePlan, candidate
   };
 }
 
-/** Why a move cannot proceed, if so. A reassignment needs a leader to copy from, and the `needed` brokers. */
+/** Why a replica move cannot proceed, if so. It needs a leader to copy from, and the `needed` brokers must be up. */
 function obstacleOf(image: MetadataImage, move: RunningMove, needed: readonly NodeId[]): string | undefined {
   const { leader, replicas } = stateOf(image, move)!;
   const down = needed.find((id) => image.brokers.get(id)?.isFenced !== false);
@@ -205,7 +208,8 @@ function diskObstacle(
 
 /**
  * Ends a balancing plan. A decommission also unregisters its brokers.
- * @returns an obstacle instead, while one of them has replicas.
+ * @returns the reason, as text for an operator, if the plan cannot end because one of those brokers still has a
+ * replica.
  */
 export function finishPlan(image: MetadataImage, plan: BalancePlan): Decision<string | undefined> {
   const removed = plan.goal === "decommission" ? plan.leaving.flatMap((id) => image.brokers.get(id) ?? []) : [];

@@ -72,7 +72,7 @@ function brokersToBalance(image: MetadataImage, { lost = [] }: PlanRequest): Pla
     throw new ClusterError("INVALID_REQUEST", `${what}; wait for that, or run \`varve cluster balance --cancel\``);
   }
   const brokers = [...image.brokers.values()];
-  // Balancing without it would have to be undone when it returns.
+  // A balance without a broker that is down would have to be undone when the broker returns.
   const down = brokers.find(({ id, isFenced }) => isFenced && !lost.includes(id) && holdsReplicas(image, id));
   if (down !== undefined)
     throw impossible(`broker ${down.id} is down; start it, or run \`varve cluster decommission ${down.id}\``);

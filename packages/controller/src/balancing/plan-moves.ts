@@ -67,7 +67,10 @@ export async function planMoves(
   return inSteps(clock, movesOf(brokers, partitions, options), signal);
 }
 
-/** The part of a planning error that names no topic, and so may be shown to any caller. */
+/**
+ * Returns the start of an error message from computing a balancing plan, up to the first colon or semicolon. That
+ * part names no topic, and so may be shown to any caller.
+ */
 export function causeOf(message: string): string {
   return message.split(/[:;]/)[0]!;
 }

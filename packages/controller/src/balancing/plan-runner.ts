@@ -12,23 +12,24 @@ import { runningPlan } from "./goal.ts";
 import { causeOf, planMoves, type QueuedMove, totalOf } from "./plan-moves.ts";
 import { querySizes, type SurveyPorts } from "./survey.ts";
 
-/** How often a running plan looks for metadata changes, such as a finished move. */
+/** How often the controller checks a running balancing plan for metadata changes, such as a finished replica move. */
 const pollIntervalMs = 25;
 const surveyIntervalMs = 1_000;
-/** The backoff after planning has failed, or could not end the plan. */
+/** The backoff after a balancing plan's remaining moves could not be computed, or the plan could not be ended. */
 const planningBackoffMs = 3_000;
-/** The most queued moves that one decision to start moves looks at. */
+/** The most queued replica moves that the controller considers each time it starts more of a balancing plan's moves. */
 const candidatesMax = 1_000;
 /**
- * How often one plan may balance the whole cluster again. The limit lets a plan end in a cluster whose topics keep
- * changing.
+ * How many times one balancing plan may compute new moves for the whole cluster. The limit lets a plan end in a
+ * cluster whose topics keep changing.
  */
 const roundsMax = 4;
 const obstaclesMax = 10;
 const electionIntervalMs = 250;
 /**
- * How long a finished plan waits for its preferred leader elections to make progress. This covers the hold after a
- * restart or a drain. A broker that keeps failing gets its leaderships later.
+ * How long a balancing plan whose moves are done waits for its preferred leader elections to make progress. This
+ * covers the time for which a broker gets no leaderships after a restart or a drain. A broker that keeps failing
+ * gets its leaderships later.
  */
 const electionWaitMsMax = 12_000;
 
@@ -40,15 +41,18 @@ export interface RunnerContext extends SurveyPorts {
   /** Returns the task that elects preferred leaders, or undefined unless this controller is active. */
   readonly preferredLeaders: () => Pick<PreferredLeaders, "electForPlan"> | undefined;
   /**
-   * Returns when the verification of a moved log last advanced. A move copies nothing while a large log is
-   * verified.
+   * Returns when a broker last made progress in verifying a moved log. This counts as progress of the balancing
+   * plan, since a move copies nothing while a large log is verified.
    */
   readonly lastVerifiedMs: () => number;
 }
 
 export class PlanRunner {
   readonly planId: number;
-  /** Whether starting moves is suspended, so that a new plan is not outdated before it is stored. */
+  /**
+   * Whether starting replica moves is suspended while a new balancing plan is computed, so that it is not outdated
+   * before it is stored.
+   */
   isPaused = false;
   readonly #context: RunnerContext;
   readonly #lifetime = new AbortController();
@@ -56,7 +60,7 @@ export class PlanRunner {
   readonly #queue = new Map<string, QueuedMove>();
   #queued = totalOf([]);
   readonly #pinned = new Set<string>();
-  /** How many times the queue of moves has been filled. */
+  /** How many times this runner has computed the balancing plan's remaining moves and queued them. */
   #rounds = 0;
   #nextPlanningMs = 0;
   #nextSurveyMs = 0;
@@ -68,8 +72,8 @@ export class PlanRunner {
   #lastProgressMs: number;
 
   /**
-   * Creates the runner of the stored plan.
-   * @param moves those of a plan that has just been computed.
+   * Starts running the balancing plan that is stored in the metadata.
+   * @param moves the plan's replica moves, if they have just been computed.
    */
   constructor(context: RunnerContext, planId: number, moves?: readonly QueuedMove[]) {
     this.#context = context;
@@ -230,7 +234,7 @@ export class PlanRunner {
   }
 
   /**
-   * Submits a decision about this runner's plan.
+   * Submits a controller decision about this runner's balancing plan.
    * @returns undefined if the plan has ended, or was replaced.
    */
   #decide<Response>(

@@ -32,8 +32,8 @@ export class AclFilterIndex {
   /** The filters that accept each resource name, by the ACL's pattern type. */
   readonly #names = { literal: new FieldIndex(), prefixed: new FieldIndex() };
   /**
-   * The filters that accept each key prefix. No stored prefix is empty, so that value stands for an ACL without
-   * one.
+   * For each key prefix that an ACL may have, the filters that match it. No stored prefix is empty, so the empty
+   * string stands for an ACL without one.
    */
   readonly #keyPrefixes = new FieldIndex();
 

@@ -121,8 +121,8 @@ function define(draft: Draft, { name, config, mirrorId, topics }: MirrorChange):
 }
 
 /**
- * Removes a mirror's notes about deleted topics. A new copy of a Varve topic has the id of the deleted one, and
- * must not inherit them.
+ * Removes what a mirror has recorded in the metadata about topics that are now deleted. A new copy of a Varve
+ * topic has the id of the deleted one, and must not inherit those entries.
  */
 function forgetDeletedCopies(draft: Draft, { name }: MirrorConfig): void {
   for (const key of [...settingsOf(draft.image, "mirror-notes", name).keys()]) {

@@ -39,7 +39,10 @@ export interface CreateTopicsRequest {
   readonly defaults: TopicDefaults;
   /** Names the nodes that hold the feature level back, for the error about a setting that needs a higher one. */
   readonly levelBlockers?: string;
-  /** Whether a mirror creates the topics, which it may even on a standby cluster. */
+  /**
+   * Whether a mirror is creating the topics. Only a mirror may do so on a standby, a cluster that copies all
+   * topics of another.
+   */
   readonly isMirrored?: boolean;
 }
 
@@ -49,7 +52,10 @@ export const noTopicId: TopicId = toTopicId("AAAAAAAAAAAAAAAAAAAAAA");
 /** The topic names and counts that earlier topics of the same CreateTopics request have used up. */
 interface Taken {
   readonly names: Set<string>;
-  /** The names of the request's earlier topics, by `unifiedName`, to detect names that collide. */
+  /**
+   * The names of the request's earlier topics, keyed by the name with `.` and `_` treated alike, to detect names
+   * that collide.
+   */
   readonly collidingNames: Map<string, string>;
   partitionCount: number;
   replicaCount: number;
@@ -155,8 +161,9 @@ function checkName(image: MetadataImage, taken: Taken, name: string): void {
 }
 
 /**
- * Rejects a new topic on a standby cluster, since its source may create one of the same name. The offsets and
- * transaction topics are allowed, because groups and transactions have their own state here.
+ * Rejects a new topic on a standby (a cluster that mirrors all topics of another), since its source may create one
+ * of the same name. The offsets and transaction topics are allowed, because groups and transactions have their own
+ * state here.
  */
 function rejectOnStandby(image: MetadataImage, name: string): void {
   const standby = mirrorsOf(image).find(({ isStandby }) => isStandby);

@@ -6,8 +6,8 @@ import type { MetadataImage, MetadataRecord } from "@varve/metadata";
 import { failureOf, type Steps } from "@varve/model";
 
 /**
- * Records to append atomically, and the response to send once they commit. A failed operation
- * throws `ClusterError` instead, which is also held until the state it saw commits.
+ * The result of a controller operation: metadata records to append atomically, and the response to send once they
+ * commit. A failed operation throws `ClusterError` instead, which is also held until the state it saw commits.
  */
 export interface Decision<Response> {
   readonly records: readonly MetadataRecord[];
@@ -15,8 +15,9 @@ export interface Decision<Response> {
 }
 
 /**
- * A controller operation: a pure function from the metadata image to a decision. One that can change every
- * partition decides in steps, which all see the same image.
+ * A controller operation: a pure function from the metadata image to the records to write and the response. One
+ * that can change every partition is a generator, so that it can yield to the event loop; all its steps see the
+ * same image.
  */
 export type Decide<Response> = (image: MetadataImage) => Decision<Response> | Steps<Decision<Response>>;
 

@@ -17,7 +17,8 @@ import type { Decision } from "./decision.ts";
 const byOperator: Demotion = { cause: "operator", evidence: "", quietMs: 0, isRecalled: false };
 
 /**
- * Demotes and readmits brokers.
+ * Demotes degraded brokers, which moves their leaderships and takes them out of the ISRs, and readmits recovered
+ * ones.
  * @param judged the brokers from which `changes` were derived. If one of the changed brokers has since registered
  * again, or an operator has demoted or readmitted it, nothing changes.
  * @param changes undefined readmits a broker.
@@ -42,7 +43,8 @@ export function* changeDemotions(
 }
 
 /**
- * Demotes or readmits a node's brokers at an operator's request. Idempotent.
+ * Demotes a node's brokers at an operator's request, so that they give up their leaderships and ISR seats, or
+ * readmits them. Idempotent.
  * @throws {ClusterError} as `ControllerApi.setDemoted`.
  */
 export function* setDemoted(image: MetadataImage, nodeId: NodeId, isDemoted: boolean): Steps<Decision<void>> {

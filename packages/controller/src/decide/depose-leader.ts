@@ -6,9 +6,9 @@ import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 
 /**
- * Removes the broker from the ISR of each partition that it leads, where min ISR holds without it.
- * Elsewhere no `acks=all` write would gain from a new leader. The broker stays in the ISRs that it
- * follows, since a leader that still takes it for caught up would add it again at once.
+ * Takes leaderships from an unresponsive (silent) broker, by removing it from the ISR of each partition that it
+ * leads where min ISR holds without it. Elsewhere no `acks=all` write would gain from a new leader. The broker
+ * stays in the ISRs that it follows, since a leader that still takes it for caught up would add it again at once.
  * @param silent every broker that is silent, including `brokerId`.
  * @returns the number of partitions changed.
  */
@@ -26,9 +26,9 @@ export function* deposeSilentLeader(
 }
 
 /**
- * Gives each partition in which the broker has lost all its followers to an eligible leader replica.
- * Nothing has committed since that replica left the ISR, so it has every committed record.
- * @param blocking every broker that stops writes, including `brokerId`.
+ * Moves each partition that a stalled broker leads, and in whose ISR no working follower is left, to an eligible
+ * leader replica (ELR). Nothing has committed since that replica left the ISR, so it has every committed record.
+ * @param blocking every broker on which writes stall, including `brokerId`.
  * @returns the number of partitions changed.
  */
 export function* replaceStrandedLeader(

@@ -29,7 +29,10 @@ export function publishSettings(
   return { records: withAgreedDefaults(image, replace(image, "broker-file", brokerId, texts)), response: undefined };
 }
 
-/** The records that unregister a broker, drop its settings, and apply the defaults that only its file held back. */
+/**
+ * Returns the metadata records that unregister a broker and drop its settings. They also apply any topic default
+ * on which all settings files but this broker's agree.
+ */
 export function removalRecords(image: MetadataImage, brokerId: NodeId): readonly MetadataRecord[] {
   return withAgreedDefaults(image, [
     { kind: "remove-broker", brokerId },

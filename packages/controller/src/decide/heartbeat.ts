@@ -48,8 +48,9 @@ export function* heartbeat(
 }
 
 /**
- * Returns the record that stores the listeners and generation which a broker's registration could not. It keeps
- * the broker epoch, so no leader or ISR changes.
+ * Returns the metadata record that adds a broker's named listeners and the id of its current start (its
+ * generation), if the feature level was too low to store them at its registration. It keeps the broker epoch, so
+ * no leader or ISR changes.
  */
 function completeRecord(
   image: MetadataImage,

@@ -28,14 +28,14 @@ import type { Draft } from "./mirrored-topics.ts";
 import { successorEpoch } from "./successor-epoch.ts";
 
 /**
- * How many earlier promotions a topic remembers in `mirror.staged.since`. A stream pipeline can continue after
- * this many without a commit between them.
+ * How many earlier promotions of mirrors a topic remembers the leader epochs of, in `mirror.staged.since`. A
+ * stream pipeline can continue after this many promotions without a commit between them.
  */
 const stagedEpochsMax = 8;
 
 /**
- * Starts a mirror's promotion, and raises its topics' leader epochs, so that no earlier leader can commit a copied
- * batch afterwards.
+ * Starts a mirror's promotion, which makes its topics writable. It raises their leader epochs, so that no earlier
+ * leader can commit a copied batch afterwards.
  */
 export function beginPromotion(draft: Draft, { name }: MirrorConfig): void {
   draft.setMirrorKeys("mirror", name, [["promoting", "true"]]);

@@ -55,7 +55,10 @@ export class Draft {
     this.add(changed.map(([key, value]) => ({ kind: "topic-config", topicId, key, value })));
   }
 
-  /** Sets keys of a mirror's definition or notes, as `setTopicKeys` does for a topic. */
+  /**
+   * Sets keys in a mirror's definition, or in the state that it keeps in the metadata (its notes), except those
+   * that have the value already. Undefined removes a key.
+   */
   setMirrorKeys(
     resourceType: "mirror" | "mirror-notes",
     resourceName: string,

@@ -28,9 +28,9 @@ export function newPartitions(
 }
 
 /**
- * The leader epoch at which a topic's new partition starts. In a promoted or restored topic, lower epochs mark the
- * source's batches. The source may have had this partition too, so it starts as high as the others. A restore
- * leaves no other trace than those high epochs.
+ * The leader epoch at which a topic's new partition starts. In a topic that was promoted from a mirror or restored
+ * from a backup, lower epochs mark the source cluster's batches. The source may have had this partition too, so it
+ * starts as high as the others. A restored topic is recognized only by its high epochs.
  */
 function firstEpochOf({ config, partitions }: TopicImage): number {
   const siblingEpoch = config["mirror.name"] === "" ? (partitions.get(0)?.leaderEpoch ?? 0) : 0;

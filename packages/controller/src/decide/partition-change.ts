@@ -24,7 +24,7 @@ export interface PartitionRules {
   readonly brokerState: (node: NodeId) => BrokerState;
   /** The demoted (degraded) brokers that must leave the ISRs, the most harmful first; see `unseatedBrokers`. */
   readonly demoted?: readonly NodeId[];
-  /** Whether a broker is demoted because it was silent, and has no other reason not to lead. */
+  /** Whether a broker is demoted because it stopped responding, and has no other reason not to lead. */
   readonly isOnlySilent?: (node: NodeId) => boolean;
   /** The topic's `min.insync.replicas` as configured, not capped at the replication factor. */
   readonly minInSyncReplicas: number;
@@ -48,13 +48,13 @@ export interface PartitionChange {
    */
   readonly restarted?: NodeId;
   /**
-   * Keeps the restarted broker in the ISR, because no other member is known to be alive. This is
-   * safe unless it is `lossy`: every ack waited for it, so it holds all committed records.
+   * Keeps the restarted broker in the ISR, because no other member is known to be alive. This is safe unless it
+   * may have lost records (`lossy`): every ack waited for it, so it holds all committed records.
    */
   readonly staysInSync?: boolean;
   /** A broker that may have lost committed records. It leaves the ISR and the ELR. */
   readonly lossy?: NodeId;
-  /** Whether the `lossy` broker has lost its entire log. */
+  /** Whether the broker that may have lost records (`lossy`) has lost its entire log. */
   readonly isLogLost?: boolean;
   readonly election?: ElectionKind;
   /**

@@ -86,7 +86,7 @@ function beginning(image: MetadataImage, { nextProducerId, topics: [first] }: Me
     throw new ClusterError("INVALID_REQUEST", `${nextProducerId} producer ids are more than a cluster has`);
   const [name] = image.topicIds.keys();
   if (name === undefined && image.nextProducerId === 0) return [{ kind: "producer-ids", nextProducerId }];
-  // The backup's batches have the same ids, so a producer's new batch could be taken for a repeat.
+  // The backup's batches have the same producer ids, so a producer's new batch could be taken for a retry.
   const problem = name === undefined ? "producers have used it" : `it has the topic ${name}`;
   const advice = "start it with empty data directories, and keep clients away until the restore has begun";
   throw new ClusterError("POLICY_VIOLATION", `the cluster is not empty: ${problem}; ${advice}`);
@@ -163,9 +163,9 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
 }
 
 /**
- * Raises the leader epochs at which a restored topic starts. The topic lacks its source's last writes, as a
- * promoted one does. It starts above their epochs, so that a reader can tell them from new records. The catalog is
- * also marked as promoted, which makes the schema registry skip their ids.
+ * Raises the leader epochs at which a restored topic starts above those of its source's last writes, which the
+ * backup lacks. A reader can then tell those writes from new records. The internal catalog topic is also marked as
+ * promoted, which makes the schema registry skip the ids that the source may have assigned since.
  */
 function raiseEpochs(image: MetadataImage, spec: RestoredTopicSpec): RestoredTopicSpec {
   const highest = spec.leaderEpochs.reduce((most, one) => Math.max(most, one), 0);

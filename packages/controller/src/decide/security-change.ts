@@ -26,7 +26,7 @@ export function checkSecurityRequest({ featureLevel }: MetadataImage, itemCount:
 }
 
 /**
- * Decides items in order, each against the result of those before it.
+ * Decides a request's changes to users, ACLs or quotas in order, each against the result of those before it.
  * @param decide returns undefined if the item changes nothing. A `ClusterError` fails only that item.
  */
 export function decideInOrder<Item>(

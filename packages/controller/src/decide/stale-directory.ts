@@ -6,8 +6,9 @@ import type { BrokerImage, BrokerRecord, MetadataImage } from "@varve/metadata";
 import { ClusterError, featureLevels, type Generation } from "@varve/model";
 
 /**
- * The data directory's generation to store in a broker's record. There is none below its feature level, since an
- * older node would drop it from its snapshots. Heartbeats repeat it, so it is stored later.
+ * Returns the id of a broker's current start on its data directory (its generation), to store in the broker's
+ * record. Nothing is stored below the feature level for it, since an older node would drop it from its snapshots.
+ * Heartbeats repeat it, so it is stored later.
  */
 export function storedGeneration(
   image: MetadataImage,
@@ -17,9 +18,9 @@ export function storedGeneration(
 }
 
 /**
- * Whether a broker's data directory is an older copy, which never went through the start (generation) that last
- * registered: it has not reached that number, or reached it with another salt. A gap in its history proves
- * nothing.
+ * Whether a broker's data directory was replaced by an older copy of itself. Each start on a directory has a
+ * number and a random salt (a generation). An older copy has not reached the number that last registered, or
+ * reached it with another salt. A gap in its history proves nothing.
  * @throws {ClusterError} STALE_BROKER_EPOCH until the broker confirms. A delayed request from a dead incarnation
  * looks just as old, but only a running broker can send the confirmation.
  */

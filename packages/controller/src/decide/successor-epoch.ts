@@ -4,14 +4,15 @@ import type { MetadataImage } from "@varve/metadata";
 import { catalogTopicName, epochMargin, featureLevels, successorEpochMin } from "@varve/model";
 
 /**
- * A promoted or restored topic skips up to this many spans of `epochMargin` leader epochs, which leaves epochs for
- * about 1,000 promotions.
+ * The first leader epoch of a topic that is promoted from a mirror or restored lies a random number of blocks of
+ * `epochMargin` epochs ahead, below this many. That leaves epochs for about 1,000 promotions.
  */
 const skippedSpansMax = 200;
 
 /**
- * Chooses the first leader epoch of a promoted or restored topic, as one of a million. Two standbys or restores of
- * one cluster write different records at the same offsets, and a cursor must be able to tell them apart.
+ * Chooses the first leader epoch of a topic that is promoted from a mirror or restored, pseudo-randomly among a
+ * million. Two standbys or restores of one cluster write different records at the same offsets, and a reader's
+ * saved position must be able to tell them apart.
  * @param highest the topic's highest leader epoch so far.
  */
 export function successorEpoch(image: MetadataImage, topicName: string, highest: number): number {

@@ -15,7 +15,10 @@ export interface Contest {
   readonly rivals: readonly BrokerImage[];
 }
 
-/** Whether the topic acknowledged unsynced records while this incarnation ran. */
+/**
+ * Whether the topic had `durability=replicated` at any time since this broker registered, so that the broker may
+ * have acked records that it had not synced.
+ */
 export function wasRelaxed(topic: TopicImage, broker: BrokerImage): boolean {
   return topic.config.durability === "replicated" || broker.epoch <= topic.relaxedUntilEpoch;
 }
@@ -44,7 +47,10 @@ export function contestsOf(
   return contests;
 }
 
-/** A summary of the contested partitions that changes whenever the log positions collected for them may be stale. */
+/**
+ * Summarizes the partitions whose leader must be chosen by comparing logs after a crash. The text changes whenever
+ * the log positions collected for them may be stale.
+ */
 export function fingerprint(contests: readonly Contest[]): string {
   return contests
     .map(
@@ -54,9 +60,10 @@ export function fingerprint(contests: readonly Contest[]): string {
 }
 
 /**
- * Chooses the replica with the most complete log among those that extend `own`. A diverging log never wins, even
- * with a later epoch: `own` was in the ISR last, so the diverging records were not committed.
- * @param rivals queried for `own.lastEpoch`.
+ * Chooses the replica with the most complete log among those that extend the log of a broker returning from a
+ * crash (`own`). A diverging log never wins, even with a later epoch: `own` was in the ISR last, so the diverging
+ * records were not committed.
+ * @param rivals the other replicas' log positions, queried for `own.lastEpoch`.
  */
 export function mostComplete(own: LogPosition, rivals: ReadonlyMap<NodeId, LogPosition>): NodeId | undefined {
   const longer = [...rivals].filter(([, { logStart, logEnd, durableEnd, epochEnd }]) => {

@@ -8,7 +8,10 @@ import { type Clock, PauseHistory, SilenceDetector, type Timer, tickWhileAwake }
 import { LinkHistory } from "./link-history.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 
-/** A broker's report that a peer is silent lapses after this many silence timeouts, since its sender may hang too. */
+/**
+ * For how many times `broker.silence.timeout.ms` a broker's report of an unresponsive peer counts. It must lapse,
+ * since its sender may hang too.
+ */
 const reportTimeouts = 2;
 
 export interface BrokerReportsOptions {
@@ -16,8 +19,8 @@ export interface BrokerReportsOptions {
   /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
   /**
-   * How long a broker may go unheard before it counts as silent (`broker.silence.timeout.ms`). Reports of silence
-   * are ignored if it is 0 or absent.
+   * How long a broker may leave probes unanswered before it counts as silent (`broker.silence.timeout.ms`).
+   * Reports of silence are ignored if it is 0 or absent.
    */
   readonly silenceTimeoutMs?: number;
   readonly sessionTimeoutMs: number;
@@ -36,20 +39,23 @@ export class BrokerReports {
   readonly #onProbed: () => void;
   readonly #timeoutMs: number;
   /**
-   * The recent pauses of probed brokers. The history outlives the probes, so that one false alarm protects the
-   * other leaders.
+   * How long the brokers that the controller has pinged recently took to respond again. The history outlives the
+   * pings of one broker, so that after a false alarm the other leaders get more time.
    */
   readonly #pauses: PauseHistory;
   readonly #heartbeats = new Map<NodeId, { readonly heartbeat: BrokerHeartbeat; readonly receivedMs: number }>();
   readonly #links = new LinkHistory();
   readonly #probes = new Map<NodeId, Probe>();
-  /** The timer that drives the probes. It runs only while a broker is reported as overdue or silent. */
+  /**
+   * The timer that drives the controller's pings of suspected brokers. It runs only while a broker is reported as
+   * late to respond, or as unresponsive.
+   */
   #ticking: Timer | undefined;
 
   /**
-   * Creates an empty store of heartbeats.
-   * @param image returns the committed image.
-   * @param onProbed called whenever the result of a probe may have changed.
+   * Creates an empty store for the brokers' latest heartbeats.
+   * @param image returns the committed metadata image.
+   * @param onProbed called whenever the result of the controller's pings of a suspected broker may have changed.
    */
   constructor(clock: Clock, image: () => MetadataImage, options: BrokerReportsOptions, onProbed: () => void) {
     this.#clock = clock;
@@ -101,12 +107,15 @@ export class BrokerReports {
     }));
   }
 
-  /** Whether another broker has reported this one as late to respond, and the controller's own probe is overdue too. */
+  /**
+   * Whether another broker has reported this one as late to respond, and it is late to respond to the controller's
+   * own pings too.
+   */
   isOverdue(id: NodeId): boolean {
     return (this.#probes.get(id)?.detector.state ?? "responsive") !== "responsive";
   }
 
-  /** Forgets all heartbeats and stops the probes. Call when this controller stops being active. */
+  /** Forgets all heartbeats and stops pinging suspected brokers. Call when this controller stops being active. */
   clear(): void {
     this.#heartbeats.clear();
     this.#links.forget(() => true);
@@ -121,7 +130,7 @@ export class BrokerReports {
     return this.heartbeatOf(id, reportTimeouts * this.#timeoutMs);
   }
 
-  /** The brokers that `reporter` finds overdue or silent, and that this controller can probe. */
+  /** The brokers that `reporter` finds late to respond or unresponsive, and that this controller can ping itself. */
   #reportedBy(reporter: NodeId): readonly BrokerImage[] {
     const { overdueBrokers = [], silentBrokers = [] } = this.#silenceReportOf(reporter) ?? {};
     return [...overdueBrokers, ...silentBrokers]

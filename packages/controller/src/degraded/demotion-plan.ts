@@ -13,8 +13,8 @@ export interface PlanInput {
   /** Why no broker may be demoted automatically, if so. */
   readonly obstacle: "disabled" | "feature-level" | undefined;
   /**
-   * Whether more than a minority of the nodes may be troubled, or was a moment ago. The fault is then not one
-   * node's.
+   * Whether writes may be stalling on more than a minority of the nodes, or were a moment ago. The fault is then
+   * not one node's, so no further broker is demoted.
    */
   readonly isWidespread: boolean;
   /** Whether a broker that is not demoted is about to stop. */
@@ -66,9 +66,9 @@ export function planDemotions(input: PlanInput): DemotionPlan {
 }
 
 /**
- * The unfenced brokers to demote, on a minority of the nodes. A broker that stops writes displaces one
- * that slows them, and either displaces one with a wrong clock. Otherwise the demoted brokers keep their
- * places, so that demotions do not wander.
+ * Chooses the unfenced brokers that should be demoted for being degraded, on at most a minority of the nodes. A
+ * broker that stops writes displaces one that slows them, and either displaces one with a wrong clock. Among
+ * equals, those that are demoted already stay so, to keep demotions from wandering.
  */
 function chooseMinority(
   { brokers, isWidespread, hasRecovered }: PlanInput,

@@ -7,8 +7,8 @@ import { linkHistoryMs } from "./link-history.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 
 /**
- * How much longer a single blocked link must fail before a node is blamed. A second link would show which end is
- * at fault.
+ * How much longer than its timeout a single failing network link between two nodes must fail before one of them is
+ * blamed. A second failing link would show which end is at fault.
  */
 const loneLinkMs = 2_000;
 
@@ -18,13 +18,16 @@ const loneLinkMs = 2_000;
  */
 const unsteadyFactor = 5;
 
-/** The two nodes of a network link, of which the first probes the second. The brokers of a node share its network. */
+/**
+ * The two nodes of a network link, of which the first sends health checks to the second. The brokers of a node
+ * share its network.
+ */
 interface Ends {
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
-/** A link that is failing. */
+/** A network link between two nodes on which health checks are going unanswered. */
 interface Link extends Ends {
   readonly failingMs: number;
   /** How long the link has been failing beyond its timeout; negative before that. */
@@ -32,8 +35,9 @@ interface Link extends Ends {
 }
 
 /**
- * Finds the brokers to blame for failing links: without them no link among `brokers` fails.
- * @returns each with its evidence, which is undefined while the links have not failed for long enough.
+ * Finds the brokers to blame for failing network links: without them no link among `brokers` fails.
+ * @returns each with a text that describes the failures, which is undefined while the links have not failed for
+ * long enough.
  */
 export function blameLinks(
   brokers: readonly ObservedBroker[],
@@ -51,7 +55,10 @@ export function blameLinks(
   return blamed;
 }
 
-/** The evidence against each broker whose links to several peers keep failing briefly, while other links hold. */
+/**
+ * Finds the brokers whose network links to several peers keep failing briefly while other links hold, each with a
+ * text that describes the failures.
+ */
 export function unsteadyLinkEvidence(brokers: readonly ObservedBroker[]): ReadonlyMap<NodeId, string> {
   const found = new Map<NodeId, string>();
   const outages = recentOutages(brokers);

@@ -1,4 +1,5 @@
-// Remembers the recent outages of links. A lossy network fails each link too briefly for a demotion, but again and again.
+// Remembers the recent outages of network links. A lossy network fails each link too briefly for a demotion,
+// but again and again.
 
 import type { FailingLink } from "@varve/api";
 import type { NodeId } from "@varve/model";
@@ -15,7 +16,7 @@ interface Outage extends LinkOutage {
 }
 
 export class LinkHistory {
-  /** The recent link outages, by the broker that sent the probes, oldest first. */
+  /** The recent outages of network links, by the broker whose health checks went unanswered, oldest first. */
   readonly #outages = new Map<NodeId, Outage[]>();
 
   /**
@@ -36,12 +37,12 @@ export class LinkHistory {
     else this.#outages.delete(reporter);
   }
 
-  /** The outages that the broker has reported within `linkHistoryMs`. */
+  /** The outages of network links that a broker has reported within `linkHistoryMs`. */
   of(reporter: NodeId, nowMs: number): readonly LinkOutage[] {
     return this.#recent(reporter, nowMs);
   }
 
-  /** Drops the outages that have a broker at either end for which `isExplained` holds. */
+  /** Forgets the outages of network links that have a broker at either end for which `isExplained` holds. */
   forget(isExplained: (id: NodeId) => boolean): void {
     for (const [reporter, outages] of this.#outages) {
       const kept = isExplained(reporter) ? [] : outages.filter(({ brokerId }) => !isExplained(brokerId));

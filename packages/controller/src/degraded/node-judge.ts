@@ -21,8 +21,8 @@ import { QuietPeriods } from "./quiet-periods.ts";
 import { judgeBrokers, stopsWrites } from "./verdict.ts";
 
 /**
- * How long a fault still counts as widespread after it has ended. Nodes report the end at different times, and the
- * last of them must not be blamed.
+ * How long a fault that has stalled more than a minority of the nodes still prevents demotions after it has ended.
+ * Nodes report the end at different times, and the last of them must not be blamed.
  */
 const widespreadHoldMs = 3_000;
 /**
@@ -30,7 +30,10 @@ const widespreadHoldMs = 3_000;
  * changes for a moment.
  */
 const handOverIntervalMs = 10_000;
-/** How often to look again for partitions that are led by a broker which stops writes, such as those of a new topic. */
+/**
+ * How often the controller looks again for partitions that are led by a broker on which writes stall, such as
+ * those of a new topic.
+ */
 const deposeIntervalMs = 1_000;
 
 export interface NodeJudgeOptions extends BrokerReportsOptions {
@@ -58,8 +61,8 @@ export class NodeJudge {
   #widespreadUntilMs = 0;
   #nextHandOverMs = 0;
   /**
-   * A key for the brokers whose leaderships were last taken away because writes stalled on them, and the time at
-   * which to repeat that.
+   * The ids, joined into a key, of the brokers whose leaderships were last taken away because writes stalled on
+   * them, and the time at which to do that again.
    */
   #deposed = { key: "", repeatMs: 0 };
 
@@ -86,14 +89,14 @@ export class NodeJudge {
     this.#quiet.interrupt();
   }
 
-  /** Follows the demotions in the metadata. Call with each committed image. */
+  /** Notes which degraded brokers the metadata shows as demoted or readmitted. Call with each committed image. */
   follow(image: MetadataImage): void {
     this.#quiet.follow(image);
   }
 
   /**
-   * Judges the brokers again with a new heartbeat. Call before the heartbeat is decided: a controller whose disk
-   * has stalled can hand over only until it writes.
+   * Records a broker's heartbeat, and decides again which brokers are degraded. Call before the heartbeat is
+   * handled: a controller whose disk has stalled can hand over its leadership only until it writes.
    */
   observe(heartbeat: BrokerHeartbeat): void {
     if (this.#term === undefined) return;
@@ -101,14 +104,18 @@ export class NodeJudge {
     this.#review();
   }
 
-  /** Whether another broker has reported this one as late to respond, and the controller's own probe is overdue too. */
+  /**
+   * Whether another broker has reported this one as late to respond, and it is late to respond to the controller's
+   * own pings too.
+   */
   isOverdue(id: NodeId): boolean {
     return this.#reports.isOverdue(id);
   }
 
   /**
-   * The demotion, if any, of a broker whose session is expiring. With a short session timeout, a broker is
-   * fenced before a verdict finds it silent, and a flapping one would return to the ISRs after each outage.
+   * Returns the demotion, if any, to store with the fencing of a broker whose session is expiring. It keeps the
+   * broker out of the ISRs until it has been healthy for a while. With a short session timeout, a broker is fenced
+   * before it is found unresponsive, and a flapping one would return to the ISRs after each outage.
    */
   demotionOnExpiry(image: MetadataImage, id: NodeId): Demotion | undefined {
     const { silenceTimeoutMs = 0, sessionTimeoutMs } = this.#options;
@@ -194,8 +201,8 @@ export class NodeJudge {
   }
 
   /**
-   * Hands the controller's leadership over if this node is demoted, or is about to be. Its successor then reaches
-   * the same verdict.
+   * Transfers the controller's leadership to another node if this one is demoted as degraded, or is about to be.
+   * Its successor then comes to the same conclusion.
    */
   #handOver({ changes, suspects }: DemotionPlan): Promise<void> | undefined {
     const { nodeId, image, handOver } = this.#options;
@@ -218,8 +225,8 @@ export class NodeJudge {
   }
 
   /**
-   * Moves the leaderships that a demotion does not: those of a silent broker that cannot be demoted, and those
-   * where a broker that stops writes is alone in the ISR.
+   * Takes away the leaderships that demoting brokers does not move: those of an unresponsive broker that cannot be
+   * demoted, and those where a broker on which writes stall is alone in the ISR.
    */
   #depose({ suspects }: DemotionPlan, signal: AbortSignal): readonly Promise<void>[] {
     const { clock, logger } = this.#ports;

@@ -3,9 +3,9 @@
 import type { NodeObservations } from "@varve/api";
 import type { DemotionCause, NodeId } from "@varve/model";
 
-/** One period in which a broker's probes of a peer went unanswered for at least a silence timeout. */
+/** One period in which a broker's health checks of a peer went unanswered for at least `broker.silence.timeout.ms`. */
 export interface LinkOutage {
-  /** The peer that did not respond to the probes. */
+  /** The peer that did not respond to the health checks. */
   readonly brokerId: NodeId;
 }
 
@@ -16,9 +16,12 @@ export interface ObservedBroker {
   readonly observations: NodeObservations | undefined;
   /** The brokers that have not responded to this one for `broker.silence.timeout.ms`. */
   readonly silentPeers: readonly NodeId[];
-  /** Whether the controller's own probes find this broker silent. */
+  /** Whether this broker has stopped responding to the controller's own pings. */
   readonly isSilentToController: boolean;
-  /** The recent outages of the broker's links, including ongoing ones, in which neither end is demoted. */
+  /**
+   * The recent outages of the broker's network links to its peers, including ongoing ones, in which neither end is
+   * demoted.
+   */
   readonly linkOutages?: readonly LinkOutage[];
   readonly demotedFor: DemotionCause | undefined;
 }

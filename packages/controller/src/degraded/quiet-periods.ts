@@ -11,7 +11,10 @@ import type { Clock } from "@varve/runtime";
  */
 export const quietMsMin = 10_000;
 export const quietMsMax = 600_000;
-/** A broker that is demoted again this soon after its readmission has relapsed. */
+/**
+ * A broker that is demoted again within this time of its readmission has relapsed, and must stay healthy twice as
+ * long before the next one.
+ */
 const relapseMs = 300_000;
 
 export class QuietPeriods {

@@ -8,8 +8,8 @@ import type { ObservedBroker } from "./observed-broker.ts";
 /** A broker counts as slow if its latency is at least this many times that of its peers. */
 const slowFactor = 5;
 /**
- * A demoted broker still counts as slow down to this fraction of the latency limits, so that it does not flap at
- * them.
+ * The fraction of the latency limits above which a broker that was demoted as slow still counts as slow. It is
+ * below 1, so that the broker does not flap at the limits.
  */
 const recoveredFraction = 0.6;
 /**
@@ -19,9 +19,15 @@ const recoveredFraction = 0.6;
 const workFactor = 1.5;
 /** A follower that confirms records sooner than this never counts as slow. */
 const slowConfirmMsMin = 500;
-/** A broker with this latency gets a warning even if its peers are as slow, or its work explains it. */
+/**
+ * A broker whose event loop delay or fsync latency reaches this gets a warning, even if its peers are as slow, or
+ * its work explains it.
+ */
 const notableDelayMs = 1_000;
-/** A broker with this latency gets a warning if it is also `slowFactor` times as slow as the fastest. */
+/**
+ * A broker whose event loop delay or fsync latency reaches this gets a warning if it is also `slowFactor` times as
+ * slow as the fastest broker.
+ */
 const unevenDelayMs = 100;
 
 interface Resource {
@@ -34,8 +40,8 @@ interface Resource {
   readonly work: (observed: NodeObservations) => number;
   readonly workMargin: number;
   /**
-   * The amount of work that excuses any latency. In a saturated cluster, all waiting can occur at one of several
-   * equal nodes.
+   * The load on the CPU or disk above which no latency counts against a broker. In a saturated cluster, all
+   * waiting can occur at one of several equal nodes.
    */
   readonly busyWork: number;
   readonly describe: (own: string) => string;
@@ -89,7 +95,10 @@ export function slownessEvidence(
   return `${describe(roundedDuration(ownMs))}, against ${roundedDuration(peersMs)} on its peers`;
 }
 
-/** The evidence of a CPU or disk that delays acks, although it may be busy, or no worse than most others. */
+/**
+ * Describes a broker's CPU or disk latency if it is high enough to delay acks, even where the broker is busy or no
+ * worse than most others. Undefined if it is not.
+ */
 export function delayEvidence(
   cause: keyof typeof resources,
   { observations }: ObservedBroker,
@@ -106,7 +115,10 @@ export function delayEvidence(
   return ownMs >= notableDelayMs ? own : undefined;
 }
 
-/** The evidence against each follower that confirms far later than the other followers of a leader. */
+/**
+ * Finds the followers that confirm records far later than the other followers of a leader, each with a text that
+ * describes the delay.
+ */
 export function slowFollowerEvidence(brokers: readonly ObservedBroker[]): ReadonlyMap<NodeId, string> {
   const found = new Map<NodeId, string>();
   for (const { id: leader, observations } of brokers) {

@@ -15,13 +15,16 @@ import { blameLinks, unsteadyLinkEvidence } from "./link-blame.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 import { delayEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
 
-/** A broker whose oldest running commit is this old may be about to report a disk stall. */
+/** A broker whose oldest running disk commit has taken this long may be about to report a disk stall. */
 const doubtfulCommitMs = 1_000;
 
 export interface Verdict {
   /** The brokers that seem degraded, each once, with the cause and the evidence. */
   readonly suspects: readonly Suspect[];
-  /** Brokers with early signs of a stall or a blocked link. That demotes no broker, but delays a return. */
+  /**
+   * The brokers with early signs of a disk stall or a blocked network link. Such signs demote no broker, but delay
+   * a demoted one's readmission.
+   */
   readonly doubtful: readonly NodeId[];
   /** The brokers on which writes stall, or may be about to. If they are not a minority, the fault is a shared one. */
   readonly troubled: readonly NodeId[];
@@ -72,8 +75,9 @@ export function stopsWrites({ cause, obstacle }: Suspect): boolean {
 }
 
 /**
- * The evidence that a broker is silent, if two witnesses agree: the controller's node and another broker. A broker
- * on the controller's node shares its links, so it is the second witness only if there is no other.
+ * Describes which nodes got no response from a broker, if two agree on that: the controller's node and another
+ * broker. Undefined otherwise. A broker on the controller's node shares its network links, so it counts as the
+ * second only if there is no other.
  */
 function silenceEvidence(
   { id, isSilentToController }: ObservedBroker,

@@ -6,18 +6,18 @@ import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 /**
- * The length of each voter's turn to campaign, as a fraction of the election timeout. It is enough for a healthy
- * election.
+ * The time that each voter gets to campaign before the next one starts, as a fraction of the election timeout. It
+ * is enough for a healthy election.
  */
 const turnFraction = 1 / 8;
 /**
- * The delay before the first voter campaigns, as a fraction of a turn, so that the other voters notice the
- * leader's exit too.
+ * The delay before the first voter campaigns, as a fraction of the time that each voter gets. It lets the other
+ * voters notice the leader's exit too.
  */
 const initialDelayFraction = 0.1;
 /**
- * The random delay of a campaign, as a fraction of a turn, so that nodes with different voter lists do not always
- * collide.
+ * The largest random delay of a campaign, as a fraction of the time that each voter gets. It keeps nodes with
+ * different voter lists from always colliding.
  */
 const jitterFraction = 0.1;
 const roundsMax = 5;
@@ -59,7 +59,10 @@ export class EarlyElection {
     this.schedule(delayMs, roundsMax);
   }
 
-  /** Delays this node's campaign by a full round of turns, because another up-to-date node is campaigning. */
+  /**
+   * Delays this node's campaign until every voter has had its time to campaign, because another up-to-date node is
+   * campaigning.
+   */
   postpone(): void {
     if (this.timer === undefined) return;
     this.timer.cancel();

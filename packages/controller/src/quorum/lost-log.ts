@@ -38,7 +38,10 @@ export async function resetAfterCorruption(
   };
 }
 
-/** Builds an empty Raft log with the term and vote from the slot files. Undefined if those may be out of date. */
+/**
+ * Builds an empty Raft log with the term and vote from the two small files (slots) that separately record the
+ * store's last synced state. Undefined if those may be out of date.
+ */
 function recoverFromSlots(
   { newest, isComplete }: SlotPair,
   { lastBatch }: StoreSummary,

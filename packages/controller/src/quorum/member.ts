@@ -16,7 +16,10 @@ import { ReadBarrier } from "./read-barrier.ts";
 import { StallReporter } from "./stall-reporter.ts";
 import type { QuorumStore } from "./store.ts";
 
-/** The most Raft messages that are accepted while a write is stalled. They are enough to notice a leader change. */
+/**
+ * The most Raft messages that are accepted while one write to the Raft store is running. They are enough to notice
+ * a leader change while the disk stalls.
+ */
 const messagesPerWriteMax = 10_000;
 const ticksPerWriteMax = 100;
 /** How many election timeouts to wait for a leadership transfer. Raft abandons it after one. */
@@ -255,7 +258,10 @@ export class QuorumMember implements Quorum {
     });
   }
 
-  /** Campaigns early once a node without state has heard from its peers, since a new cluster has no leader yet. */
+  /**
+   * Starts campaigning ahead of the election timeout, once a node that started without Raft state has heard from
+   * its peers. A new cluster has no leader to wait for.
+   */
   private onInquiryFinished(): void {
     this.isInquiring = false;
     const { term } = this.raft;
@@ -276,7 +282,7 @@ export class QuorumMember implements Quorum {
   }
 
   /**
-   * Campaigns ahead of the election timeout, taking turns.
+   * Schedules a campaign ahead of the election timeout, staggered with the other voters to avoid split votes.
    * @param rivals the other voters that may campaign.
    */
   private startEarlyElection(rivals: readonly NodeId[]): void {

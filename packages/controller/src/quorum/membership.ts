@@ -42,7 +42,7 @@ export class Membership {
   private readonly context: MembershipContext;
   /** Voter addresses from this node's settings. */
   private readonly configuredAddresses: ReadonlyMap<NodeId, string>;
-  /** The configurations last passed to `peers`. */
+  /** The Raft configurations from which the set of peer connections was last computed. */
   private syncedConfigurations: readonly Configuration[] = [];
   /** The last membership change, until it is committed. */
   private pending: { readonly index: number; readonly outcome: PromiseWithResolvers<"committed" | "lost"> } | undefined;

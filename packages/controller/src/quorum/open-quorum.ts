@@ -71,8 +71,8 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
 }
 
 /**
- * The error for configured voters that contradict the log. With such settings, a node with an empty disk would
- * bootstrap a second quorum.
+ * Builds the error for a `controller.quorum.voters` setting that contradicts the voters in the Raft log. With such
+ * settings, a node with an empty disk would bootstrap a second quorum.
  */
 function voterMismatch(recorded: readonly NodeId[], configured: readonly NodeId[], folder: string): ClusterError {
   const what = `${folder} belongs to a quorum of the controllers ${recorded.join(", ")}, the configuration names ${configured.join(", ")}`;

@@ -8,7 +8,10 @@ import type { Clock } from "@varve/runtime";
 
 /** The most incarnations that are remembered per peer. */
 const incarnationsMax = 100;
-/** How long the newest incarnation must be disconnected before an older one is accepted. */
+/**
+ * How long a peer controller's newest process must have been disconnected before an older one with its id is
+ * accepted again.
+ */
 const replacedMsMin = 10_000;
 
 interface PeerHistory {

@@ -9,14 +9,14 @@ import type { QuorumStoreOptions } from "./recovery.ts";
 /** After this many corruptions without a full recovery, the controller does not start. */
 const quarantinedStoresMax = 10;
 
-/** Lists the directories of quarantined Raft stores, unordered. */
+/** Lists the directories in which corrupt Raft stores have been set aside, unordered. */
 export async function quarantinedStores(disk: Disk, directory: string): Promise<readonly string[]> {
   const names = await disk.list(directory);
   return names.filter((name) => /^damaged-[0-9]+$/.test(name)).map((name) => `${directory}/${name}`);
 }
 
 /**
- * Durably creates a quarantine directory.
+ * Durably creates the directory in which a corrupt Raft store is to be set aside.
  * @returns its path.
  * @throws {CorruptionError} if there are too many.
  */

@@ -10,7 +10,8 @@ export class ReadBarrier {
 
   /**
    * Creates a batcher of Raft ReadIndex requests.
-   * @param sendRequest starts a round, to be ended by `complete` with the same context, or by `fail`.
+   * @param sendRequest asks Raft to confirm leadership, which must end in `complete` with the same context, or in
+   * `fail`.
    */
   constructor(sendRequest: (context: number) => void) {
     this.sendRequest = sendRequest;

@@ -22,14 +22,17 @@ import {
 export interface Recovered extends Persisted {
   /** The number of the Raft store's last write batch; 0 if it was never written. */
   readonly batch: number;
-  /** Keys yet to be deleted: those that the snapshot supersedes, and the parts of an unfinished one. */
+  /**
+   * The keys of the Raft store that are yet to be deleted: those that the snapshot supersedes, and the parts of an
+   * unfinished snapshot.
+   */
   readonly stale: readonly string[];
-  /** The raw values written by the last batch. */
+  /** The raw values that the Raft store's last write batch wrote. */
   readonly lastValues: readonly (readonly [key: string, value: Uint8Array])[];
 }
 
 export interface QuorumStoreOptions {
-  /** The directory that holds the slot files and the `store` subdirectory. */
+  /** The directory that holds the Raft store (`store`), and the two slot files that record its last synced write. */
   readonly directory: string;
   /** The configuration of a new log. */
   readonly bootstrap: Configuration;

@@ -24,13 +24,16 @@ export const slotByteLength = 64;
 const magic = 0x56534c54;
 const version = 2;
 
-/** The content of a slot file: the Raft state as of one synced batch of the store. */
+/**
+ * The Raft state as of one synced write batch of the store. A small file beside the store (a slot file) holds it,
+ * so that recovery notices if LevelDB has lost that batch.
+ */
 export interface Slot {
   readonly batch: number;
   readonly term: number;
   readonly vote: NodeId | undefined;
   readonly commitIndex: number;
-  /** The acknowledged log end, which survives here if the store is corrupt. */
+  /** The end of the Raft log that this node has acknowledged. This copy survives if the store is corrupt. */
   readonly end: LogEnd;
 }
 
@@ -50,8 +53,8 @@ export function encodeSlot(slot: Slot, compression: Pick<Compression, "crc32c">)
 }
 
 /**
- * Decodes a slot file.
- * @returns undefined for a torn, unwritten or corrupt slot.
+ * Decodes a slot file, which records the Raft state as of the store's last synced write.
+ * @returns undefined for a torn, unwritten or corrupt file.
  * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown format, which may hold a vote and cannot be ignored.
  */
 export function decodeSlot(bytes: Uint8Array, compression: Pick<Compression, "crc32c">): Slot | undefined {
@@ -105,8 +108,8 @@ export class SlotPair {
   }
 
   /**
-   * Reads both slots, then rewrites and syncs the newest: a crashed process may have left it only
-   * in the page cache.
+   * Opens and reads the two files that record the Raft store's last synced batch. It rewrites and syncs the newer
+   * one, since a crashed process may have left it only in the page cache.
    */
   static async open(ports: SlotPorts, directory: string): Promise<SlotPair> {
     const files: (DiskFile | undefined)[] = [];
@@ -128,12 +131,15 @@ export class SlotPair {
     return pair;
   }
 
-  /** Writes the initial Raft state to both slot files, for a new store. The caller must sync the directory. */
+  /**
+   * Writes the initial Raft state to both files that record the store's last synced batch, for a new store. The
+   * caller must sync the directory.
+   */
   async create(slot: Slot): Promise<void> {
     await Promise.all([this.writeTo(0, slot), this.writeTo(1, slot)]);
   }
 
-  /** Durably zeroes both slot files, so that they record no Raft state. */
+  /** Durably zeroes both files that record the Raft store's last synced batch, so that they hold no Raft state. */
   async erase(): Promise<void> {
     for (const file of this.files) {
       file?.writeSync(new Uint8Array(slotByteLength), 0);

@@ -212,7 +212,10 @@ export class QuorumStore {
     return found?.length === payload.length && compression.crc32c(found) === compression.crc32c(payload);
   }
 
-  /** Writes one batch to the store, and then the slot file that records it. */
+  /**
+   * Writes one synced batch to the Raft store, and then the separate file (a slot) that records it, so that
+   * recovery notices if the batch is lost.
+   */
   private async commit(
     puts: readonly Put[],
     truncated: readonly string[],
@@ -239,7 +242,10 @@ export class QuorumStore {
     if (this.hasQuarantined && hardState.lostEnd === undefined) await this.clearQuarantine();
   }
 
-  /** Deletes quarantined stores after catching up. A failure is retried after the next restart. */
+  /**
+   * Deletes the corrupt Raft stores that were set aside, once this node has caught up. A failure is retried after
+   * the next restart.
+   */
   private async clearQuarantine(): Promise<void> {
     const { disk, logger } = this.ports;
     this.hasQuarantined = false;
@@ -289,8 +295,8 @@ function withAdvice(error: unknown, { advice }: QuorumStoreOptions): unknown {
 }
 
 /**
- * Builds the slot file's content for a batch. Lost entries still count as acknowledged, so `lostEnd` takes
- * precedence.
+ * Builds the record of a synced write batch for the separate slot file. Entries that this node has lost still
+ * count as acknowledged, so `lostEnd` takes precedence over the log's end.
  */
 function slotOf(batch: number, { term, vote, commitIndex, lostEnd }: HardState, end: LogEnd): Slot {
   return { batch, term, vote, commitIndex, end: lostEnd ?? end };

@@ -36,7 +36,7 @@ export interface StoredSnapshot extends LogEnd {
   readonly partCount: number;
 }
 
-/** A decoded value and the batch that wrote it. */
+/** A decoded value of the Raft store, and the number of the write batch that wrote it. */
 export interface StoredValue {
   readonly batch: number;
   readonly payload: Uint8Array;
