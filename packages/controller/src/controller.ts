@@ -78,7 +78,7 @@ export interface ControllerOptions {
   readonly onStorageFailure: (error: Error) => void;
 }
 
-/** The committed metadata image, and the index of the last log entry that it includes. */
+/** The part of the Raft quorum that the controller uses: the metadata log, and its membership and leadership calls. */
 export type ControllerLog = MetadataLog &
   Pick<Quorum, "addMember" | "committedIndex" | "describe" | "members" | "removeMember" | "resign" | "voters">;
 
@@ -90,7 +90,7 @@ export interface Controller {
   readonly api: ControllerApi;
   /** The committed metadata image. */
   readonly image: MetadataImage;
-  /** The committed image and the index of its last entry. */
+  /** The committed metadata image, and the index of the last log entry that it includes. */
   readonly committed: { readonly image: MetadataImage; readonly index: number };
   readonly leadership: Leadership;
   /**

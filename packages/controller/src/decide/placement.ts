@@ -83,7 +83,10 @@ export function place(
   });
 }
 
-/** Numbers each rack or host by its first occurrence. Every empty name is a failure domain of its own. */
+/**
+ * Gives each name of a rack, host or node a number: the index of its first occurrence. Every empty name is a
+ * failure domain of its own.
+ */
 function domainNumbers(names: readonly string[]): readonly number[] {
   const firsts = new Map<string, number>();
   return names.map((name, at) => {
