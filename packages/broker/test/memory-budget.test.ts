@@ -39,6 +39,7 @@ function rig() {
         totalBudgetBytes: 2_000,
         resident: [],
         led,
+        absent: [],
         ...more,
       });
       budget.assess();

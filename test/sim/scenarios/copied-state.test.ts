@@ -124,3 +124,16 @@ test("a small broker that is down still stops the metadata that it could not loa
     message: expect.stringContaining(`broker ${small} is down`),
   });
 });
+
+test("a broker that restarts learns from its peers of the small broker that is down", async () => {
+  for (const node of [asked, leader!]) {
+    await stage.stop(node);
+    await stage.run(stage.boot(node));
+    await world.runFor(15_000);
+  }
+  const wide = { name: "wide", partitions: 1_000, replicationFactor: 2 };
+  await expect(stage.run(admin.createTopic(wide))).rejects.toMatchObject({
+    code: "POLICY_VIOLATION",
+    message: expect.stringContaining(`broker ${small} is down`),
+  });
+});

@@ -28,6 +28,14 @@ export interface MemoryReport {
   /** The memory of the state that stays on this broker whatever it leads. */
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
+  /** The last reports of the nodes that are down, from which a restarted broker learns of their budgets. */
+  readonly absent: readonly LastMemoryReport[];
+}
+
+/** What a broker keeps of a peer's last memory report, to estimate what that peer would have to load now. */
+export interface LastMemoryReport extends Omit<MemoryReport, "led" | "absent"> {
+  /** The `resident` state of the broker that first received the report, at that time. */
+  readonly localResident: readonly OwnedMemory[];
 }
 
 /** A broker's memory use, measured against the tighter of its two budgets: the heap's or the container's. */

@@ -304,6 +304,8 @@ export interface QueueDescription {
   }[];
   /** The names of the deleted topics that the group has read, until it reads a topic with that name again. */
   readonly deletedTopics: readonly string[];
+  /** Whether the cluster's feature level lets the group remember its `deletedTopics`. */
+  readonly keepsDeletedTopics: boolean;
 }
 
 export interface QueueHeartbeatRequest extends QueueMember {

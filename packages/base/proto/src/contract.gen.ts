@@ -2914,6 +2914,28 @@ export interface AbortedWriter {
   producerEpoch: number;
 }
 
+export interface AbsentMemoryInput {
+  nodeId?: number | undefined;
+  heapBudgetBytes?: number | undefined;
+  totalBudgetBytes?: number | undefined;
+  resident?: readonly OwnedMemoryInput[] | undefined;
+  /**
+   * The resident state of the broker that received the report, at that time.
+   */
+  localResident?: readonly OwnedMemoryInput[] | undefined;
+}
+
+export interface AbsentMemory {
+  nodeId: number;
+  heapBudgetBytes: number;
+  totalBudgetBytes: number;
+  resident: readonly OwnedMemory[];
+  /**
+   * The resident state of the broker that received the report, at that time.
+   */
+  localResident: readonly OwnedMemory[];
+}
+
 export interface AllocateProducerIdsRequestInput {
 }
 
@@ -3362,6 +3384,10 @@ export interface ExchangeMemoryRequestInput {
    * State that each partition's next leader has to load. At most 1,000.
    */
   led?: readonly LedMemoryInput[] | undefined;
+  /**
+   * The last reports of the nodes that are down. At most 1,000.
+   */
+  absent?: readonly AbsentMemoryInput[] | undefined;
 }
 
 /**
@@ -3382,6 +3408,10 @@ export interface ExchangeMemoryRequest {
    * State that each partition's next leader has to load. At most 1,000.
    */
   led: readonly LedMemory[];
+  /**
+   * The last reports of the nodes that are down. At most 1,000.
+   */
+  absent: readonly AbsentMemory[];
 }
 
 /**
@@ -3402,6 +3432,10 @@ export interface ExchangeMemoryResponseInput {
    * State that each partition's next leader has to load. At most 1,000.
    */
   led?: readonly LedMemoryInput[] | undefined;
+  /**
+   * The last reports of the nodes that are down. At most 1,000.
+   */
+  absent?: readonly AbsentMemoryInput[] | undefined;
 }
 
 /**
@@ -3422,6 +3456,10 @@ export interface ExchangeMemoryResponse {
    * State that each partition's next leader has to load. At most 1,000.
    */
   led: readonly LedMemory[];
+  /**
+   * The last reports of the nodes that are down. At most 1,000.
+   */
+  absent: readonly AbsentMemory[];
 }
 
 /**
@@ -10108,6 +10146,10 @@ export interface DescribeQueueResponseInput {
    * An empty name stands for topics whose names are unknown. From feature level 8.
    */
   deletedTopics?: readonly string[] | undefined;
+  /**
+   * Whether `deleted_topics` is kept. Below feature level 8, it is always empty.
+   */
+  keepsDeletedTopics?: boolean | undefined;
 }
 
 export interface DescribeQueueResponse {
@@ -10126,6 +10168,10 @@ export interface DescribeQueueResponse {
    * An empty name stands for topics whose names are unknown. From feature level 8.
    */
   deletedTopics: readonly string[];
+  /**
+   * Whether `deleted_topics` is kept. Below feature level 8, it is always empty.
+   */
+  keepsDeletedTopics: boolean;
 }
 
 export interface FinishedJobInput {

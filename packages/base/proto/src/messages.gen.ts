@@ -19438,6 +19438,7 @@ v1.ExchangeMemoryRequest = (function() {
 function ExchangeMemoryRequest(p) {
 this.resident = [];
 this.led = [];
+this.absent = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -19448,6 +19449,7 @@ ExchangeMemoryRequest.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromBi
 ExchangeMemoryRequest.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ExchangeMemoryRequest.prototype.resident = $util.emptyArray;
 ExchangeMemoryRequest.prototype.led = $util.emptyArray;
+ExchangeMemoryRequest.prototype.absent = $util.emptyArray;
 ExchangeMemoryRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -19468,6 +19470,10 @@ $root.varve.v1.OwnedMemory.encode(m.resident[i], w.uint32(34).fork(), q + 1).lde
 if (m.led != null && m.led.length) {
 for (var i = 0; i < m.led.length; ++i)
 $root.varve.v1.LedMemory.encode(m.led[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.absent != null && m.absent.length) {
+for (var i = 0; i < m.absent.length; ++i)
+$root.varve.v1.AbsentMemory.encode(m.absent[i], w.uint32(50).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -19508,6 +19514,12 @@ m.led = [];
 m.led.push($root.varve.v1.LedMemory.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 6: {
+if (!(m.absent && m.absent.length))
+m.absent = [];
+m.absent.push($root.varve.v1.AbsentMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -19526,6 +19538,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.resident = [];
 d.led = [];
+d.absent = [];
 }
 if (o.defaults) {
 d.nodeId = 0;
@@ -19571,6 +19584,12 @@ for (var j = 0; j < m.led.length; ++j) {
 d.led[j] = $root.varve.v1.LedMemory.toObject(m.led[j], o, q + 1);
 }
 }
+if (m.absent && m.absent.length) {
+d.absent = [];
+for (var j = 0; j < m.absent.length; ++j) {
+d.absent[j] = $root.varve.v1.AbsentMemory.toObject(m.absent[j], o, q + 1);
+}
+}
 return d;
 };
 return ExchangeMemoryRequest;
@@ -19579,6 +19598,7 @@ v1.ExchangeMemoryResponse = (function() {
 function ExchangeMemoryResponse(p) {
 this.resident = [];
 this.led = [];
+this.absent = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -19589,6 +19609,7 @@ ExchangeMemoryResponse.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromB
 ExchangeMemoryResponse.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ExchangeMemoryResponse.prototype.resident = $util.emptyArray;
 ExchangeMemoryResponse.prototype.led = $util.emptyArray;
+ExchangeMemoryResponse.prototype.absent = $util.emptyArray;
 ExchangeMemoryResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -19609,6 +19630,10 @@ $root.varve.v1.OwnedMemory.encode(m.resident[i], w.uint32(34).fork(), q + 1).lde
 if (m.led != null && m.led.length) {
 for (var i = 0; i < m.led.length; ++i)
 $root.varve.v1.LedMemory.encode(m.led[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.absent != null && m.absent.length) {
+for (var i = 0; i < m.absent.length; ++i)
+$root.varve.v1.AbsentMemory.encode(m.absent[i], w.uint32(50).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -19649,6 +19674,12 @@ m.led = [];
 m.led.push($root.varve.v1.LedMemory.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 6: {
+if (!(m.absent && m.absent.length))
+m.absent = [];
+m.absent.push($root.varve.v1.AbsentMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -19667,6 +19698,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.resident = [];
 d.led = [];
+d.absent = [];
 }
 if (o.defaults) {
 d.nodeId = 0;
@@ -19712,9 +19744,156 @@ for (var j = 0; j < m.led.length; ++j) {
 d.led[j] = $root.varve.v1.LedMemory.toObject(m.led[j], o, q + 1);
 }
 }
+if (m.absent && m.absent.length) {
+d.absent = [];
+for (var j = 0; j < m.absent.length; ++j) {
+d.absent[j] = $root.varve.v1.AbsentMemory.toObject(m.absent[j], o, q + 1);
+}
+}
 return d;
 };
 return ExchangeMemoryResponse;
+})();
+v1.AbsentMemory = (function() {
+function AbsentMemory(p) {
+this.resident = [];
+this.localResident = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AbsentMemory.prototype.nodeId = 0;
+AbsentMemory.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+AbsentMemory.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+AbsentMemory.prototype.resident = $util.emptyArray;
+AbsentMemory.prototype.localResident = $util.emptyArray;
+AbsentMemory.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes"))
+w.uint32(16).int64(m.heapBudgetBytes);
+if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes"))
+w.uint32(24).int64(m.totalBudgetBytes);
+if (m.resident != null && m.resident.length) {
+for (var i = 0; i < m.resident.length; ++i)
+$root.varve.v1.OwnedMemory.encode(m.resident[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+if (m.localResident != null && m.localResident.length) {
+for (var i = 0; i < m.localResident.length; ++i)
+$root.varve.v1.OwnedMemory.encode(m.localResident[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+return w;
+};
+AbsentMemory.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbsentMemory();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.heapBudgetBytes = r.int64();
+break;
+}
+case 3: {
+m.totalBudgetBytes = r.int64();
+break;
+}
+case 4: {
+if (!(m.resident && m.resident.length))
+m.resident = [];
+m.resident.push($root.varve.v1.OwnedMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 5: {
+if (!(m.localResident && m.localResident.length))
+m.localResident = [];
+m.localResident.push($root.varve.v1.OwnedMemory.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AbsentMemory.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.resident = [];
+d.localResident = [];
+}
+if (o.defaults) {
+d.nodeId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.heapBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.heapBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.totalBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.totalBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.heapBudgetBytes = typeof m.heapBudgetBytes === "number" ? BigInt(m.heapBudgetBytes) : $util.Long.fromBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0, false).toBigInt();
+else if (typeof m.heapBudgetBytes === "number")
+d.heapBudgetBytes = o.longs === String ? String(m.heapBudgetBytes) : m.heapBudgetBytes;
+else
+d.heapBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.heapBudgetBytes) : o.longs === Number ? new $util.LongBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0).toNumber() : m.heapBudgetBytes;
+}
+if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.totalBudgetBytes = typeof m.totalBudgetBytes === "number" ? BigInt(m.totalBudgetBytes) : $util.Long.fromBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0, false).toBigInt();
+else if (typeof m.totalBudgetBytes === "number")
+d.totalBudgetBytes = o.longs === String ? String(m.totalBudgetBytes) : m.totalBudgetBytes;
+else
+d.totalBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.totalBudgetBytes) : o.longs === Number ? new $util.LongBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0).toNumber() : m.totalBudgetBytes;
+}
+if (m.resident && m.resident.length) {
+d.resident = [];
+for (var j = 0; j < m.resident.length; ++j) {
+d.resident[j] = $root.varve.v1.OwnedMemory.toObject(m.resident[j], o, q + 1);
+}
+}
+if (m.localResident && m.localResident.length) {
+d.localResident = [];
+for (var j = 0; j < m.localResident.length; ++j) {
+d.localResident[j] = $root.varve.v1.OwnedMemory.toObject(m.localResident[j], o, q + 1);
+}
+}
+return d;
+};
+return AbsentMemory;
 })();
 v1.OwnedMemory = (function() {
 function OwnedMemory(p) {
@@ -45127,6 +45306,7 @@ DescribeQueueResponse.prototype.config = $util.emptyObject;
 DescribeQueueResponse.prototype.members = $util.emptyArray;
 DescribeQueueResponse.prototype.partitions = $util.emptyArray;
 DescribeQueueResponse.prototype.deletedTopics = $util.emptyArray;
+DescribeQueueResponse.prototype.keepsDeletedTopics = false;
 DescribeQueueResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -45153,6 +45333,8 @@ if (m.deletedTopics != null && m.deletedTopics.length) {
 for (var i = 0; i < m.deletedTopics.length; ++i)
 w.uint32(42).string(m.deletedTopics[i]);
 }
+if (m.keepsDeletedTopics != null && Object.hasOwnProperty.call(m, "keepsDeletedTopics"))
+w.uint32(48).bool(m.keepsDeletedTopics);
 return w;
 };
 DescribeQueueResponse.decode = function decode(r, l, e, n) {
@@ -45215,6 +45397,10 @@ m.deletedTopics = [];
 m.deletedTopics.push(r.string());
 break;
 }
+case 6: {
+m.keepsDeletedTopics = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -45240,6 +45426,7 @@ d.config = {};
 }
 if (o.defaults) {
 d.groupId = "";
+d.keepsDeletedTopics = false;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -45270,6 +45457,9 @@ d.deletedTopics = [];
 for (var j = 0; j < m.deletedTopics.length; ++j) {
 d.deletedTopics[j] = m.deletedTopics[j];
 }
+}
+if (m.keepsDeletedTopics != null && Object.hasOwnProperty.call(m, "keepsDeletedTopics")) {
+d.keepsDeletedTopics = m.keepsDeletedTopics;
 }
 return d;
 };

@@ -1,6 +1,6 @@
 // Computes how full a broker's memory budget is, now and after the failure of one broker. Pure.
 
-import type { MemoryReport, OwnedMemory } from "@varve/api";
+import type { LastMemoryReport, MemoryReport, OwnedMemory } from "@varve/api";
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
 
@@ -145,7 +145,7 @@ export function copyForecasts(
  * leads nothing, and its copies of the metadata and catalog have grown or shrunk by as much as the local ones. A
  * broker may have gateways whose tables were still empty.
  */
-export function absentForecasts(local: MemoryReport, peer: PeerReport, role: NodeRole): Forecast[] {
+export function absentForecasts(local: MemoryReport, peer: LastMemoryReport, role: NodeRole): Forecast[] {
   const localOwners = new Set(role === "broker" ? copiedOwners : ["metadata"]);
   const copies = Array.from(localOwners, (owner) =>
     ownedBy(owner, (sum) => sum(peer.resident) + sum(local.resident) - sum(peer.localResident)),
@@ -183,7 +183,7 @@ function reportReaders(succession: (id: PartitionId) => Succession) {
 }
 
 function measure(
-  { nodeId, heapBudgetBytes, totalBudgetBytes }: MemoryReport,
+  { nodeId, heapBudgetBytes, totalBudgetBytes }: Pick<MemoryReport, "nodeId" | "heapBudgetBytes" | "totalBudgetBytes">,
   held: readonly OwnedMemory[],
   failedId: NodeId | undefined,
   inherited: readonly OwnedMemory[],

@@ -1,7 +1,7 @@
 // A broker's memory budget for long-lived state. It adds up the estimates of each kind of state (an owner, such as
 // "queues"), and decides which may grow.
 
-import { type LedMemory, ledMemoryEntriesMax, type MemoryReport, type MemorySummary } from "@varve/api";
+import { type LastMemoryReport, type LedMemory, ledMemoryEntriesMax, type MemoryReport, type MemorySummary } from "@varve/api";
 import type { Failure, NodeId, PartitionId } from "@varve/model";
 import {
   type Allowance,
@@ -148,6 +148,10 @@ export class MemoryBudget implements StateMemory {
   receive(report: MemoryReport): void {
     const localResident = this.current.report.resident;
     this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs(), localResident });
+    for (const last of report.absent) {
+      if (last.nodeId !== this.#options.nodeId && !this.#peers.has(last.nodeId))
+        this.#peers.set(last.nodeId, { ...last, led: [], absent: [], atMs: Number.NEGATIVE_INFINITY });
+    }
   }
 
   /**
@@ -171,15 +175,15 @@ export class MemoryBudget implements StateMemory {
   assess(): Assessment {
     const { nodeId, clock, capacity, succession, roleOf, mayReturn } = this.#options;
     const present = new Map<NodeId, PeerReport>();
-    const absent: PeerReport[] = [];
+    const absent: LastMemoryReport[] = [];
     for (const [peerId, peer] of this.#peers) {
       if (clock.monotonicMs() - peer.atMs <= reportAgeMsMax) present.set(peerId, peer);
-      else if (mayReturn(peerId)) absent.push(peer);
+      else if (mayReturn(peerId)) absent.push(lastReportOf(peer));
       else this.#peers.delete(peerId);
     }
     const use = this.use();
     const { heapBytes, totalBytes } = capacity?.(use) ?? unlimited;
-    const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
+    const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries(), absent };
     const all = forecasts(report, present, succession);
     const copies = [
       ...copyForecasts(report, present, succession, roleOf),
@@ -294,4 +298,9 @@ export class MemoryBudget implements StateMemory {
       bufferBytes: entries.reduce((sum, { bufferBytes }) => sum + bufferBytes, 0),
     }));
   }
+}
+
+function lastReportOf(peer: PeerReport): LastMemoryReport {
+  const { nodeId, heapBudgetBytes, totalBudgetBytes, resident, localResident } = peer;
+  return { nodeId, heapBudgetBytes, totalBudgetBytes, resident, localResident };
 }

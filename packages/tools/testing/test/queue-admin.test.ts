@@ -224,6 +224,23 @@ test.each([
   await cluster.run(scenario());
 });
 
+test("below level 8, a purge names the topics that it covers, since a recreated one is not among them", async () => {
+  const level7 = { ...config, "feature.level.max": 7 };
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config: level7 });
+  const warnings: string[] = [];
+  const { admin } = await cluster.connect({ onWarning: (warning) => warnings.push(String(warning)) });
+  const topics = ["kept", "renewed"];
+  await cluster.run(admin.createTopics(topics.map((name) => ({ name, partitions: 1 }))));
+  await cluster.run(admin.queues.create("q", { topics }));
+  await cluster.run(admin.deleteTopic("renewed"));
+  await cluster.run(admin.createTopic({ name: "renewed", partitions: 1 }));
+  await cluster.run(admin.queues.purge("q", { topics: ["kept"] }));
+  expect(warnings).toEqual([]);
+  await cluster.run(admin.queues.empty("q", { force: true }));
+  await cluster.run(admin.queues.purge("q"));
+  expect(warnings).toEqual(Array(2).fill(expect.stringContaining("queue q drops jobs only in kept")));
+});
+
 test("a purge warns once its queue has more deleted topics than it remembers", async () => {
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
   const warnings: string[] = [];

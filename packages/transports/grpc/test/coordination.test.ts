@@ -95,6 +95,7 @@ const forwardedRows: readonly Row[] = [
       members: [member],
       partitions: [ok(status), failed].map((each) => ({ id, topicName: "mail", status: each })),
       deletedTopics: ["old-mail"],
+      keepsDeletedTopics: true,
     },
   ],
   ["queues", "deleteQueue", ["g", undefined, undefined], undefined],

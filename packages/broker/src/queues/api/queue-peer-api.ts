@@ -2,7 +2,7 @@
 
 import type { QueuePeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
-import { ClusterError, failureOf, requireQueueConfigLevel } from "@varve/model";
+import { ClusterError, failureOf, featureLevels, requireQueueConfigLevel } from "@varve/model";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { appendTicks } from "../../schedules/append-ticks.ts";
@@ -81,7 +81,8 @@ export function queuePeerApi(
       const shard = await confirmed(shardOf(groupId), signal);
       const { config, members, topicIds, deletedTopics } = await shard.describe(groupId);
       const partitions = await queueStatuses(context, { groupId, topicIds }, signal);
-      return { groupId, config: withInherited(broker, config), members, partitions, deletedTopics };
+      const keepsDeletedTopics = broker.metadata.image.featureLevel >= featureLevels.deletedQueueTopics;
+      return { groupId, config: withInherited(broker, config), members, partitions, deletedTopics, keepsDeletedTopics };
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {
       const shard = await confirmed(shardOf(groupId), signal);

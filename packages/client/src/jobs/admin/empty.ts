@@ -6,7 +6,7 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { deleteRecords } from "../../log/admin/delete-records.ts";
 import { queueOwner } from "../dead-letters/dead-letter-owner.ts";
 import { discard } from "../dead-letters/redrive.ts";
-import { deadLetterTopicKey, ownTopicKey } from "../queue-state/describe.ts";
+import { deadLetterTopicKey, ownTopicKey, type QueueScope } from "../queue-state/describe.ts";
 import { describeForPurge, purge, warnOfUnknownTopics } from "./purge.ts";
 
 export interface EmptyOptions extends CallOptions {
@@ -24,24 +24,24 @@ export async function empty(context: ClientContext, groupId: string, { force, si
   const hasLetters = Boolean(queue.config[deadLetterTopicKey]);
   for (const noLetters of hasLetters ? [{ dryRun: true, limit: 1 }, { letters: [] }] : [])
     await discard(context, queueOwner(queue), { ...noLetters, signal });
-  for (const topic of new Set(queue.partitions.map((each) => each.topic)))
-    await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
+  const topics = [...new Set(queue.partitions.map((each) => each.topic))];
+  for (const topic of topics) await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
   warnOfUnknownTopics(context, queue);
-  if (queue.partitions.length > 0) await deleteJobs(context, groupId, signal);
+  if (topics.length > 0) await deleteJobs(context, groupId, { topics, signal });
   if (hasLetters) await discard(context, queueOwner(queue), { signal });
 }
 
-async function deleteJobs(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<void> {
+async function deleteJobs(context: ClientContext, groupId: string, scope: QueueScope): Promise<void> {
   // Only a purge by states stops the running jobs at once. The waiting ones go first, or workers would start them.
   for (const states of [
     ["ready", "delayed"],
     ["ready", "delayed", "locked"],
   ] as const)
-    await purge(context, groupId, { states, signal });
+    await purge(context, groupId, { ...scope, states });
   // The purge comes first, or the queue would report its deleted jobs as lost.
-  const purged = await purge(context, groupId, { signal });
+  const purged = await purge(context, groupId, scope);
   for (const [topic, partitions] of Map.groupBy(purged, (each) => each.topic)) {
     const records = partitions.map(({ partition, startOffset }) => ({ partition, before: startOffset }));
-    await deleteRecords(context, topic, records, { signal });
+    await deleteRecords(context, topic, records, { signal: scope.signal });
   }
 }

@@ -10,11 +10,13 @@ import { describeTopics, partitionsOf } from "../../connection/routing/partition
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
 import {
   describeQueue,
+  lookUpQueue,
   partitionsIn,
   type QueuePartition,
   type QueueScope,
   type QueueState,
   startAdvice,
+  toQueueState,
 } from "../queue-state/describe.ts";
 import { callQueueLeader } from "../queue-state/leader-call.ts";
 import { startQueue } from "./create.ts";
@@ -34,6 +36,14 @@ export interface PurgedPartition extends TopicPartition {
   readonly purged?: number;
 }
 
+/** A queue with all partitions whose jobs it will run. */
+interface QueueToPurge extends QueueState {
+  /** The restored or recreated topics, in which the queue has no state yet. */
+  readonly unreadTopics: readonly string[];
+  /** Whether the queue may have read further topics, which it forgot when they were deleted. */
+  readonly mayLackTopics: boolean;
+}
+
 const parallelResetsMax = 16;
 
 export async function purge(
@@ -45,7 +55,7 @@ export async function purge(
   const describe = async () => partitionsIn(await describeQueue(context, groupId, signal), options);
   const queue = await describeForPurge(context, groupId, signal);
   const partitions = partitionsIn(queue, options);
-  warnOfUnknownTopics(context, queue);
+  warnOfUnknownTopics(context, queue, options);
   await startQueue(
     context,
     groupId,
@@ -74,16 +84,13 @@ export async function purge(
   }));
 }
 
-/**
- * Describes a queue with all partitions whose jobs it will run. It has no state yet in the topics that were restored
- * or recreated, which are `unreadTopics`.
- */
 export async function describeForPurge(
   context: ClientContext,
   groupId: string,
   signal: AbortSignal | undefined,
-): Promise<QueueState & { readonly unreadTopics: readonly string[] }> {
-  const queue = await describeQueue(context, groupId, signal);
+): Promise<QueueToPurge> {
+  const description = await lookUpQueue(context, groupId, signal);
+  const queue = toQueueState(groupId, description);
   // A queue object's topic has the queue's name, so it is known at every feature level.
   const isQueueObject = (queue.config["share.policy"] ?? "workers") !== "workers";
   const own = isQueueObject && queue.partitions.length === 0 ? [groupId] : [];
@@ -91,16 +98,27 @@ export async function describeForPurge(
   const names = [...own, ...(queue.deletedTopics ?? [])].filter((name) => name !== unknownTopicName && !read.has(name));
   const unread = await describeTopics(context, names, "skip", signal);
   const added = partitionsOf(unread).map((partition) => ({ ...partition, status: undefined, error: undefined }));
-  return { ...queue, partitions: [...queue.partitions, ...added], unreadTopics: unread.map(({ name }) => name) };
+  return {
+    ...queue,
+    partitions: [...queue.partitions, ...added],
+    unreadTopics: unread.map(({ name }) => name),
+    mayLackTopics: !description.keepsDeletedTopics && !isQueueObject && !queue.config["share.owner"],
+  };
 }
 
 /** Warns if the queue's workers may ask for a topic whose name the queue does not know. */
-export function warnOfUnknownTopics(context: ClientContext, { groupId, partitions, deletedTopics }: QueueState): void {
+export function warnOfUnknownTopics(context: ClientContext, queue: QueueToPurge, scope: QueueScope = {}): void {
+  const { groupId, partitions, deletedTopics } = queue;
   const warn = (problem: string) =>
     context.warn(`queue ${groupId} ${problem}; ${startAdvice(groupId)}`, { group: groupId });
+  if (scope.topics !== undefined) return;
   if (partitions.length === 0) warn("reads no topic, so no job was dropped");
   else if (deletedTopics?.includes(unknownTopicName))
     warn("has read a deleted topic whose name it does not know, so no job was dropped in a topic that replaces it");
+  else if (queue.mayLackTopics) {
+    const topics = [...new Set(partitions.map(({ topic }) => topic))].join(", ");
+    warn(`drops jobs only in ${topics}, since below feature level 8 it forgets a topic that is deleted`);
+  }
 }
 
 function isHeldBack({ status }: QueuePartition): boolean {

@@ -1,6 +1,6 @@
 // Reads a queue's settings, members and partitions, and selects among the partitions.
 
-import type { QueueMember, QueuePartitionStatus } from "@varve/api";
+import type { QueueDescription, QueueMember, QueuePartitionStatus } from "@varve/api";
 import { ClusterError, type Failure, type QueueConfigKey } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -43,15 +43,24 @@ export interface QueueScope extends CallOptions {
 }
 
 export async function describeQueue(
-  { brokers }: ClientContext,
+  context: ClientContext,
   groupId: string,
   signal: AbortSignal | undefined,
 ): Promise<QueueState> {
-  const queue = await brokers.lookUp(
-    `describing queue ${groupId}`,
-    ({ queues }, within) => queues.describeQueue(groupId, within),
-    signal,
-  );
+  return toQueueState(groupId, await lookUpQueue(context, groupId, signal));
+}
+
+/** Asks for a queue's description, in the form that brokers send. */
+export function lookUpQueue(
+  { brokers }: ClientContext,
+  groupId: string,
+  signal: AbortSignal | undefined,
+): Promise<QueueDescription> {
+  const what = `describing queue ${groupId}`;
+  return brokers.lookUp(what, ({ queues }, within) => queues.describeQueue(groupId, within), signal);
+}
+
+export function toQueueState(groupId: string, queue: QueueDescription): QueueState {
   const partitions = queue.partitions.map(({ id, topicName, status }) => ({
     topic: topicName,
     ...id,

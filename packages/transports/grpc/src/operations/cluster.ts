@@ -13,6 +13,7 @@ import { type ClusterService, clusterService } from "./values.gen.ts";
 const service = clusterService();
 /** A node's phases, indexed by the numbers of the `NodePhase` enum. */
 const nodePhases = [undefined, "starting", "running", "waiting", "leaving"] as const;
+const memoryReportBounds = { resident: entriesMax, led: entriesMax, absent: entriesMax, localResident: entriesMax };
 
 export const controllerOperations: Operations<ControllerApi> = {
   ...forwarded(adminOperations, service),
@@ -172,9 +173,9 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
   exchangeMemory: {
     route: "any",
     request: ["*"],
-    bounds: { resident: entriesMax, led: entriesMax },
+    bounds: memoryReportBounds,
     result: "*",
-    resultBounds: { resident: entriesMax, led: entriesMax },
+    resultBounds: memoryReportBounds,
   },
   nodeDetails: { route: "any", request: [], result: "*" },
   brokerSample: {

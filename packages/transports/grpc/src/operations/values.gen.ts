@@ -349,7 +349,7 @@ export interface ClusterService {
   readonly locateNode: Rpc<ValueCodec<LocateNodeRequestInput, LocateNodeRequest, never>, ValueCodec<LocateNodeResponseInput, LocateNodeResponse, "addresses">>;
   readonly reportDuplicate: Rpc<ValueCodec<ReportDuplicateRequestInput, ReportDuplicateRequest, never>, ValueCodec<ReportDuplicateResponseInput, ReportDuplicateResponse, never>>;
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
-  readonly exchangeMemory: Rpc<ValueCodec<ExchangeMemoryRequestInput, ExchangeMemoryRequest, "resident" | "led">, ValueCodec<ExchangeMemoryResponseInput, ExchangeMemoryResponse, "resident" | "led">>;
+  readonly exchangeMemory: Rpc<ValueCodec<ExchangeMemoryRequestInput, ExchangeMemoryRequest, "resident" | "led" | "absent" | "localResident">, ValueCodec<ExchangeMemoryResponseInput, ExchangeMemoryResponse, "resident" | "led" | "absent" | "localResident">>;
   readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners" | "owners">>;
   readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
   readonly describeMirrors: Rpc<ValueCodec<DescribeMirrorsRequestInput, DescribeMirrorsRequest, never>, ValueCodec<DescribeMirrorsResponseInput, DescribeMirrorsResponse, "mirrors" | "topics" | "problems" | "warnings" | "missingSchemas">>;
@@ -5969,6 +5969,7 @@ export type DescribeQueueResponse = {
   readonly members: readonly QueueMember[];
   readonly partitions: readonly QueuePartition[];
   readonly deletedTopics: readonly string[];
+  readonly keepsDeletedTopics: boolean;
 };
 export type DescribeQueueResponseInput = {
   readonly groupId?: string | undefined;
@@ -5976,6 +5977,7 @@ export type DescribeQueueResponseInput = {
   readonly members?: readonly QueueMemberInput[] | undefined;
   readonly partitions?: readonly QueuePartitionInput[] | undefined;
   readonly deletedTopics?: readonly string[] | undefined;
+  readonly keepsDeletedTopics?: boolean | undefined;
 };
 export function toDescribeQueueResponse(message: contract.DescribeQueueResponse, bounds: Bounds): DescribeQueueResponse {
 return {
@@ -5984,6 +5986,7 @@ return {
   members: withinBound(message.members, "members", bounds.members).map((item) => toQueueMember(item, bounds)),
   partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toQueuePartition(item, bounds)),
   deletedTopics: withinBound(message.deletedTopics, "deleted_topics", bounds.deletedTopics),
+  keepsDeletedTopics: message.keepsDeletedTopics,
 };
 }
 export function fromDescribeQueueResponse(value: DescribeQueueResponseInput): contract.DescribeQueueResponseInput {
@@ -5993,6 +5996,7 @@ return {
   members: value.members === undefined ? undefined : value.members.map((item) => fromQueueMember(item)),
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromQueuePartition(item)),
   deletedTopics: value.deletedTopics,
+  keepsDeletedTopics: value.keepsDeletedTopics,
 };
 }
 
@@ -10759,6 +10763,7 @@ export type ExchangeMemoryResponse = {
   readonly totalBudgetBytes: number;
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
+  readonly absent: readonly AbsentMemory[];
 };
 export type ExchangeMemoryResponseInput = {
   readonly nodeId?: number | undefined;
@@ -10766,6 +10771,7 @@ export type ExchangeMemoryResponseInput = {
   readonly totalBudgetBytes?: number | undefined;
   readonly resident?: readonly OwnedMemoryInput[] | undefined;
   readonly led?: readonly LedMemoryInput[] | undefined;
+  readonly absent?: readonly AbsentMemoryInput[] | undefined;
 };
 export function toExchangeMemoryResponse(message: contract.ExchangeMemoryResponse, bounds: Bounds): ExchangeMemoryResponse {
 return {
@@ -10774,6 +10780,7 @@ return {
   totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
   resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
   led: withinBound(message.led, "led", bounds.led).map((item) => toLedMemory(item, bounds)),
+  absent: withinBound(message.absent, "absent", bounds.absent).map((item) => toAbsentMemory(item, bounds)),
 };
 }
 export function fromExchangeMemoryResponse(value: ExchangeMemoryResponseInput): contract.ExchangeMemoryResponseInput {
@@ -10783,6 +10790,7 @@ return {
   totalBudgetBytes: value.totalBudgetBytes,
   resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
   led: value.led === undefined ? undefined : value.led.map((item) => fromLedMemory(item)),
+  absent: value.absent === undefined ? undefined : value.absent.map((item) => fromAbsentMemory(item)),
 };
 }
 
@@ -10840,12 +10848,46 @@ return {
 };
 }
 
+export type AbsentMemory = {
+  readonly nodeId: number;
+  readonly heapBudgetBytes: number;
+  readonly totalBudgetBytes: number;
+  readonly resident: readonly OwnedMemory[];
+  readonly localResident: readonly OwnedMemory[];
+};
+export type AbsentMemoryInput = {
+  readonly nodeId?: number | undefined;
+  readonly heapBudgetBytes?: number | undefined;
+  readonly totalBudgetBytes?: number | undefined;
+  readonly resident?: readonly OwnedMemoryInput[] | undefined;
+  readonly localResident?: readonly OwnedMemoryInput[] | undefined;
+};
+export function toAbsentMemory(message: contract.AbsentMemory, bounds: Bounds): AbsentMemory {
+return {
+  nodeId: message.nodeId,
+  heapBudgetBytes: toSafeInteger(message.heapBudgetBytes, "heap_budget_bytes"),
+  totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
+  resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
+  localResident: withinBound(message.localResident, "local_resident", bounds.localResident).map((item) => toOwnedMemory(item, bounds)),
+};
+}
+export function fromAbsentMemory(value: AbsentMemoryInput): contract.AbsentMemoryInput {
+return {
+  nodeId: value.nodeId,
+  heapBudgetBytes: value.heapBudgetBytes,
+  totalBudgetBytes: value.totalBudgetBytes,
+  resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
+  localResident: value.localResident === undefined ? undefined : value.localResident.map((item) => fromOwnedMemory(item)),
+};
+}
+
 export type ExchangeMemoryRequest = {
   readonly nodeId: number;
   readonly heapBudgetBytes: number;
   readonly totalBudgetBytes: number;
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
+  readonly absent: readonly AbsentMemory[];
 };
 export type ExchangeMemoryRequestInput = {
   readonly nodeId?: number | undefined;
@@ -10853,6 +10895,7 @@ export type ExchangeMemoryRequestInput = {
   readonly totalBudgetBytes?: number | undefined;
   readonly resident?: readonly OwnedMemoryInput[] | undefined;
   readonly led?: readonly LedMemoryInput[] | undefined;
+  readonly absent?: readonly AbsentMemoryInput[] | undefined;
 };
 export function toExchangeMemoryRequest(message: contract.ExchangeMemoryRequest, bounds: Bounds): ExchangeMemoryRequest {
 return {
@@ -10861,6 +10904,7 @@ return {
   totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
   resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
   led: withinBound(message.led, "led", bounds.led).map((item) => toLedMemory(item, bounds)),
+  absent: withinBound(message.absent, "absent", bounds.absent).map((item) => toAbsentMemory(item, bounds)),
 };
 }
 export function fromExchangeMemoryRequest(value: ExchangeMemoryRequestInput): contract.ExchangeMemoryRequestInput {
@@ -10870,6 +10914,7 @@ return {
   totalBudgetBytes: value.totalBudgetBytes,
   resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
   led: value.led === undefined ? undefined : value.led.map((item) => fromLedMemory(item)),
+  absent: value.absent === undefined ? undefined : value.absent.map((item) => fromAbsentMemory(item)),
 };
 }
 
