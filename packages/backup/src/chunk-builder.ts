@@ -1,4 +1,5 @@
-// Collects the batches of a chunk as views of the responses in which they arrived, without a copy.
+// Collects the record batches of one backup object (a chunk) as views of the responses in which they arrived,
+// without a copy.
 
 import { type Compression, invariant, type Offset } from "@varve/model";
 import {
@@ -46,7 +47,10 @@ export class ChunkBuilder {
     return baseOffsetOf(source, start) as Offset;
   }
 
-  /** Adds and retains the verified batch at position `at`, which follows the one added before. */
+  /**
+   * Adds the verified record batch at byte position `at`, and retains `source`. The batch must follow the one
+   * added before.
+   */
   add(source: Uint8Array, at: number): void {
     if (this.#runs.at(-1)?.source !== source) {
       retain(source);

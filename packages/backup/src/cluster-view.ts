@@ -1,4 +1,4 @@
-// A cluster as a backup or restore reaches it: its metadata, and the leaders that the metadata last named.
+// Gives a backup or restore access to a cluster: reads its metadata, and routes calls to the last known leaders.
 
 import {
   type BackupApi,
@@ -23,8 +23,8 @@ export interface MeasuredTopic extends ExportedTopic {
 
 const partitionsPerCallMax = 1_000;
 /**
- * How often a step is attempted without progress. With backoffs this lasts about three minutes,
- * which covers a broker's restart.
+ * How often a step of a backup or restore is attempted without progress. With backoffs this lasts about three
+ * minutes, which covers a broker's restart.
  */
 const attemptsMax = 45;
 

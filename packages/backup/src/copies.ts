@@ -1,4 +1,4 @@
-// The copies of all partitions of one backup.
+// Copies all partitions of one backup into the backup store, and tracks their progress and warnings.
 
 import { overridesOf } from "@varve/api";
 import { partitionKey } from "@varve/model";

@@ -1,6 +1,6 @@
-// Takes a backup: copies the bulk of every log, takes the cut, copies what is below it, and writes the manifest.
-// Retention and compaction go on meanwhile. If either reaches records between the bulk and the cut before they
-// are copied, the cut is taken again.
+// Takes a backup: copies most of every log, chooses consistent end offsets (the cut), copies the rest up to them,
+// and writes the manifest. Retention and compaction go on meanwhile. If either removes some of that rest before it
+// is copied, a new cut is taken.
 
 import type { ExportedTopic } from "@varve/api";
 import { ClusterError, featureLevels } from "@varve/model";

@@ -1,5 +1,6 @@
-// Chooses the offset at which each log of a backup ends. State is cut before records, so that no offset or
-// queue is ahead of its records. No transaction commits meanwhile, so each is whole or undecided.
+// Chooses the offset at which each log of a backup ends (the cut). The internal topics' end offsets are read first,
+// so that no group offset or queue is ahead of its records. No transaction commits meanwhile, so each is whole or
+// undecided.
 
 import type { ExportedTopic } from "@varve/api";
 import {

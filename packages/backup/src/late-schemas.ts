@@ -1,5 +1,6 @@
-// Adds to a cut the schemas that were registered while it was taken. The catalog is cut before the records, so a
-// record below the cut could otherwise name a schema above it.
+// Adds to a backup the schemas that were registered while its end offsets were being chosen. The end of the catalog
+// topic, which stores schemas, is read first, so a backed-up record could otherwise name a schema that the backup
+// lacks.
 
 import type { LogExtent } from "@varve/api";
 import { catalogTopicName, type Offset, type PartitionId } from "@varve/model";

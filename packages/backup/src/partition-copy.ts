@@ -34,8 +34,9 @@ export interface CopyContext {
 }
 
 /**
- * The most uploads in flight for one partition. A killed backup may leave all but the first without their
- * predecessor, so `StoredChunks.chains` must try at least this many candidates.
+ * The most uploads in flight for one partition. If a backup is killed, all but the first may be stored without the
+ * object that precedes them. So the search for objects to reuse (`StoredChunks.chains`) must try at least this
+ * many candidates.
  */
 const uploadsMax = 2;
 
@@ -71,7 +72,7 @@ export class PartitionCopy {
   /** The leader epoch in which the records backed up so far were last known to match the log. */
   #leaderEpoch: number | undefined;
   #firstReadMs: number | undefined;
-  /** Whether compaction had removed records from a batch that the current pass has read. */
+  /** Whether compaction had removed records from a batch that the current call of `copy` has read. */
   #hasReadCompacted = false;
 
   constructor(context: CopyContext, id: PartitionId, stored: StoredChunks, isCompacted: boolean) {

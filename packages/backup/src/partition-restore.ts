@@ -42,7 +42,10 @@ export interface PartitionRestore extends BackedUpPartition {
    * offsets stay empty. Undefined if nothing is lost.
    */
   readonly loss: PartitionLoss | undefined;
-  /** Whether this run has counted, as progress, what an interrupted run had restored of the partition. */
+  /**
+   * Whether the bytes that an interrupted restore had written to this partition have been added to the reported
+   * progress.
+   */
   hasStarted: boolean;
 }
 

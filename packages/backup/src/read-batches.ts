@@ -24,12 +24,12 @@ interface Position {
 }
 
 /**
- * Yields buffers of whole batches, from offset `from` to the extent's end. The caller borrows each
- * until it asks for the next.
+ * Reads a partition from its leader, and yields buffers of whole record batches, from offset `from` to
+ * `extent.endOffset`. The caller borrows each buffer until it asks for the next.
  *
- * After the first read the leader may send its file's pages unread, so that only this process
- * computes checksums. No checksum covers a batch's offset and epoch. So a response that does not
- * simply continue both is read again with the leader's checks, which report a corrupt log.
+ * After the first read, the leader may send file pages without verifying them, so that only this process computes
+ * checksums. No checksum covers a batch's offset and epoch. So a response that does not continue at the expected
+ * offset and epoch is read again with the leader's checks, which report a corrupt log.
  */
 export async function* readBatches(
   { view, transfer }: { readonly view: ClusterView; readonly transfer: Transfer },

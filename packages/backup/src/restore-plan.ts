@@ -158,8 +158,8 @@ function fingerprintOf({ topic, name, replicationFactor, config = {} }: PlanOpti
 }
 
 /**
- * Warns of topics that are restored under their old name but with a new id. Their old readers find them, but have
- * lost their progress with the old id.
+ * Warns of topics that are restored under their old name but with a new id. Their consumers find them again, but
+ * have lost their progress, which was stored under the old id.
  */
 function readerWarnings(topics: readonly PlannedTopic[]): string[] {
   return topics

@@ -14,8 +14,8 @@ export function isCompacted(topic: Topic): boolean {
 }
 
 /**
- * Whether the topic is an internal topic of the cluster. False for a user's uncompacted topic of
- * such a name from an older release.
+ * Whether the topic is an internal topic of the cluster. False for an uncompacted topic with an internal topic's
+ * name, which a user could create in an older release.
  */
 export function isInternalTopic(topic: Topic): boolean {
   return internalTopicNames.includes(topic.name) && isCompacted(topic);

@@ -28,8 +28,8 @@ export interface TransferOptions {
  */
 const copyBytesMax = 2 * chunkBytes;
 /**
- * The memory for all partitions being transferred at once: enough for four large ones. Small ones mostly wait for
- * fsyncs and round trips, so more of them run.
+ * The memory limit for all partitions being transferred at once: enough for four large ones. Small partitions
+ * mostly wait for fsyncs and round trips, so more of them run at once.
  */
 const runningBytesMax = 4 * copyBytesMax;
 const copiesMax = 32;
