@@ -42,7 +42,7 @@ export function* mirrorFindings(supervisors: readonly Supervisor[]): Iterable<Lo
     const next = `\`varve mirror status ${status.name}\` has the details`;
     for (const state of ["paused", "failing"]) {
       const [first, ...others] = status.topics.filter((topic) => topic.state === state);
-      // A topic that has no copy holds up no cut.
+      // A topic that has no local copy does not add to the mirror's lag.
       if (first === undefined || (state === "failing" && seen.behindMs < warnAfterMs && !seen.isUnfollowed(first.name)))
         continue;
       const which = others.length === 0 ? first.name : `${first.name} and ${others.length} more`;

@@ -1,6 +1,6 @@
-// The order in which a mirror copies the kinds of topics. A topic whose records say something about other topics is
-// copied only up to a cut, after those topics have reached theirs. A forced promotion then finds no such record
-// without what it stands for.
+// The order in which a mirror copies the kinds of topics. A topic whose records refer to other topics is copied only
+// up to a snapshot of the source's end offsets (a cut), and only after those topics have reached theirs. A forced
+// failover then finds no record that refers to missing ones.
 //
 // The catalog topic logs each planned change of a queue, so it precedes the queues' state. A pipeline
 // deletes repartition records once its changelog reflects them, so the changelog must arrive before

@@ -1,5 +1,6 @@
-// Keeps a copy right when its source compacts records before they are copied. The copy may then miss a tombstone, and
-// until it has the records that replace the missing ones, it holds a state that the source never had.
+// Keeps a mirrored partition correct when its source compacts records before they are copied. The mirror may then
+// miss a tombstone. And until it has the records that replace the missing ones, it holds a state that the source
+// never had; that range of offsets is called torn.
 
 import type { LogCopy } from "@varve/broker";
 import { isStale, staleNotePrefix, type TornRange, tornRangeOf } from "@varve/metadata";
@@ -74,8 +75,8 @@ export class CompactionGuard {
   }
 
   /**
-   * Whether the copy's keys are being compared with the source's. Nothing may be appended
-   * meanwhile.
+   * Whether the mirrored partition's keys are being compared with the source's, to detect missed tombstones.
+   * Nothing may be appended meanwhile.
    */
   get isComparing(): boolean {
     return this.#comparison?.kind === "running";
@@ -118,8 +119,8 @@ export class CompactionGuard {
   }
 
   /**
-   * Records that the source's log ended at `end` at the wall time `askedMs`. Once the copy reaches
-   * that offset, it is current as of that time.
+   * Records that the source's log ended at `end` at the wall time `askedMs`. Once the mirror has copied up to that
+   * offset, it has every tombstone that was written before that time.
    */
   noteSourceEnd(end: Offset, askedMs: number): void {
     this.#reachGoal();

@@ -42,11 +42,10 @@ const keyDecoder = new TextDecoder("latin1");
 class Incomparable extends Error {}
 
 /**
- * Checks that a mirrored partition has missed no tombstone, by finding each of its live keys in the
- * source. Reads the whole copy, which must not grow meanwhile, and the source until it has shown
- * every key.
- * @returns a wall-clock time before which the source compacted no tombstone that the copy needs. It
- * is 0 if the source lacks a key, or if the logs cannot be compared.
+ * Checks that a mirrored partition has missed no tombstone, by finding each of its live keys in the source. Reads
+ * the whole local log, which must not grow meanwhile, and the source's log until every key has been found.
+ * @returns a wall-clock time before which the source compacted no tombstone that the mirror needs. It is 0 if the
+ * source lacks a key, or if the logs cannot be compared.
  * @throws {ClusterError}
  */
 export async function compareKeys(context: MirrorContext, copy: LogCopy, source: SourceLog): Promise<number> {

@@ -1,4 +1,5 @@
-// A broker's share of one mirror: copies the partitions that it leads, or seals them during the promotion.
+// A broker's share of one mirror: copies the partitions that it leads or, during a failover (a promotion), prepares
+// them to become writable.
 
 import type { CopyLimit, CopyReport, MirrorPoll, SourceTopic } from "@varve/api";
 import { mirrorOf } from "@varve/metadata";

@@ -1,4 +1,4 @@
-// One request's worth of copying, for some partitions that have the same leader in the source.
+// One round of a mirror's fetch loop: fetches and appends some partitions that have the same leader in the source.
 
 import type { Outcome, SourcePartition } from "@varve/api";
 import { attempt } from "@varve/broker";
@@ -23,8 +23,8 @@ export interface FetchTarget {
 const maxWaitMs = 500;
 const partitionBytesMax = 2_097_152;
 /**
- * How long a fetch loop waits for local replication. A slower partition skips the next fetch, so
- * that it does not delay the others.
+ * How long a mirror's fetch loop waits until the appended records are replicated in this cluster. A slower
+ * partition skips the next fetch, so that it does not delay the others.
  */
 const replicationWaitMs = 500;
 

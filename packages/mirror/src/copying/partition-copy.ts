@@ -27,7 +27,7 @@ export class PartitionCopy {
    * to records that the mirror lacks. Undefined for other topics.
    */
   limit: CopyLimit | undefined;
-  /** Whether a fetch or a promotion step is in progress for this partition. */
+  /** Whether a fetch from the source, or the preparation for a failover (`seal`), is in progress for this partition. */
   isBusy = false;
   isSealed = false;
   readonly #context: MirrorContext;
@@ -141,7 +141,8 @@ export class PartitionCopy {
     if (log.logEnd > before) this.#earlierEnd = before;
     else if (chunks.some(hasWholeBatch) && !wasComparing)
       throw new ClusterError("UNKNOWN_LEADER_EPOCH", `the source's batch at offset ${before} cannot be appended yet`);
-    // Only the start tells a reader that records are missing, and a topic that follows cuts may not be fetched again.
+    // Only the log start tells a reader that records are missing, and a topic that is copied up to a limit may not
+    // be fetched again.
     if (cutEnd !== undefined && logStart > before) await this.log.commit();
     const start = Math.min(logStart, this.limit?.startOffset ?? logStart, this.log.leadership.highWatermark) as Offset;
     if (start > log.logStart) await this.log.raiseStart(start);
@@ -172,8 +173,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Resolves when all but the latest append is committed. The latest may replicate during the next
-   * fetch.
+   * Resolves when all but the latest append to the mirrored log is committed. The latest may replicate during the
+   * next fetch.
    */
   async whenReplicated(): Promise<void> {
     await this.log.commit(this.#earlierEnd);

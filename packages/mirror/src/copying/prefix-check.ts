@@ -61,16 +61,19 @@ export class PrefixCheck {
   }
 
   /**
-   * The leader epoch whose end offset `verify` needs from the source: that of the local log's last batch or, for
-   * an empty log, the last before the source's promotion.
+   * The leader epoch whose end offset `verify` needs from the source, to detect divergence. It is the epoch of the
+   * local log's last batch or, for an empty log, the last epoch before the failover that made the source the
+   * primary.
    */
   get comparedEpoch(): number {
     return this.lastEpoch ?? Math.max(0, this.#partition.config["mirror.promoted.epoch"] - 1);
   }
 
   /**
-   * Whether this log may date from when this cluster was the primary, and may not have been compared with the
-   * source's, at the time that a failover back to this cluster began and raised `mirror.promoted.epoch`.
+   * Whether this log may still have held unverified records from this cluster's time as the primary, when the
+   * current failover back to this cluster began. Unverified records were never compared with the source's. That
+   * failover has raised `mirror.promoted.epoch`, so the answer comes from the earlier epoch in
+   * `mirror.staged.since`.
    */
   get wasReturning(): boolean {
     const { host, mirror } = this.#context;
@@ -121,7 +124,8 @@ export class PrefixCheck {
   }
 
   /**
-   * Compares the local log's last batch with the first one that was fetched from the source.
+   * Checks that the local log's last batch equals the source's batch at the same offset, with which the fetched
+   * bytes (`chunk`) begin.
    * @throws {CopyError} if they differ.
    */
   compareLastBatch(chunk: Uint8Array | undefined): void {
@@ -136,8 +140,9 @@ export class PrefixCheck {
   }
 
   /**
-   * Restarts a former primary's log if it ends inside the source's first batch, which could never be appended.
-   * `verify` cannot see that, since the source has deleted every offset that the two logs might share.
+   * Plans to empty a former primary's log if it ends inside the source's first batch, which could then never be
+   * appended. `verify` cannot detect that, since the source has deleted every offset that the two logs might
+   * share.
    * @throws {ClusterError} once the truncation is planned.
    */
   async alignWithFirstBatch(chunk: Uint8Array | undefined, sourceStart: Offset): Promise<void> {

@@ -37,8 +37,8 @@ export async function rewindGroups(context: MirrorContext, log: LogCopy): Promis
 }
 
 /**
- * Asks every group coordinator to rewind offsets for a truncated partition, and returns the ids of the groups that
- * redrive its records.
+ * Asks every group coordinator to rewind offsets for a truncated partition.
+ * @returns the ids of the groups that record which of the partition's dead letters were sent back to their queue.
  * @throws {ClusterError} if a coordinator fails, but only after the others have responded.
  */
 export async function askCoordinators(

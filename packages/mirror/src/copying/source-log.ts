@@ -1,4 +1,4 @@
-// Reads one partition of the source outside of the lanes, for the checks that append nothing.
+// Reads one partition of the source outside of the fetch loops, for the checks that append nothing.
 
 import type { Outcome, SourceBounds, SourcePartition } from "@varve/api";
 import { ClusterError, type NodeId, type Offset } from "@varve/model";
@@ -51,7 +51,7 @@ export class SourceLog {
   }
 }
 
-/** Returns a view of each whole batch in the chunks. */
+/** Returns a view of each whole record batch in the fetched buffers. */
 export function batchesOf(chunks: readonly Uint8Array[]): Uint8Array[] {
   const batches: Uint8Array[] = [];
   for (const chunk of chunks) walkBatches(chunk, (at, size) => batches.push(chunk.subarray(at, at + size)));

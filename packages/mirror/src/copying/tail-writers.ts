@@ -44,8 +44,8 @@ export async function findTailWriters({ ports }: MirrorContext, copy: LogCopy, f
   }
 
   /**
-   * Reads the next batches of the log's tail. Returns none if the disk keeps failing, since an unreadable tail
-   * must not block its own discard.
+   * Reads the next batches of the records that are about to be discarded. Returns none if the disk keeps failing,
+   * since unreadable records must not block the truncation that removes them.
    */
   async function readNext(): Promise<readonly Uint8Array[]> {
     for (let attempts = 0; attempts < readAttemptsMax; attempts += 1) {

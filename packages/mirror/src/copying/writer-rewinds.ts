@@ -6,15 +6,18 @@ import { type MirrorContext, slices } from "../context.ts";
 import { askCoordinators } from "./rewind-groups.ts";
 import { findTailWriters, type TailWriters } from "./tail-writers.ts";
 
-/** The most transactions that one request names. */
+/** The most transactions in one request to end transactions, or to rewind the groups that committed offsets in them. */
 const requestItemsMax = 1_000;
-/** How long a forced promotion waits for coordinators and inputs that are offline. A broker's failover takes less. */
+/**
+ * How long a forced failover waits for offline coordinators and input partitions, before it aborts open
+ * transactions without rewinding their groups. A leader election takes less.
+ */
 const abortWaitMsMax = 15_000;
 
 /**
- * Rewinds the offsets of groups whose output in one partition a mirror is about to discard or abort. Each method
- * is safe to repeat, and throws `ClusterError` if it must be. Call them before the log changes, since after a
- * crash only the log tells that a group must go back.
+ * Rewinds the offsets of consumer groups whose output in one partition a mirror is about to discard or abort, so
+ * that they produce it again. Each method is safe to repeat, and throws `ClusterError` if it must be repeated.
+ * Call the methods before the log changes, since after a crash only the log shows which groups must be rewound.
  */
 export class WriterRewinds {
   readonly #context: MirrorContext;
@@ -29,7 +32,10 @@ export class WriterRewinds {
     this.#copy = copy;
   }
 
-  /** Moves back the groups whose transactions or redrives have written the log's records from `from` on. */
+  /**
+   * Rewinds the groups that wrote the log's records from offset `from` on, either in transactions or by sending
+   * dead letters back to their queue. Call it before those records are discarded.
+   */
   async beforeDiscard(from: Offset): Promise<void> {
     if (!this.#isSupported) return;
     const context = this.#context;
@@ -41,8 +47,8 @@ export class WriterRewinds {
   }
 
   /**
-   * Rewinds the progress of every redrive of dead letters into this partition. It is used when nothing tells which
-   * of its offsets the source has had.
+   * Rewinds every group that sends dead letters back into this partition, so that they can be sent again. Used
+   * when it is unknown which of the partition's offsets the source ever had.
    */
   async takeBackRedrives(): Promise<void> {
     await askCoordinators(this.#context, this.#copy, { discardedOffset: offsetZero });
@@ -50,10 +56,10 @@ export class WriterRewinds {
   }
 
   /**
-   * Moves back the groups that have committed a transaction which is still open in the log, since a mirrored
-   * log takes no marker from this cluster.
-   * @param patience "limited" lets the groups that cannot be reached within `abortWaitMsMax` keep their offsets, since
-   * a forced promotion must succeed with only the mirror's own partitions online.
+   * Rewinds the groups that have committed offsets in a transaction that is still open in this log. A mirrored log
+   * accepts no commit marker from this cluster, so the transaction's records will be aborted.
+   * @param patience "limited" lets the groups that cannot be reached within `abortWaitMsMax` keep their offsets,
+   * since a forced failover must succeed with only the mirror's own partitions online.
    */
   async beforeAbort(patience: "limited" | "unlimited"): Promise<void> {
     const { id, topicName, log } = this.#copy.partition;

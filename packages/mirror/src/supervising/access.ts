@@ -28,7 +28,8 @@ export interface WantedAccess extends Pick<SourceAcls, "warnings" | "problems"> 
 }
 
 /**
- * Reads the ACLs to copy from the source, and for a standby also its users, quotas and settings.
+ * Reads the ACLs to copy from the source. For a mirror of a whole cluster (a standby), also reads its users,
+ * quotas and settings.
  * @throws {ClusterError}
  */
 export async function readAccess({ host, source, mirror, signal }: MirrorContext): Promise<WantedAccess> {
@@ -49,8 +50,8 @@ export async function readAccess({ host, source, mirror, signal }: MirrorContext
 }
 
 /**
- * Applies the source's ACLs, and on a standby its users, quotas and settings. A problem with some
- * rules does not hold back the others, since a revocation must arrive.
+ * Applies the source's ACLs to this cluster. A mirror of a whole cluster (a standby) also applies its users,
+ * quotas and settings. A problem with some rules does not hold back the others, since a revocation must arrive.
  * @throws {ClusterError}
  */
 export async function followAccess(

@@ -1,5 +1,6 @@
-// A cut is what the source had at one moment. Its state is read before its records, and applied after them, so that
-// no offset, queue or changelog here is ever ahead of a record, or of a transaction's outcome.
+// A cut is a snapshot of the source's end offsets and group offsets. Those of group, queue and pipeline state are read
+// before those of ordinary topics, and applied after them. So no group offset, queue or changelog here is ever ahead
+// of a record, or of a transaction's outcome.
 
 import type { CopyLimit, CopyReport, SourceGroup, SourceTopic } from "@varve/api";
 import { catalogTopicName, invariant, type Offset, type PartitionId, partitionKey, queueTopicName } from "@varve/model";

@@ -9,7 +9,7 @@ import { releaseAll } from "@varve/runtime";
 import type { MirrorContext } from "../context.ts";
 import { unwrap } from "../copying/source-log.ts";
 
-/** One partition of the source's offsets topic. */
+/** A mirror's progress in reading one partition of the source's offsets topic. */
 interface Shard {
   next: Offset;
   /**

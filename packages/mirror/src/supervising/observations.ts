@@ -117,8 +117,8 @@ export class Observations {
   }
 
   /**
-   * Why the mirror cannot be promoted without `force`: a failure, a paused topic, or a topic that may
-   * have missed a tombstone. Undefined if there is no such reason.
+   * Why a failover, which makes the mirrored topics writable, is not possible without `force`: a failure, a paused
+   * topic, or a topic that may have missed a tombstone. Undefined if there is no such reason.
    */
   get obstacle(): string | undefined {
     const [failing] = this.#problems;

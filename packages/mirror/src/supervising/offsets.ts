@@ -1,4 +1,4 @@
-// Stores the offsets of the source's groups: those of a cut once its records are here, and safe ones until then.
+// Stores the offsets of the source's groups once the records that they point to are here, and placeholders until then.
 
 import type { GroupHistory, SourceCluster, SourceGroup, SourceOffset } from "@varve/api";
 import { featureLevels, type Offset, offsetZero, type TopicId } from "@varve/model";
@@ -25,7 +25,10 @@ export class GroupOffsets {
    * because the mirror is still copying the records that they point to.
    */
   readonly #waiting = new Set<string>();
-  /** Whether the source's release does not tell which patterns its groups subscribe to. */
+  /**
+   * Whether the source runs an older release, which does not report the topic patterns that its groups subscribe
+   * to.
+   */
   #lacksPatterns = false;
 
   constructor(context: MirrorContext, seen: Observations, nextSequence: () => number) {
@@ -49,8 +52,8 @@ export class GroupOffsets {
   }
 
   /**
-   * On a standby, reads which group offsets the source has deleted. Must be called after reading
-   * the groups' offsets, so that an old deletion cannot remove a newer offset.
+   * Reads which group offsets the source has deleted, if this cluster mirrors the whole source (a standby). Must
+   * be called after reading the groups' offsets, so that an old deletion cannot remove a newer offset.
    */
   async readDeletions({ offsetsTopic }: SourceCluster): Promise<void> {
     const { mirror, host } = this.#context;
@@ -136,8 +139,9 @@ export class GroupOffsets {
   }
 
   /**
-   * Rewrites a source group's history of topics with the ids of their local copies. Topics without a copy are kept
-   * only on a standby, since only there do their names mean the source's topics.
+   * Rewrites the list of topics that a source's group has read (its history), so that it has the ids of their
+   * local copies. Topics without a copy are kept only in a mirror of a whole cluster (a standby), since only there
+   * do their names mean the source's topics.
    */
   #localHistory({ topics, topicPattern }: GroupHistory, topicIds: ReadonlyMap<string, TopicId>): GroupHistory {
     const kept = topics.filter(({ topicName }) => this.#context.mirror.isStandby || topicIds.has(topicName));

@@ -1,5 +1,5 @@
-// Runs one mirror, on one broker: follows the source's metadata, applies one cut after the other, and promotes.
-// It keeps no state that a successor needs.
+// Coordinates one mirror, on one broker: follows the source's metadata, has the brokers copy up to one snapshot of the
+// source's offsets (a cut) after the other, and runs the failover. It keeps no state that a successor needs.
 
 import type { CopyReport, MirrorPoll, MirrorStatus, SourceCluster, SourceGroup, SourceTopic } from "@varve/api";
 import { isStaged, mirroredTopics, stagedNote, topicByName } from "@varve/metadata";
@@ -29,7 +29,7 @@ const pollIntervalMs = 200;
 /** The interval of the expensive reads from the source: topic settings, ACLs and schemas. */
 const slowIntervalMs = 10_000;
 /**
- * After reading the source, the supervisor waits this many times as long as the read took (up to
+ * After reading the source's metadata and offsets, a mirror waits this many times as long as the read took (up to
  * `slowIntervalMs`), which bounds the load on a large source.
  */
 const idleFactor = 4;
@@ -97,7 +97,10 @@ export class Supervisor {
     return this.seen.status(this.#waitsFor, this.#schemas, this.#offsets.warnings);
   }
 
-  /** Follows the source, or finishes a promotion, until the context's signal aborts. */
+  /**
+   * Keeps the mirror up to date with its source, or finishes a failover that has begun, until the context's signal
+   * aborts.
+   */
   async run(): Promise<never> {
     const { mirror, ports, signal } = this.#context;
     for (;;) {
@@ -327,7 +330,7 @@ export class Supervisor {
   }
 
   /**
-   * Begins a requested promotion once two consecutive snapshots of the source are equal. Promoting
+   * Begins a requested failover once two consecutive snapshots of the source's offsets are equal. Failing over
    * while the source is still written would lose records.
    */
   async #promoteIfQuiet(cut: Cut): Promise<void> {
@@ -346,8 +349,8 @@ export class Supervisor {
   }
 
   /**
-   * Returns advice to pause the source's schedules that write to these topics, since schedules go
-   * on after all applications have stopped.
+   * Returns advice to pause the source's schedules (recurring sends) that write to these topics, since schedules
+   * go on after all applications have stopped.
    */
   async #adviseOnSchedules(topicNames: ReadonlySet<string>): Promise<string | undefined> {
     const { source, signal } = this.#context;

@@ -1,4 +1,5 @@
-// Makes this cluster's topics follow those of the source: new and deleted ones, added partitions, settings and leader epochs.
+// Makes this cluster's topics follow those of the source: new and deleted ones, added partitions, settings and leader
+// epochs.
 
 import type { MirroredTopicSpec, SourceCluster, SourceTopic } from "@varve/api";
 import {
@@ -127,9 +128,9 @@ export function inRequests(specs: readonly MirroredTopicSpec[]): MirroredTopicSp
 }
 
 /**
- * Creates and updates the local copies to match the source's partitions, epochs and settings.
+ * Creates and updates the mirrored topics to match the source's partitions, epochs and settings.
  * @param readsAll also compares the settings of the topics that seem up to date.
- * @returns the problem of each topic that cannot follow, by name.
+ * @returns by topic name, why each topic that could not be created or updated has failed.
  * @throws {ClusterError}
  */
 export async function followTopics(
