@@ -1,4 +1,4 @@
-// A replay's checkpoint file, replaced atomically before each step is written to the target.
+// A replay's checkpoint file, replaced atomically before each group of records (a step) is written to the target.
 // Layout: the header's hash and a newline, the JSON header and a newline, then the step's chunks.
 
 import type { Varve } from "@varve/client";
@@ -34,7 +34,7 @@ export interface Checkpoint {
   readonly remaining: readonly PartitionRange[];
   readonly counts: ReplayCounts;
   readonly isFinished: boolean;
-  /** The warnings on the records that have been copied. A rerun and a verification repeat them. */
+  /** The warnings about the records that have been copied so far. A rerun and a verification repeat them. */
   readonly warnings?: readonly string[] | undefined;
   /** The last group of records that was prepared for the target. The target may hold all, part or none of it. */
   readonly step: Step;
@@ -64,7 +64,10 @@ export async function recoverDirectory(directory: Directory): Promise<void> {
   await directory.syncDirectory("");
 }
 
-/** Writes the next checkpoint beside the current one, which stays in force. */
+/**
+ * Writes and syncs a replay's next checkpoint under a temporary name. The current one stays in force until
+ * `commitCheckpoint`.
+ */
 export async function stageCheckpoint(
   varve: Varve,
   directory: Directory,
@@ -89,7 +92,7 @@ export async function stageCheckpoint(
   }
 }
 
-/** Durably replaces the current checkpoint with the staged one. */
+/** Durably replaces a replay's current checkpoint with the one that `stageCheckpoint` has written. */
 export async function commitCheckpoint(directory: Directory, { step }: Checkpoint): Promise<void> {
   if (byteLengthOf(step.chunks) >= bulkStepBytesMin) await exchange(directory, temporaryName, fileName);
   else await directory.rename(temporaryName, fileName);

@@ -1,5 +1,5 @@
-// Reads, filters and paces records into a sink. Three steps overlap: one is being written to the
-// target, the next is being staged as a checkpoint, and a third is being filled.
+// Reads, filters and paces records into a sink, in groups called steps. Three steps overlap: one is being written to
+// the target, the next is being saved as a checkpoint, and a third is being filled.
 
 import { ClusterError, type ConsumerRecord, type DecodedRecord } from "@varve/client";
 import { invariant } from "@varve/model";
@@ -44,13 +44,16 @@ interface CopyOptions {
 const stepMsMax = 1_000;
 const recordsPerClockRead = 16;
 /**
- * How many records are copied between two checks of the time slice. Copying a record costs far less than filtering
- * it.
+ * How many records a replay copies between two checks of whether to yield to the event loop. Copying a record
+ * costs far less than filtering it.
  */
 const copiesPerClockRead = 256;
-/** The shortest wait of a paced replay. Each wait writes a checkpoint, so this bounds the checkpoints per second. */
+/**
+ * The shortest wait of a replay with a `rate` or `speed`. Each wait writes a checkpoint, so this bounds the
+ * checkpoints per second.
+ */
 const waitMsMin = 10;
-/** The longest single wait of a paced replay, since Node's timers overflow at 2^31 ms. */
+/** The longest single wait of a replay with a `rate` or `speed`, since Node's timers overflow at 2^31 ms. */
 const waitMsMax = 3_600_000;
 
 export class CopyLoop {
@@ -63,18 +66,21 @@ export class CopyLoop {
    */
   readonly #slicer: TimeSlicer;
   readonly #pacer: Pacer | undefined;
-  /** By partition, the first offset that has not been handed to the target's sink. */
+  /** By source partition, the first offset that has not been handed to the target. */
   readonly #next: number[] = [];
   readonly #startedMs: number;
   #sealedMs = 0;
-  /** When the next record of a paced replay is due. */
+  /** The monotonic time at which the next record is due, in a replay with a `rate` or `speed`. */
   #dueMs = 0;
   readonly #warnings: Set<string>;
-  /** Collects the jobs of each flow, so that they are written in one batch. Undefined if the target is not a topic. */
+  /**
+   * Collects the jobs of each flow (a tree of dependent jobs), so that they are written in one batch. Undefined if
+   * the target is not a topic.
+   */
   #flows: FlowRuns | undefined;
   /**
-   * The saving of the latest checkpoint, and the write of its records to the target. A failure carries over to all
-   * later ones.
+   * Settles when the latest checkpoint is saved; `#writing` settles when its records are written to the target. A
+   * failure carries over to all later checkpoints.
    */
   #saving: Promise<void> = Promise.resolve();
   #writing: Promise<void> = Promise.resolve();
@@ -227,7 +233,10 @@ export class CopyLoop {
     await this.#sealIfDue();
   }
 
-  /** Passes the collected jobs of a partition's flow to the sink, with no wait or checkpoint between them. */
+  /**
+   * Passes the collected jobs of a partition's flow (a tree of dependent jobs) to the target, with no wait or
+   * checkpoint between them.
+   */
   async #copyFlow(partition: number): Promise<void> {
     const { sink } = this.#options;
     const { records, hasOrphans } = this.#flows!.take(partition)!;

@@ -7,8 +7,8 @@ import { eraOf } from "./era.ts";
 export class EncodedRecords {
   readonly reader: RecordReader;
   /**
-   * False if `next` has stopped early: at a malformed record, or at a batch that was written after a later
-   * promotion or restore.
+   * False if `next` has stopped early: at a malformed record, or at a batch that was written after a mirror
+   * failover or a restore that followed the replay's start.
    */
   isComplete = true;
   readonly #batches: Uint8Array;

@@ -1,12 +1,15 @@
-// Collects the consecutive records of each flow, so that a topic gets them in one batch. A queue finds a
-// parent's children by their distance in offsets, and needs them all when it reads the parent.
+// Collects the consecutive records of each flow (a tree of dependent jobs), so that a topic gets them in one batch. A
+// queue finds a parent's children by their distance in offsets, and needs them all when it reads the parent.
 
 import { ConsumerRecord } from "@varve/client";
 import { type FlowNode, invariant } from "@varve/model";
 import { flowNodeOf, orphanedHeaders } from "@varve/record";
 import { copyOf, memoryOf } from "./merge-input.ts";
 
-/** The most bytes of one flow's jobs that a replay collects. The SDK writes a flow of at most 1 MB. */
+/**
+ * The most bytes that a replay collects of one flow (a tree of dependent jobs). The SDK writes a flow of at most 1
+ * MB.
+ */
 const runBytesMax = 4 * 1024 * 1024;
 
 interface Run {
@@ -21,7 +24,7 @@ export interface EndedRun {
 }
 
 export class FlowRuns {
-  /** The jobs collected so far of each source partition's current flow. */
+  /** By source partition, the jobs collected so far of its current flow (a tree of dependent jobs). */
   readonly #runs = new Map<number, Run>();
 
   /** The offset of the first collected job of the partition's current flow, if there is one. */
@@ -41,7 +44,10 @@ export class FlowRuns {
     return !follows || node.size !== last.node.size || run.bytes > runBytesMax;
   }
 
-  /** Keeps a copy of a record that belongs to a flow. @returns false for any other record. */
+  /**
+   * Keeps a copy of a record if it is a job in a flow (a tree of dependent jobs).
+   * @returns false for any other record.
+   */
   hold(record: ConsumerRecord): boolean {
     const node = flowNodeOf(record);
     if (node === undefined) return false;

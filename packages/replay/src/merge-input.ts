@@ -18,7 +18,7 @@ export class MergeInput {
   readonly until: number;
   /** The partition's sort key in the merge: the timestamp of its next record, or -Infinity while that is unknown. */
   timestamp: number = Number.NEGATIVE_INFINITY;
-  /** The next record of `current`, if it has one left. */
+  /** The partition's next record to be merged. Undefined if the current fetch is used up. */
   head: ConsumerRecord | undefined;
   current: BufferedSlice | undefined;
   /** The partition's next fetch of records, if it has arrived before the current one is used up. */
@@ -55,8 +55,8 @@ export class MergeInput {
   }
 
   /**
-   * Frees memory by replacing the current fetch with copies of its next records, up to `bytesMax`. The sort key
-   * stays.
+   * Frees memory by replacing the current fetch with copies of its next records, up to `bytesMax`. The rest must
+   * be fetched again. The partition's place in the merge order stays.
    */
   trim(bytesMax: number): void {
     const records: ConsumerRecord[] = [];

@@ -21,7 +21,8 @@ const runBytesMax = 128 * 1024;
 /**
  * Reads a range in timestamp order across partitions. It always yields the oldest of their next records, so each
  * partition keeps its order.
- * @param bytesMax limits the whole fetches in memory, apart from the latest. Trimmed ones may take as much again.
+ * @param bytesMax limits the whole fetches in memory, apart from the latest. Of further fetches only the first
+ * records are kept, which may take as much memory again.
  */
 export async function* readByTimestamp(
   context: Context,
@@ -82,7 +83,10 @@ class MergeFetcher implements AsyncDisposable {
   /** The partitions that join the next fetch ahead of need, which saves each of them a round trip. */
   readonly #prefetchable: Set<MergeInput>;
   #bytes = 0;
-  /** The partition whose current fetch took the memory above the limit. It is trimmed before the next fetch. */
+  /**
+   * The partition whose current fetch took the memory above the limit. All but its first records are dropped
+   * before the next fetch.
+   */
   #overflow: MergeInput | undefined;
 
   constructor(context: Context, range: TopicRange, inputs: readonly MergeInput[], bytesMax: number) {

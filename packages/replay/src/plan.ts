@@ -31,7 +31,7 @@ export interface ReplayPlan {
   /** The directory of the checkpoint. */
   readonly checkpoint: string | undefined;
   readonly notes: readonly string[];
-  /** The notes which say that the target may lack or repeat records although the replay succeeds. */
+  /** The entries of `notes` that say that the target may lack or repeat records although the replay succeeds. */
   readonly warnings?: readonly string[];
 }
 

@@ -23,7 +23,7 @@ export interface TopicRange {
   readonly isolation?: Isolation | undefined;
   /**
    * By partition, the era of the range's last batch when the replay fixed the range. An era is a span of leader
-   * epochs between promotions or restores.
+   * epochs between mirror failovers or restores.
    */
   readonly eras?: Readonly<Record<number, number>>;
   /** The selected offsets that the range leaves out because they lay behind an open transaction, if any. */
@@ -34,7 +34,7 @@ export interface TopicRange {
 
 const listedPartitionsMax = 8;
 
-/** Says in a message where these ranges start. */
+/** Formats the start offsets of partition ranges for a message, such as "orders-0 from offset 7". */
 export function listStarts(topic: string, ranges: readonly PartitionRange[]): string {
   const listed = ranges
     .slice(0, listedPartitionsMax)

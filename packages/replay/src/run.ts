@@ -29,7 +29,10 @@ export interface ReplayResult extends Readonly<ReplayCounts> {
    * A sentence on the records that the filter could not evaluate in this run, if there were any.
    */
   readonly filterWarning: string | undefined;
-  /** The plan's warnings, and those on what this run found: incomplete flows, stray cancels, and the effects of compaction. */
+  /**
+   * The plan's warnings, and those about what this run found: incomplete flows (trees of dependent jobs), records
+   * that cancel jobs but may act differently in the target, and the effects of compaction.
+   */
   readonly warnings?: readonly string[];
 }
 

@@ -1,5 +1,5 @@
-// Detects that the source has lost the tail of a frozen range. It reads records to learn their
-// leader epochs, because looking up an epoch's end needs the permission to alter the cluster.
+// Detects that the source has lost the tail of the range that a replay's first run fixed. It reads records to learn
+// their leader epochs, because looking up an epoch's end needs the permission to alter the cluster.
 
 import { baseOffsetOf, batchSize, leaderEpochOf } from "@varve/record";
 import type { Context } from "./context.ts";
@@ -13,17 +13,17 @@ interface LastBatch {
   readonly era: number;
   /**
    * Whether the batch holds the range's last offset. If that offset is gone, as after compaction, it may have been
-   * written after a later promotion or restore.
+   * written after a later mirror failover or restore than this batch.
    */
   readonly isAtEnd: boolean;
 }
 
-/** The factor by which the search for a last batch widens, backwards from the range's end. */
+/** The factor by which the search for a range's last batch widens in each attempt, backwards from the range's end. */
 const windowGrowth = 256;
 
 /**
- * Adds to a range the era (see `eraOf`) of each partition's last batch, by which `checkSource` later detects lost
- * records.
+ * Adds to a range the era of each partition's last batch. An era is a span of leader epochs between mirror
+ * failovers or restores, by which `checkSource` later detects lost records.
  */
 export async function withEras(context: Context, range: TopicRange): Promise<TopicRange> {
   const found = await findLastBatches(context, range);

@@ -19,7 +19,10 @@ export interface Sibling extends Pick<Checkpoint, "range" | "remaining"> {
 export interface StateLocation {
   /** The directory of the replay's checkpoint, if it keeps one. */
   readonly statePath: string | undefined;
-  /** A checkpoint between the same topics that has no `specId`. It may be this replay's, or another's. */
+  /**
+   * The checkpoint of an older version's replay between the same topics. It has no `specId`, so it may be this
+   * replay's or another's.
+   */
   readonly candidate?: { readonly path: string; readonly isFinished: boolean } | undefined;
   /** The unfinished replays of other selections between the same topics, if this replay has no checkpoint. */
   readonly siblings?: readonly Sibling[];

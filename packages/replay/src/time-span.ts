@@ -44,7 +44,10 @@ export async function timeSpanOf(
   return lastMs < firstMs ? undefined : { firstMs, lastMs };
 }
 
-/** Says in a note how long the rest of a replay takes, or in a warning if that is implausibly long. */
+/**
+ * Returns a sentence on how long the rest of a replay takes at `speed` times the original timing. It is marked as
+ * a warning if that is implausibly long.
+ */
 export async function describeDuration(
   context: Context,
   range: TopicRange,

@@ -3,7 +3,7 @@
 import type { Fingerprint } from "./fingerprints.ts";
 import type { Unmatched } from "./report.ts";
 
-/** One side of a topic comparison: a stream of record fingerprints, with lookahead. */
+/** One side of a topic comparison: a stream of the records' hashes and locations, with lookahead. */
 export class Lookahead implements AsyncDisposable {
   readonly #chunks: AsyncGenerator<readonly Fingerprint[]>;
   #buffer: Fingerprint[] = [];
@@ -31,7 +31,7 @@ export class Lookahead implements AsyncDisposable {
     }
   }
 
-  /** The hash of the record this far ahead. */
+  /** Returns the hash of the record that is `distance` records after the next one, if it is buffered. */
   peek(distance: number): number | undefined {
     return this.#buffer[this.#at + distance]?.hash;
   }

@@ -19,8 +19,8 @@ const depthMax = 20;
 const needs = { key: "optional", value: "optional" } as const;
 
 /**
- * Reads a diff report's examples again, and adds their decoded keys and differing fields. The result rests on the
- * bytes, so an example that cannot be read or decoded only adds a note.
+ * Reads a diff report's example records again, and adds their decoded keys and differing fields. The comparison
+ * itself uses only the raw bytes, so an example that cannot be read or decoded only adds a note.
  */
 export async function decodeExamples(
   context: Context,

@@ -30,8 +30,9 @@ export async function commonTails(
 }
 
 /**
- * Whether retention explains the differences of a repartitioned replay, where positions say nothing.
- * One side must hold all records of the other, and no more than the replay has `written`.
+ * Whether retention explains the differences between a replay's source and a target with another partition count,
+ * where records cannot be matched by position. One side must hold all records of the other, and no more than the
+ * replay has `written`.
  */
 export function isExplainedByRetention(
   report: DiffReport,

@@ -36,7 +36,7 @@ const keyPreviewBytes = 64;
 const fetchBytes = 256 * 1024;
 const decoder = new TextDecoder();
 
-/** Yields the fingerprints of one fetch at a time. */
+/** Reads one side of a topic comparison, and yields the hashes and locations of its records, one fetch at a time. */
 export async function* readFingerprints(
   context: Context,
   { range, filter, producerId }: Side,

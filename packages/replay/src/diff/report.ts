@@ -58,8 +58,8 @@ export interface DiffReport {
 export interface Unmatched {
   readonly record: Fingerprint;
   /**
-   * Numbers the stretch between two consecutive matching records in which this record lies. It is the same in both
-   * topics.
+   * The number of matching records that the comparison had passed before this unmatched one. Unmatched records of
+   * both topics that lie between the same two matches have the same value.
    */
   readonly gap: number;
 }

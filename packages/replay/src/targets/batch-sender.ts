@@ -1,4 +1,4 @@
-// Sends a step's batches in several concurrent requests. A partition has one batch in flight, so a
+// Sends a checkpoint's batches in several concurrent requests. A partition has one batch in flight, so a
 // failed batch is never overtaken and leaves no hole.
 
 import { ClusterError, type RawBatch } from "@varve/client";

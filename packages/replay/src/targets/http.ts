@@ -111,8 +111,8 @@ function recordHeaders(record: ConsumerRecord, sourceId: string): Headers {
 }
 
 /**
- * Builds the idempotency key of a record's POST. A record written after a promotion or a restore may have a lost
- * record's offset, so its key adds the leader epoch.
+ * Builds the idempotency key of a record's POST. A record written after a mirror failover or a restore may have a
+ * lost record's offset, so its key adds the leader epoch.
  */
 function idempotencyKey({ partition, offset, leaderEpoch = 0 }: ConsumerRecord, sourceId: string): string {
   const place = `${sourceId}:${partition}:${offset}`;

@@ -73,7 +73,10 @@ export async function completeStep(
   }
 }
 
-/** Whether a resumed run is allowed to read the part of the target where the checkpoint's batches could be. */
+/**
+ * Whether a resumed replay is authorized to read the offsets of the target topic where the checkpoint's batches
+ * could be.
+ */
 export async function canReadPending(context: Context, topic: string, state: TopicState): Promise<boolean> {
   const [range] = await unconfirmedRanges(context, topic, state, [...new Set(state.pending)]);
   try {

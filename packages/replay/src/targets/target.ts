@@ -29,7 +29,7 @@ export interface Target<State = unknown> {
   readonly label: string;
   /** Identifies the target, as part of the replay's id. */
   readonly identity: string;
-  /** Whether the topic or file that `saved` describes has been deleted. */
+  /** Whether the target's topic or file has been deleted since the checkpoint `saved`. */
   isGone?(saved: Step<State>): Promise<boolean>;
   /**
    * Checks that the replay's target still has what was written before `step`, the checkpoint's last group of
@@ -47,14 +47,18 @@ export interface Target<State = unknown> {
 export interface Sink<State = unknown> {
   /**
    * Buffers or delivers a record, possibly during a `write`. If it throws, the record was not taken.
-   * @param root for a job of a flow, the flow's first record, whose partition in the target it shares.
+   * @param root for a job in a flow (a tree of dependent jobs), the flow's first record, whose partition in the
+   * target it shares.
    */
   add(record: ConsumerRecord, root?: ConsumerRecord): Promise<void> | void;
   /** Called for each record that the filter leaves out. */
   noteFiltered?(record: ConsumerRecord): void;
   /** Warnings that the records copied so far may act differently in the target than in the source. */
   readonly warnings?: ReadonlySet<string>;
-  /** Called once the whole range is written. @returns the warnings that depend on the records after it. */
+  /**
+   * Called once the replay has written its whole range.
+   * @returns the warnings that depend on the source's records after that range.
+   */
   finalWarnings?(range: TopicRange): Promise<readonly string[]>;
   /**
    * Adds a reader's current record without decoding it. A sink with this method keeps no view of any record that
@@ -63,7 +67,7 @@ export interface Sink<State = unknown> {
    */
   addEncoded?(partition: number, record: RecordReader): boolean;
   /**
-   * Stores the records of a flow at consecutive offsets, in one batch.
+   * Stores the records of a flow (a tree of dependent jobs) at consecutive offsets, in one batch.
    * @returns false if they do not fit. The sink has then taken none.
    */
   addTogether?(records: readonly ConsumerRecord[]): boolean;

@@ -35,8 +35,8 @@ interface Output {
 type Finding = "present" | "lost" | "removed" | "unauthorized";
 
 /**
- * Returns a text that identifies a topic's cluster and its span of leader epochs. It changes with a promotion, a
- * restore, or a former primary's return as a mirror.
+ * Returns a text that identifies a topic's cluster and its span of leader epochs. It changes with a failover to a
+ * mirror, a restore, or a former primary's return as a mirror.
  */
 export function historyOf(clusterId: string, ends: readonly PartitionOffset[]): string {
   return `${clusterId}:${ends.reduce((latest, { leaderEpoch }) => Math.max(latest, eraOf(leaderEpoch)), 0)}`;

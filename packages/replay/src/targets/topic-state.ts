@@ -15,7 +15,7 @@ export interface TopicState {
   readonly topicId: TopicId;
   /**
    * Identifies the cluster and span of leader epochs (`historyOf`) in which the target last had all acknowledged
-   * batches. Older versions did not write it.
+   * batches. A change means that a failover or a restore may have lost some. Older versions did not write it.
    */
   readonly history?: string;
   readonly producerId: number;
