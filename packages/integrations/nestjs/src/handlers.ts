@@ -6,7 +6,7 @@ import { type MarkedMethod, markedMethodsOf } from "./decorators.ts";
 import { invalid } from "./options.ts";
 import type { Run, Shutdown } from "./shutdown.ts";
 
-/** One queue's worker, or one group's member, before it has started. */
+/** A queue worker or a consumer group member that the NestJS module has yet to start. */
 export interface WorkerPlan {
   /** The queue's name, or the group's. */
   readonly name: string;

@@ -22,7 +22,10 @@ export class Shutdown {
     this.#varve = varve;
   }
 
-  /** Runs a handler's call, which `stopWorkers` awaits even while the cluster is down. */
+  /**
+   * Runs one call of a job or record handler, and counts it as running, so that `stopWorkers` awaits it even while
+   * the cluster is down.
+   */
   async track(call: () => unknown): Promise<unknown> {
     this.#runningCalls += 1;
     try {

@@ -20,8 +20,8 @@ export class VarveAdapter extends Adapter implements Receiver {
   readonly #hub: Hub;
   readonly #connected = new WeakSet<Socket>();
   /**
-   * The broadcasts that wait for their offsets in the topic. Undefined without connection-state recovery, where
-   * none waits.
+   * The broadcasts that wait to be read back from the topic, so that clients get them with an offset to recover
+   * from. Undefined without connection-state recovery, where none waits.
    */
   readonly #waiting: WaitingBroadcasts | undefined;
   #isClosed = false;

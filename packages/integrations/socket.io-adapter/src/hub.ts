@@ -28,8 +28,8 @@ export interface Receiver {
   receive(command: Command, offset: number): void;
   serve(request: Request, responder: Responder): void;
   /**
-   * Notes that these sockets cannot be recovered across a broadcast, since it is not in the log or they got it
-   * without an offset.
+   * Notes that these sockets cannot be recovered across the broadcast at `offset`, since it is missing from the
+   * topic or they got it without an offset.
    */
   markUnrecoverable(audience: Audience, offset: number): void;
 }
@@ -43,8 +43,8 @@ export class Hub {
   /** Restores the sessions of reconnecting clients. Undefined without `connectionStateRecovery`. */
   readonly recovery: Recovery | undefined;
   /**
-   * Whether this server's records have stopped coming back from the log. Local clients then no longer wait for
-   * them.
+   * Whether the records that this server writes to the topic have stopped coming back to its consumer. Broadcasts
+   * to local clients then no longer wait for them.
    */
   isStalled = false;
   readonly #receivers = new Map<string, Receiver>();

@@ -8,10 +8,10 @@ export interface Operation {
   readonly waitsFor?: number | undefined;
   /**
    * Performs the operation on the local sockets.
-   * @param offset that of the awaited record; undefined if it was not read back.
+   * @param offset the topic offset of the record named by `waitsFor`; undefined if it was not read back.
    */
   run(offset: number | undefined): void;
-  /** Writes a waiting packet to one socket, if it is meant for it. */
+  /** Sends this operation's packet to one socket now, ahead of its turn, if the socket is among its recipients. */
   sendEarly?(socketId: string): void;
 }
 
@@ -19,7 +19,7 @@ export class LocalOrder {
   readonly #onError: (error: unknown) => void;
   #operations: Operation[] = [];
   #head = 0;
-  /** The sequence numbers whose operations are still waiting. */
+  /** The sequence numbers of this server's records that operations still wait to read back from the topic. */
   readonly #awaited = new Set<number>();
 
   constructor(onError: (error: unknown) => void) {

@@ -22,8 +22,8 @@ export interface Session {
   readonly pid: string;
   readonly sid: string;
   /**
-   * The offset of the claim record by which the current server took over the session, or -1. It fences the
-   * previous server's records.
+   * The topic offset of the "claim" record by which the current server took over the session, or -1 if the session
+   * began there. It fences the previous server's records.
    */
   readonly epoch: number;
   /** The state of the session's socket. An "ended" session cannot be recovered. */

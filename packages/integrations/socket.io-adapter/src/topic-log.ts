@@ -5,7 +5,10 @@ import { ClusterError, type ConsumerRecord, DamagedRecordsError, type Producer, 
 import type { Settings } from "./options.ts";
 
 export interface LogListener {
-  /** Called with the offset at which reading starts. Records that were read before do not lead up to it. */
+  /**
+   * Called with the offset at which reading starts or restarts. Any records that were read earlier are not
+   * contiguous with it.
+   */
   started(offset: number): void;
   /**
    * Called with each record of the topic, in order.
@@ -56,11 +59,11 @@ export class TopicLog {
    * records that wait for its buffer.
    */
   #sendingBytes = 0;
-  /** The end of the log when it was opened. */
+  /** The topic's end offset when this server opened it. The server has caught up once it has read that far. */
   #liveFrom = 0;
   /**
-   * The offset of the first record since this server's start. Its clients may need those from here on, so none is
-   * skipped.
+   * The offset of the first record since this server's start. Its clients may need the records from there on, so
+   * none of them is skipped.
    */
   #neededFrom = 0;
 

@@ -8,8 +8,8 @@ export interface BackgroundOptions {
   /** Aborting this signal closes the relay or sink, like `close()`. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called with each failure that is waited out or worked around. One that lasts is reported every 30 s.
-   * By default the message goes to `console.error`.
+   * Called with each failure that the relay or sink retries or works around. A lasting failure is reported every
+   * 30 s. By default the message goes to `console.error`.
    */
   readonly onError?: ((error: Error) => void) | undefined;
 }

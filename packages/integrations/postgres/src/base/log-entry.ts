@@ -38,8 +38,8 @@ export async function readEntry(
 }
 
 /**
- * Whether the log has lost an offset that it held in this leader epoch. A restore and a forced promotion raise
- * the epochs, so the records that replace lost ones have others.
+ * Whether the log has lost an offset that it held in this leader epoch. A restore from a backup and a forced
+ * failover to a mirror raise the epochs, so the records that replace lost ones have different epochs.
  */
 export async function isLost(
   varve: Varve,

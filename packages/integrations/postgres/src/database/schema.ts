@@ -34,7 +34,8 @@ END $$;`;
 }
 
 /**
- * Resolves with the one row of a version table.
+ * Resolves with the single row of the table that holds the version of this package's tables. Rejects if the table
+ * or row is missing, or has another version.
  * @param sqlName how the application gets the SQL that creates the table.
  */
 export async function readVersionRow<Row extends { readonly version: number }>(

@@ -21,8 +21,8 @@ interface SentRow {
 }
 
 /**
- * Searches the topics for the records of pending rows, and marks those that it finds as sent. This covers batches
- * whose entry in the outbox's marker topic was lost.
+ * Searches the topics for the records of the outbox's pending rows, and marks the rows that it finds as sent. This
+ * covers batches whose marker (the record that lists a sent batch's rows) was lost.
  */
 export async function settleStoredRows(varve: Varve, store: RelayStore): Promise<void> {
   const { database, tables, signal } = store;
@@ -49,8 +49,9 @@ export async function settleStoredRows(varve: Varve, store: RelayStore): Promise
 }
 
 /**
- * Makes the sent rows whose records are lost pending again. If a lost row is no longer kept, it stops the relay.
- * A log loses only its tail, so a binary search in each partition finds the first.
+ * Makes the outbox's sent rows pending again if the cluster has lost their records. If a lost row's content is no
+ * longer kept, it stops the relay. A log loses only its tail, so a binary search in each partition finds the first
+ * lost row.
  */
 export async function requeueLostRows(varve: Varve, store: RelayStore, report: (error: string) => void): Promise<void> {
   const { database, tables, signal } = store;

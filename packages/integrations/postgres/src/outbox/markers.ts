@@ -3,7 +3,10 @@
 
 import type { Receipt, TypedTransaction, Varve } from "@varve/client";
 
-/** A record's partition, offset and leader epoch. The epoch makes the place unique across restores and promotions. */
+/**
+ * A record's partition, offset and leader epoch. The epoch makes the place unique across restores and mirror
+ * failovers.
+ */
 export interface Stored {
   readonly partition: number;
   readonly offset: number;
@@ -61,8 +64,8 @@ export class Markers {
   }
 
   /**
-   * Creates the outbox's marker topic unless it exists.
-   * @returns its id.
+   * Creates the outbox's marker topic, whose records list the rows of each sent batch, unless it exists.
+   * @returns the topic's id.
    */
   async createTopic(signal: AbortSignal): Promise<string> {
     const config = { "cleanup.policy": "compact", "min.compaction.lag.ms": historyMs, "segment.bytes": 67_108_864 };
@@ -71,8 +74,9 @@ export class Markers {
   }
 
   /**
-   * Fences the previous relay: ends its transaction, and rejects its later ones.
-   * @returns a position in the marker topic after all that it has committed.
+   * Fences the outbox's previous relay: ends its transaction, and rejects its later ones.
+   * @returns a position in the marker topic (which lists the sent batches) after all that the previous relay has
+   * committed.
    */
   async fence(signal: AbortSignal): Promise<Stored> {
     const options = { id: this.relayId, timeoutMs: transactionTimeoutMs, takeOver: true, signal };

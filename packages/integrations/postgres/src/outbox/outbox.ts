@@ -25,7 +25,10 @@ export interface OutboxOptions {
   readonly schema?: string | undefined;
   /** The size of key, value and headers above which a record is rejected in its transaction. Default 1,048,000. */
   readonly recordBytesMax?: number | undefined;
-  /** How long sent rows are kept, to be sent again if a promotion or a restore loses them. Default 600,000. */
+  /**
+   * How long sent rows are kept, to be sent again if a mirror's promotion or a restore loses their records.
+   * Default 600,000.
+   */
   readonly keepSentMs?: number | undefined;
 }
 
@@ -39,11 +42,12 @@ export interface Outbox {
    */
   in(db: object): OutboxWriter;
   /**
-   * Starts sending committed rows. Start one in every instance; one of them is active. It waits out every
-   * failure, and resolves after `close()`, or once the client or the pool is closed.
+   * Starts a relay, which sends the outbox's committed rows to their topics. Start one in every instance; one of
+   * them is active. It waits out every failure, and resolves after `close()`, or once the client or the pool is
+   * closed.
    */
   relay(varve: Varve, pool: Pool, options?: BackgroundOptions): GroupRun;
-  /** Returns the backlog and its age. */
+  /** Returns the number and age of the rows that wait to be sent, and any problem that holds them back. */
   status(pool: Pool): Promise<OutboxStatus>;
   /** Lists the oldest 1,000 rows that are set aside because the cluster has rejected them. */
   failed(pool: Pool): Promise<FailedRow[]>;
@@ -57,7 +61,7 @@ export interface Outbox {
    * deletes all unsent rows of that topic, such as one that will never exist. Resolves with their number.
    */
   discard(pool: Pool, rows: readonly string[] | "all" | { readonly topic: string }): Promise<number>;
-  /** Lets a relay go on that has stopped because the database or the cluster has lost data. */
+  /** Resumes sending after the outbox has stopped because the database or the cluster has lost data. */
   resume(pool: Pool): Promise<void>;
 }
 

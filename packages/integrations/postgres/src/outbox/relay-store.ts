@@ -17,7 +17,10 @@ export interface RelayState {
   readonly batch: number;
   readonly clusterId: string | null;
   readonly markerTopicId: string | null;
-  /** The offset in the marker topic up to which the tables know which rows were sent. */
+  /**
+   * The offset in the marker topic, which lists the rows of each sent batch, up to which the tables know which
+   * rows were sent.
+   */
   readonly markerOffset: number | null;
   readonly markerEpoch: number | null;
   /** The number of sent rows that the database has lost since the last `resume`. */
@@ -89,8 +92,8 @@ export class RelayStore {
   }
 
   /**
-   * The oldest pending rows, of some topics, except those whose key has a failed row. Positions
-   * commit out of order, so there is no cursor.
+   * Reads the outbox's oldest pending rows of the chosen topics, except those whose key has a rejected row. Rows
+   * commit out of the order of their positions, so there is no cursor.
    * @param inFlight rows to leave out, which are being sent or moved.
    */
   async oldestRows(
@@ -124,8 +127,9 @@ export class RelayStore {
   }
 
   /**
-   * Moves a committed batch's rows from pending to sent. It does not wait for the database's disk: if a crash
-   * undoes the move, the revision shows that, and the next takeover repeats it from the marker.
+   * Moves a committed batch's rows from the pending table to the sent table. It does not wait for the database's
+   * disk. If a crash undoes the move, the state row's revision shows that, and the next active relay repeats the
+   * move from the batch's marker record, which lists its rows.
    * @param countsOrphans whether a row that is not pending means that the database has lost it.
    */
   async settle({ batch, rows, offset, leaderEpoch }: Marker & Stored, countsOrphans: boolean): Promise<void> {
@@ -139,7 +143,10 @@ export class RelayStore {
     this.#batch = batch;
   }
 
-  /** Moves pending rows whose records were found in the log to sent. Their receipts' positions are ignored. */
+  /**
+   * Moves pending rows whose records were found in the log to the sent table. Rows are matched by id; the outbox
+   * positions in `rows` are ignored.
+   */
   settleFound(rows: readonly RowReceipt[]): Promise<void> {
     return this.change(this.#movingToSent("p.id = r.id"), "", [this.#batch, ...columnsOf(rows)]);
   }
@@ -151,7 +158,10 @@ export class RelayStore {
     return this.change(steps, "", [position, error.replaceAll("\0", "")]);
   }
 
-  /** Records in the state row that the tables reflect all of this cluster's marker topic up to the position `fence`. */
+  /**
+   * Records in the outbox's state row that the tables reflect all of this cluster's marker topic, which lists the
+   * sent batches, up to the position `fence`.
+   */
   anchor(clusterId: string, topicId: string, fence: Stored): Promise<void> {
     const assignments = "cluster_id = $2, marker_topic_id = $3, marker_offset = $4, marker_epoch = $5,";
     return this.change("", assignments, [clusterId, topicId, fence.offset, fence.leaderEpoch ?? null]);

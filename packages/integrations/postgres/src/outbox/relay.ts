@@ -22,7 +22,7 @@ export interface RelaySettings {
 }
 
 const statementTimeoutMs = 60_000;
-/** A closing relay waits this long to hand over its lease, which otherwise lapses. */
+/** How long a closing relay waits to release its lease as the outbox's active relay. The lease otherwise expires. */
 const releaseTimeoutMs = 1_000;
 /** How often a standby relay checks whether the lease is free, and a stopped one whether `resume` was called. */
 const waitingPollMs = 500;
@@ -40,8 +40,8 @@ export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, op
 }
 
 /**
- * Waits for the lease, and then sends rows as the active relay. After a failure it releases the lease, so that an
- * instance with working connections takes over.
+ * Waits for the lease that makes this relay the outbox's active one, and then sends rows. After a failure it
+ * releases the lease, so that an instance with working connections takes over.
  */
 async function runTerm(settings: RelaySettings, varve: Varve, pool: Pool, attempt: Attempt): Promise<void> {
   const { name, label, tables, keepSentMs } = settings;

@@ -17,8 +17,8 @@ const problemsMax = 5;
 const skipMs = { min: 1_000, max: 30_000 };
 
 /**
- * The error codes that mean a record itself is bad. Other errors are the topic's or the cluster's, and end without
- * a change to the row.
+ * The error codes that mean a record itself is bad. Other errors are the topic's or the cluster's, and pass
+ * without any change to the outbox row.
  */
 const recordCodes: ReadonlySet<ErrorCode> = new Set([
   "MESSAGE_TOO_LARGE",

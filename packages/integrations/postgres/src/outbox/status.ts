@@ -58,7 +58,8 @@ export async function readFailed(database: Database, { failed }: OutboxTables): 
 }
 
 /**
- * Takes rows out of the failed table, and with "retry" makes them pending at their old positions.
+ * Removes rows from the outbox's table of rejected rows. With "retry" it makes them pending again at their old
+ * positions.
  * @returns the number of rows.
  */
 export async function releaseFailed(
@@ -85,8 +86,9 @@ export async function discardTopic(
 }
 
 /**
- * Lets a stopped relay go on. It also clears the stored leader epoch of the marker topic, so that the next
- * takeover accepts any cluster, and compares the tables with its log.
+ * Lets a relay that has stopped after a loss of data send again. It also clears the stored leader epoch of the
+ * marker topic (which lists the sent batches), so that the next active relay accepts any cluster, and compares the
+ * tables with its log.
  */
 export async function resume(database: Database, { state }: OutboxTables): Promise<void> {
   await database.query(`UPDATE ${state} SET orphans = 0, stop_reason = NULL, problem = NULL, marker_epoch = NULL`, []);

@@ -14,8 +14,8 @@ export interface OutboxTables {
    */
   readonly sent: string;
   /**
-   * The table with one row of state: the version, the active relay's lease, and how much of the marker topic the
-   * tables reflect.
+   * The table with one row of state: the version, the active relay's lease, and how much of the marker topic
+   * (which lists the sent batches) the tables reflect.
    */
   readonly state: string;
 }

@@ -58,7 +58,7 @@ export async function takeOver(term: Term): Promise<RelayStore> {
       await store.settle(marker, true);
     }
   }
-  // A forced promotion cuts each partition at another point, so a marker proves nothing about its records.
+  // A forced failover truncates each partition at another point, so a marker proves nothing about its records.
   if (hasGap || !isAnchored || (!isNew && state.clusterId !== clusterId)) {
     await settleStoredRows(varve, store);
     await requeueLostRows(varve, store, term.report);

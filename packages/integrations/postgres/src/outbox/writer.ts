@@ -59,8 +59,9 @@ const lastInserts = new WeakMap<object, Promise<unknown>>();
 const isUnlimited = new AsyncLocalStorage<true>();
 
 /**
- * Lifts `recordBytesMax` for the writers that `write` makes. A sink's dead letter has no caller who could send a
- * smaller one, so rejecting it would end the sink. If its topic rejects it too, the relay sets it aside.
+ * Runs `write` with `recordBytesMax` lifted for the outbox writers that it creates. A sink's dead letter has no
+ * caller who could send a smaller one, so rejecting it would end the sink. If its topic rejects it too, the relay
+ * moves it to the table of failed rows.
  */
 export function withoutSizeLimit<T>(write: () => T): T {
   return isUnlimited.run(true, write);

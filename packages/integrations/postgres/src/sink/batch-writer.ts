@@ -27,9 +27,12 @@ export interface WriterContext {
   readonly positions: Positions;
   /** The most records for one transaction. It falls below the option while transactions time out. */
   readonly batchSize: { current: number };
-  /** The backoffs between dead letters. They outlast a stay in the group, so a rebalance does not reset them. */
+  /**
+   * The backoffs between dead letters. They are kept when the sink rejoins its group, so a rebalance does not
+   * reset them.
+   */
   readonly pacer: DeadLetterPacer;
-  /** Ends the waits between attempts. A transaction in progress finishes. */
+  /** Aborts the waits between attempts to apply records. A transaction in progress finishes. */
   readonly signal: AbortSignal;
   report(error: unknown): void;
 }
@@ -100,7 +103,8 @@ export class BatchWriter {
   }
 
   /**
-   * Tries to apply records in one transaction. A single record is retried, and then given up.
+   * Tries to apply records in one transaction. A single failing record is retried, and then passed to
+   * `deadLetter`.
    * @returns false if the records must be applied in smaller parts.
    */
   async #applyWhole(records: readonly object[], end: number): Promise<boolean> {

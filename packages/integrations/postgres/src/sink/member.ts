@@ -1,5 +1,5 @@
-// One stay of a sink in its consumer group. It starts each partition at the stored position, and ends as soon as
-// the database disagrees with it. The next stay then reads the positions again.
+// One membership of a sink in its consumer group. It starts each partition at the stored position, and ends as soon
+// as the database disagrees with it. The sink then joins again, and reads the positions anew.
 
 import { ClusterError, type ConsumedBatch, type GroupConsumer, type TopicPartition, type Varve } from "@varve/client";
 import { abandonable, Scope, sleep } from "../base/signals.ts";
@@ -9,7 +9,10 @@ import { findMismatch, SinkError } from "./position-checks.ts";
 import { nameOf, type Position, PositionMoved } from "./positions.ts";
 import { checkVersion } from "./tables.ts";
 
-/** How soon an idle member notices a rewind or a restored database. */
+/**
+ * How often a sink polls its stored positions, and so how soon an idle member notices a rewind or a restored
+ * database.
+ */
 const watchMs = 2_000;
 const turnsPerMemberCheck = 5;
 const sessionTimeoutMs = 10_000;
@@ -38,7 +41,8 @@ export async function runMember(context: MemberContext): Promise<void> {
   try {
     await new Member({ ...context, signal: scope.signal }, clientId, scope).run();
   } catch (error) {
-    // The next stay checks the stored position, and either explains the error or finds that only unread records are gone.
+    // After rejoining, the sink checks the stored position, and either explains the error or finds that only unread
+    // records are gone.
     const isOutOfRange = error instanceof ClusterError && error.code === "OFFSET_OUT_OF_RANGE";
     if (!isOutOfRange && !(error instanceof PositionMoved)) throw error;
   }

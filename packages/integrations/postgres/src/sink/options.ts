@@ -20,9 +20,9 @@ export interface SinkOptions<T extends Topics = Topics, Db = Connection> extends
   /** The time limit of one transaction, and so how long a frozen member blocks its successor. Default 30,000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Takes a record that fails its topic's schema, or that the handler has failed three times by itself. What it
-   * writes through `db` commits with the record's offset. Without it, such a record ends the sink.
-   * While the handler fails record after record, their dead letters are from 1 s to 5 minutes apart.
+   * Called with a record that fails its topic's schema, or that the handler has failed three times in a batch of
+   * its own. What it writes through `db` commits with the record's offset. Without it, such a record ends the
+   * sink. While the handler fails record after record, their dead letters are from 1 s to 5 minutes apart.
    */
   readonly deadLetter?: ((record: ConsumerRecord, error: unknown, db: Db) => unknown) | undefined;
 }

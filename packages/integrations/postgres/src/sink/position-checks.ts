@@ -21,7 +21,7 @@ const explanations: Record<Mismatch, readonly [problem: string, resumption: stri
   expired: ["retention has deleted records that were not applied", "go on without them"],
 };
 
-/** A sink has stopped, because going on would skip or repeat records. */
+/** Thrown when a sink stops because going on would skip or repeat records. */
 export class SinkError extends Error {
   override readonly name = "SinkError";
   readonly reason: Mismatch;

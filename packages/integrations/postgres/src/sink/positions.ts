@@ -38,7 +38,8 @@ export class Positions {
   }
 
   /**
-   * Replaces a position, and locks it until the transaction ends. It must be the transaction's first statement.
+   * Replaces a sink's stored position in a partition, and locks it until the transaction ends. It must be the
+   * transaction's first statement.
    * @param from undefined if the partition has no stored position.
    * @throws {PositionMoved} unless the stored position is `from`.
    */

@@ -15,12 +15,12 @@ interface Tracked {
   readonly namespace: string;
   readonly socket: Socket;
   readonly epoch: number;
-  /** The offset of the last packet for the socket. */
+  /** The topic offset of the last packet that was sent to the socket. */
   sent: number;
   quiet: QuietRange[];
   /**
-   * The number of waiting broadcasts that recovery would replay wrongly for this socket, because its rooms have
-   * changed since.
+   * The number of emitted broadcasts that still wait for their topic offsets, and that recovery would replay
+   * wrongly for this socket, because its rooms have changed since.
    */
   unsettled: number;
   writtenAtMs: number;
@@ -104,8 +104,8 @@ export class LocalSessions {
   }
 
   /**
-   * Changes the number of waiting broadcasts that recovery would replay wrongly for a socket. While it is
-   * positive, the socket is not recovered.
+   * Changes the number of emitted but unsent broadcasts that recovery would replay wrongly for a socket, because
+   * its rooms have changed. While that number is positive, the socket is not recovered.
    */
   countUnsettled(socket: Socket, change: 1 | -1): void {
     const tracked = this.#of(socket);

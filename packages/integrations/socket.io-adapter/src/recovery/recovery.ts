@@ -38,7 +38,7 @@ interface Restored {
   readonly topicId: string | undefined;
 }
 
-/** Stands in for the offset of a client that has had no packet. */
+/** The recovery offset that the adapter gives a reconnecting client that has had no packet, and so has no offset. */
 export const beforeFirstPacket = "none";
 
 /** How long a session's new server waits for its previous one, which may be dead, to write the session. */
@@ -192,7 +192,10 @@ export class Recovery {
     if (socket !== undefined) this.sessions.close(socket, "ended");
   }
 
-  /** Keeps clients from recovering across a broadcast that failed. */
+  /**
+   * Writes a "gap" record to the topic, which keeps clients from recovering across a broadcast that could not be
+   * stored.
+   */
   recordGap(namespace: string, audience: Audience, error: unknown): void {
     const gapForAll = (): void =>
       this.#store(`gap ${namespace}`, this.#host.encode(namespace, { type: "gap", rooms: [], except: [] }));
