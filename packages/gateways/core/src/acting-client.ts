@@ -6,7 +6,10 @@ import type { ClientLease } from "./client-pool.ts";
 import type { Gateway } from "./gateway.ts";
 
 export interface ActingClient extends ClientLease {
-  /** Whether the client acts as the node, in which case no broker applies the caller's ACLs or charges its quotas. */
+  /**
+   * Whether the SDK client has the node's principal instead of the caller's. Brokers then neither apply the
+   * caller's ACLs nor charge its quotas.
+   */
   readonly isShared: boolean;
 }
 

@@ -29,11 +29,14 @@ interface Waiter {
 
 const sweepMs = gatewayClientIdleMs / 4;
 /**
- * The most waiting users that are skipped for already having their share, in the search for one to get a free
- * client.
+ * When an SDK client becomes free, the pool looks for a waiting user that is still below its share of clients.
+ * This is the number of users at their limit after which it stops looking.
  */
 const skippedHoldersMax = 8;
-/** An empty pool lease for the client that reads for all subscribers, which must never wait for a free slot. */
+/**
+ * A lease that takes nothing from the client pool's limit. It is for the SDK client that reads for all
+ * subscribers, which must never wait for capacity.
+ */
 const readerShare: Disposable = { [Symbol.dispose]() {} };
 
 /** Returns the key under which clients are pooled. It is equal for principals that the brokers treat alike. */

@@ -31,11 +31,12 @@ export interface ClusterView {
   /** Why this node sends its clients to other nodes at present, if it does. */
   unavailable?(): string | undefined;
   /**
-   * Calls `fail` once if a request has waited for some seconds, and this node cannot reach the rest of the cluster.
+   * Watches a request in progress. Calls `fail` once if the request has waited for some seconds, and this node
+   * cannot reach the rest of the cluster.
    * @returns the function to call when the request has ended.
    */
   watchRequest?(fail: (error: ClusterError) => void): () => void;
-  /** The member id under which this node acquires jobs from share groups. See `nodeMemberId`. */
+  /** The member id under which this node acquires records from share groups for its clients. See `nodeMemberId`. */
   readonly memberId: string;
   /** Returns the leaders of a topic's partitions. The result is the same object until the topic changes. */
   leadersOf(topicName: string): TopicLeaders | undefined;
@@ -44,7 +45,10 @@ export interface ClusterView {
    * equal.
    */
   collides(topicName: string): boolean;
-  /** For each change of this node's metadata, the names of the topics that it has touched. @throws the signal's reason. */
+  /**
+   * Yields, for each change of this node's metadata, the names of the topics that changed.
+   * @throws the signal's reason.
+   */
   topicChanges(signal: AbortSignal): AsyncIterable<readonly string[]>;
   readonly appender: OnceAppender;
   readonly catalog: CatalogApi;

@@ -132,12 +132,12 @@ export class Gateway {
     return this.#pool.acquire(principal, signal);
   }
 
-  /** The topics and queues that clients of SQS, Pub/Sub and Pulsar create by name. */
+  /** Returns the API for the topics and queues that clients of SQS, Pub/Sub and Pulsar create by name. */
   named(catalog: CatalogApi): NamedResources {
     return namedResources({ gateway: this, cluster: this.#options.cluster }, catalog);
   }
 
-  /** The topics that a protocol's queues create or adopt. */
+  /** Returns the object that creates, reuses and deletes the topics behind one protocol's queues. */
   queueTopics(protocol: ProtocolName): QueueTopics {
     const { node, busTopics, routes } = this;
     return new QueueTopics({ ...this.#options, node, busTopics, routes, acquire: this.acquire.bind(this) }, protocol);

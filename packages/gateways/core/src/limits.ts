@@ -16,9 +16,9 @@ export const gatewayClientsMax = 1_024;
 export const gatewayClientWaitMs = 60_000;
 /** An unused client is closed after this long. */
 export const gatewayClientIdleMs = 60_000;
-/** A lookup, a change or a page of records fails after this long. */
+/** The timeout for a gateway's metadata lookups, administrative changes and reads of a page of records. */
 export const gatewayRequestMs = 10_000;
-/** A record that is not acknowledged after this long fails. */
+/** How long a gateway waits for a produced record to be acknowledged before it reports a failure. */
 export const gatewayDeliveryMs = 20_000;
 
 /** The deepest nesting of arrays and objects in one JSON text. */
@@ -32,9 +32,12 @@ export const recordHeadersMax = 1_000;
 export const pageRecordsMax = 10_000;
 /** The most bytes of keys, values and headers in one page of records. The last record may exceed the limit. */
 export const pageBytesMax = 2_097_152;
-/** A page stops scanning after this many fetched and decompressed bytes, and returns a cursor. */
+/**
+ * The most fetched or decompressed bytes that are examined for one page of records. The read then stops and
+ * returns a cursor.
+ */
 export const scanBytesMax = 16_777_216;
-/** The scan for a page of records stops after this long, and returns a cursor. */
+/** The longest time spent searching the log for one page of records. The read then stops and returns a cursor. */
 export const scanMsMax = 1_000;
 
 /** The most characters in a CEL record filter. */
@@ -60,19 +63,25 @@ export const filterSubstringLengthMax = 250;
 /** A filter with a loop or a regular expression skips larger records, with a warning. */
 export const filterLoopBytesMax = 65_536;
 
-/** The limit on the estimated memory of all subscriptions on a node. It has a reserve; see `poolReserveShare`. */
+/**
+ * The limit on the estimated memory of all subscriptions on a node. Users that hold little of it may go beyond the
+ * limit; see `poolReserveShare`.
+ */
 export const subscriptionBytesMax = 536_870_912;
-/** The measured heap per byte of a subscription's estimated memory. The memory budget counts the product. */
+/**
+ * The measured ratio of a subscription's real heap to its estimated size. The node's memory budget is charged the
+ * estimate times this factor.
+ */
 export const heapPerSubscriptionByte = 1.3;
 /**
- * The subscription memory that a pattern is charged for each step that it takes per byte of a subject. This charge
- * bounds the time to match.
+ * The extra bytes of subscription memory that a glob pattern is charged for each matching step that it needs per
+ * byte of a subject. The charge limits the number of slow patterns, and so the time to match a message.
  */
 export const patternSearchBytes = 32_768;
 
 /** The measured heap of a parsed schema, for each character of a schema with many short fields. */
 export const parsedSchemaBytesPerCharacter = 24;
-/** The heap of the parsed schemas with which a large node decodes records. */
+/** The size limit, in heap bytes, of the cache of parsed schemas with which a large node decodes records. */
 export const decoderCacheBytesMax = 100_663_296;
 
 /** The most characters of JSON Schema patterns that one request runs, with their repeats written out. */

@@ -10,7 +10,7 @@ export interface ProducerTail {
   readonly lastOffset: number;
 }
 
-/** A health finding, to which the broker adds its id. */
+/** A problem that a gateway reports to the cluster's health check. The broker adds its own id. */
 export type GatewayFinding = Omit<HealthFinding, "brokerId">;
 
 /**
@@ -42,8 +42,9 @@ export interface LocalBroker {
    */
   producerTail(id: PartitionId, leaderEpoch: number, producerId: number): ProducerTail | undefined;
   /**
-   * The log's latest leader epoch up to `epoch`, and where it ends. Before all epochs comes -1, which ends at the log's
-   * start, or at 0 unless this node leads the partition.
+   * Looks up the log's latest leader epoch that is at most `epoch`, and that epoch's end offset. If there is none,
+   * the epoch is -1. Its end offset is then the log start offset if this node leads the partition, and otherwise
+   * 0.
    */
   endOfEpoch(id: PartitionId, epoch: number): { readonly epoch: number; readonly endOffset: number };
 }

@@ -10,9 +10,9 @@ export interface NodeLinks {
   /** A broker's incarnation id from this node's metadata, even if it is fenced. The id differs after each restart. */
   incarnationOf(nodeId: NodeId): string | undefined;
   /**
-   * Calls a service on a node, which may be this one, in one attempt of at most 30 s. Request and response have at
-   * most 4 MiB, and must not change afterwards. A request over 16 KiB costs another round trip. Calls may overtake
-   * each other.
+   * Calls a gateway service on a node, which may be this one. It makes one attempt of at most 30 s. Request and
+   * response have at most 4 MiB, and must not change afterwards. A request over 16 KiB costs another round trip.
+   * Calls may overtake each other.
    * @returns undefined if the node does not serve `service`, as when it lacks that protocol.
    * @throws {ClusterError} the handler's, or a retriable one if the node cannot be reached; UNSUPPORTED_VERSION
    * for another node below `featureLevels.protocolGateways`; the signal's reason.

@@ -23,7 +23,10 @@ export interface GatewayOptions {
   readonly nodeId: NodeId;
   /** The address of this node's broker, to which the gateway's SDK clients connect first. */
   readonly bootstrap: string;
-  /** A network on which every broker treats each connection as `principal`. */
+  /**
+   * Returns a transport for an SDK client, on which every broker treats each connection as logged in as
+   * `principal`.
+   */
   readonly networkOf: (principal: Principal) => MessageNetwork;
   /** In-process calls to this node's broker. They check no permissions, so only the node's own client may use them. */
   readonly localCalls?: ClientPorts["localCalls"];
@@ -36,7 +39,7 @@ export interface GatewayOptions {
    * setting `gateway.routes`.
    */
   readonly routes?: readonly string[] | undefined;
-  /** The current permissions of a caller that is no longer connected. Call it for each use. */
+  /** Returns a principal's current permissions, for a caller that is no longer connected. Do not cache the result. */
   readonly permissionsOf: (principal: Principal) => Permissions;
   /** Looks up a topic in this node's metadata, without regard to ACLs. */
   readonly topicOf: (name: string) => KnownTopic | undefined;

@@ -23,17 +23,17 @@ export interface ClientName {
   readonly identity: readonly unknown[];
 }
 
-/** The name of an entry in a `NamedRegistry`, whose topic should be `wanted`. */
+/** Builds the `ClientName` of an SQS, SNS, Pub/Sub or Pulsar resource, whose preferred topic name is `wanted`. */
 export function entryNameOf(protocol: NamingProtocol, name: string, wanted: string): ClientName {
   return { protocol, wanted, identity: [protocol, name] };
 }
 
-/** The starts of the topic names and group ids that gateways derive from their clients' names. */
+/** The prefixes of the topic names and group ids that gateways derive from their clients' names. */
 export const gatewayPrefixes: readonly string[] = ["sns.", "sqs.", "pubsub.", "pulsar."];
 
 /**
- * The topic that a client's name gets unless that is taken (its home topic). It depends on nothing stored, so
- * denials can name it.
+ * Returns the first choice of topic for a queue or topic that a client has named (its home topic). It depends on
+ * nothing stored, so an ACL denial can name it without revealing what exists.
  */
 export function homeTopicOf({ protocol, wanted, identity }: ClientName): string {
   // Pulsar's clients reach every topic by its name, also those of other gateways.
@@ -42,15 +42,19 @@ export function homeTopicOf({ protocol, wanted, identity }: ClientName): string 
   return isReserved || topicNameProblem(wanted) !== undefined ? hashedName(wanted, identity) : wanted;
 }
 
-/** The topics that a name can get: its home topic, and then the hashed one, if that is another. */
+/**
+ * Returns the candidate topics for a queue or topic that a client has named: the first choice (`homeTopicOf`), and
+ * then the name with a hash suffix, if that differs.
+ */
 export function topicsOfName(name: ClientName): readonly string[] {
   const home = homeTopicOf(name);
   return home === name.wanted ? legalNamesOf(home, name.identity) : [home];
 }
 
 /**
- * Yields the topics that the caller may create or adopt for the name; take the first that is available. Each is
- * authorized before it is yielded, so a hashed topic needs `create` on the home topic too.
+ * Yields the topics that the caller may create or reuse for a queue or topic that it has named; take the first
+ * that is available. Each is authorized before it is yielded, so the name with a hash suffix needs `create` on the
+ * first choice too.
  * @throws {ClusterError} an audited denial.
  */
 export function* claimTopic(caller: BusCaller, name: ClientName): Generator<string, void> {
@@ -73,8 +77,9 @@ export function mayClaim(caller: BusCaller, name: ClientName, topic: string): bo
 }
 
 /**
- * Checks an operation on the topic that a name has now, and audits a denial. A caller that may not see that topic
- * is denied on the home topic, as it would be if the name did not exist.
+ * Checks an ACL operation on the topic behind a client's queue or topic name, and audits a denial. For a caller
+ * that may not see `topic`, the denial names the first choice of topic (`homeTopicOf`), as it would if the name
+ * did not exist.
  */
 export function checkNamedTopic(
   { session: { permissions } }: BusCaller,
@@ -89,14 +94,17 @@ export function checkNamedTopic(
 }
 
 /**
- * Whether `create` on the cluster lets the caller claim any topic. It does not for AMQP, whose queues also take
- * the group of the topic's name.
+ * Whether the caller has `create` on the cluster, and that lets it create or reuse any topic. It does not for
+ * AMQP, whose queues also take the share group of the topic's name.
  */
 function createsAnyTopic({ session }: BusCaller, { protocol }: ClientName): boolean {
   return protocol !== "amqp" && session.permissions.isGranted("create", clusterResource);
 }
 
-/** The key that a registry's table has while one of its entries has created or adopted the topic. A stored form. */
+/**
+ * Returns the key that marks a topic as in use by a gateway's queue or topic, in that gateway's table of the
+ * cluster's key-value store. The key's format is stored, and must not change.
+ */
 export function topicClaimKey(topic: string): string {
   return `topic\0${unifiedTopicName(topic)}`;
 }

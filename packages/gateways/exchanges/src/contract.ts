@@ -66,7 +66,10 @@ export interface QueueCounts {
  * body in memory.
  */
 export interface Delivery {
-  /** How often the message has been delivered: 1 for the first delivery. A "return" is not counted. */
+  /**
+   * How often the message has been delivered: 1 for the first delivery. A delivery that was settled with "return"
+   * is not counted.
+   */
   readonly count: number;
   /** Whether the message was delivered before, or may have been. */
   readonly isRedelivered: boolean;
@@ -89,10 +92,7 @@ export interface Subscriber {
    * `Consumer.wake` to get more.
    */
   credit(): number;
-  /**
-   * While the subscriber's socket is full, the credit that it would have otherwise. That many messages may wait
-   * for it.
-   */
+  /** How many messages the subscriber could receive if its socket were not full. That many may be buffered for it. */
   blockedCredit?(): number;
   /** Receives a message. Its bytes never change, but may be views of a whole batch. */
   deliver(message: Message, delivery: Delivery): void;
@@ -126,8 +126,8 @@ export interface ConsumerOptions {
   /** The consumer's priority, 0 by default. It gets messages before the consumers with a lower one. */
   readonly priority?: number | undefined;
   /**
-   * Whether the consumer gets the next messages of a message group while it holds earlier ones, as cumulative acks
-   * need.
+   * Whether the consumer may get the next messages of a message group (JMS group id) while it has earlier ones
+   * unacknowledged. Cumulative acks need this.
    */
   readonly followsGroups?: boolean | undefined;
   /**
@@ -146,9 +146,9 @@ export interface ConsumerOptions {
 
 /** A running consumer of a queue. It gets no message until its first `wake`, so that the protocol can respond first. */
 export interface Consumer {
-  /** Tells the consumer that its subscriber's credit may have risen. Cheap enough to call often. */
+  /** Tells the consumer that its subscriber may be able to receive more messages. Cheap enough to call often. */
   wake(): void;
-  /** Resolves once the credit is used up, or a look at the queue after this call has found nothing more. */
+  /** Resolves once the subscriber can receive no more messages, or the queue was found empty after this call. */
   drain(): Promise<void>;
   /** Stops deliveries at once. Resolves once the queue no longer counts the consumer, and never rejects. */
   cancel(): Promise<void>;
@@ -171,7 +171,10 @@ export interface Sender {
   publish(message: Message, published: (result: PublishResult) => void): void;
   /** The error that `publish` would report for a missing, internal or forbidden exchange. A denial is audited. */
   check(exchange: string, routingKey: string): ExchangeError | undefined;
-  /** Stores all messages or none, after the earlier ones. One result per message. */
+  /**
+   * Publishes a transaction's messages atomically, after this sender's earlier messages. Returns one result per
+   * message.
+   */
   commit(messages: readonly Message[]): Promise<readonly ("stored" | "unroutable")[]>;
 }
 
@@ -192,7 +195,7 @@ export interface SessionOptions {
    * the session.
    */
   readonly connection?: ClientConnection | undefined;
-  /** Pauses the connection while it is over its quota or has too much in flight. */
+  /** Pauses the connection while it is over its quota or has too much in flight. Returns a function that resumes it. */
   hold(): () => void;
   /** Reports that the session's messages wait for a full disk, or with `undefined` that they no longer do. */
   blocked?(reason: string | undefined): void;
@@ -256,7 +259,7 @@ export interface HostSession {
    * @returns the queue's name, which starts with `amq.rabbitmq.reply-to.` and cannot be guessed.
    */
   consumeReplies(subscriber: Subscriber): Promise<{ readonly address: string; readonly consumer: Consumer }>;
-  /** Whether a delivery awaits its ack. */
+  /** Whether any message delivered in this session is still unacknowledged. */
   readonly hasUnsettled: boolean;
   /** Resolves once every ack so far is durable or has failed. Never rejects. */
   settled(): Promise<void>;
@@ -280,8 +283,8 @@ export interface Exchanges {
    */
   hasVirtualHost(caller: BusCaller, name: string): Promise<boolean>;
   /**
-   * Whether a caller needs a permission in a virtual host to open it. True once ACLs are enforced and the feature
-   * level is reached.
+   * Whether a caller needs a permission in a virtual host to open it. True once ACLs are enforced and the cluster
+   * has reached `featureLevels.virtualHostRights`.
    */
   readonly enforcesHostRights: boolean;
   /** The largest message body that a protocol accepts. A queue's topic may have a lower limit. */

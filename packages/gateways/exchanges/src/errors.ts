@@ -7,7 +7,10 @@ export type ExchangeErrorKind =
   | "locked"
   /** The queue has an exclusive consumer, or an exclusive consumer was requested while it has others. */
   | "in-use"
-  /** An unequal redeclaration, a bad argument, or an `ifUnused` or `ifEmpty` that does not hold. */
+  /**
+   * A redeclaration differs from the existing queue or exchange, an argument is invalid, or an `ifUnused` or
+   * `ifEmpty` condition does not hold.
+   */
   | "precondition"
   /** An unknown exchange type, or a bad selector or address. */
   | "invalid"
@@ -28,7 +31,7 @@ export class ExchangeError extends Error {
   }
 }
 
-/** A redeclaration differs from the queue or exchange that exists. */
+/** Thrown when a redeclaration differs from the existing queue or exchange. */
 export class InequivalentError extends ExchangeError {
   constructor(message: string) {
     super("precondition", message);

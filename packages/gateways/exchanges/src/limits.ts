@@ -36,8 +36,8 @@ export const usagePerUserMax: Readonly<Usage> = {
   comparisons: 50_000,
 };
 /**
- * The most declarations in a cluster. It is below the catalog table's limit, so that leases, claims and deletions
- * always fit.
+ * The most exchanges, queues and bindings in a cluster. It is below the limit of the key-value table that stores
+ * them, so that the nodes' own bookkeeping entries and deletions always fit.
  */
 export const clusterEntriesMax = 200_000;
 export const clusterBytesMax = 201_326_592;
@@ -58,12 +58,15 @@ export const creationsInFlightMax = 64;
 
 export const operationMsMax = 30_000;
 /**
- * How long a node may route by its copy of the declarations after it began to renew its lease. An unreachable node
- * delays changes this long, once.
+ * The duration of a routing lease: how long after starting a renewal a node may route messages by its cached
+ * exchanges, queues and bindings. An unreachable node delays changes to them this long, once.
  */
 export const leaseMs = 4_000;
 export const leaseRenewalMs = 1_000;
-/** A node stops renewing a lease that it has not used for this long. */
+/**
+ * How long a node may go without routing a message before it stops renewing its routing lease, which lets it route
+ * by its cached declarations.
+ */
 export const leaseIdleMs = 30_000;
 /** The backoff between attempts at background work that no caller waits for. */
 export const retryMs = 500;

@@ -7,7 +7,10 @@ import type { Track } from "./track.ts";
 export interface GrowingTopic {
   /** The end offsets that this node knows, by partition. Empty while the topic is not read. */
   ends(): readonly number[];
-  /** Starts delivering an added partition to a reader (`track`), once it has read the older partitions. */
+  /**
+   * Starts delivering a newly added partition to a subscriber (`track`). Called once the subscriber has read the
+   * older partitions.
+   */
   join(track: Track, partition: number): void;
 }
 
@@ -15,8 +18,8 @@ interface Barrier {
   /** The end offsets that a reader must reach in the older partitions before it enters an added one. */
   ends: readonly number[];
   /**
-   * Whether `ends` is the second lookup. The first may miss records that were being written as partitions were
-   * added.
+   * Whether `ends` comes from the second and last lookup of the end offsets. The first lookup may miss records
+   * that were being written while partitions were added.
    */
   isFinal: boolean;
 }

@@ -3,7 +3,7 @@
 export class BranchingNode<Level, Child extends BranchingNode<Level, Child>> {
   /** The key of this node in its parent, such as one level of a subject. */
   readonly level: Level;
-  /** No child, the only child, or a Map of at least two. */
+  /** This trie node's children: undefined for none, the child itself for one, and a Map by level for two or more. */
   #children: Child | Map<Level, Child> | undefined;
 
   constructor(level: Level) {

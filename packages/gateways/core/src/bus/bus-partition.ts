@@ -18,7 +18,7 @@ import { RecordMessage } from "./message.ts";
 import type { Routes } from "./routes.ts";
 import { type Matcher, offsetIn, type Scan, type Track, type TrackEntry } from "./track.ts";
 
-/** The services and metrics that all partitions of a node's subject bus share. */
+/** The services and metrics that a node's publish/subscribe delivery (the subject bus) shares among all partitions. */
 export interface BusHost {
   readonly clock: Clock;
   readonly routes: Routes;
@@ -38,17 +38,20 @@ export interface PartitionSource {
   /** The index of all subscriptions to the topic. Every partition uses it to match records for readers that keep up. */
   readonly matcher: Matcher;
   readonly tracks: ReadonlySet<Track>;
-  /** Opens a new feed of the topic's records, after the old one has closed. */
+  /** Starts reading the topic's records again, after this node's shared reader of the topic (`feed`) has closed. */
   reopen(): void;
 }
 
-/** The name under which the scheduler runs the subject bus, in turn with each user's streams. */
+/**
+ * The name under which publish/subscribe delivery is scheduled, so that it gets the same share of time as one
+ * user's streams.
+ */
 const busHolder = "(subject bus)";
-/** The clock is read once per this many records and deliveries. */
+/** How many records and deliveries are processed between two checks of whether the time slice is over. */
 const workPerClockCheck = 16;
 /** The backoff after a read has failed with an error that is not transient. */
 const readBackoffMs = 1_000;
-/** How many catch-up reads in a row must fail with a transient error before that is logged. */
+/** How many reads for lagging subscribers must fail in a row with a transient error before that is logged. */
 const quietReadFailuresMax = 5;
 
 export class BusPartition implements Waiter {
@@ -109,8 +112,8 @@ export class BusPartition implements Waiter {
   }
 
   /**
-   * Resolves once the record at this offset was offered to the readers that keep up, or the partition has closed.
-   * Undefined if it already was.
+   * Resolves once the record at this offset was offered to the subscribers that are not lagging, or the partition
+   * has closed. Returns undefined if the record was already offered.
    */
   passed(offset: number): Promise<void> | undefined {
     if (offset < this.live.offset) return undefined;
@@ -232,7 +235,7 @@ export class BusPartition implements Waiter {
   }
 
   /**
-   * Delivers the cached records of one chunk to a scan's subscribers.
+   * Delivers a range of cached records (`chunk`) to the subscribers that share one position in the log (`scan`).
    * @returns false if the time slice is used up.
    */
   #offerChunk(scan: Scan, chunk: Chunk, endMs: number): boolean {
@@ -276,7 +279,10 @@ export class BusPartition implements Waiter {
     else this.#host.delivered(protocol, delivered);
   }
 
-  /** Groups the subscriptions that want the offset by reader, in `Track.matches`. */
+  /**
+   * Groups the subscriptions that match the record at `offset` by subscriber, and collects their values in each
+   * subscriber's `Track.matches`.
+   */
   #tracksOf(scan: Scan, entries: readonly TrackEntry[], offset: number): readonly Track[] {
     const partition = this.#index;
     const tracks: Track[] = [];

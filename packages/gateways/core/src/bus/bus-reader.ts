@@ -67,7 +67,7 @@ export class BusReader<Value> implements TrackOwner {
 
   /**
    * Adds a subscription, which delivers matching records from now on and none before `start`. A restored session
-   * adds all its subscriptions in one event loop turn.
+   * must add all its subscriptions in one event loop turn.
    */
   add(filter: SubjectFilter, value: Value, start: BusCursor): BusSubscription {
     if (this.#isClosed) return [];
@@ -92,7 +92,10 @@ export class BusReader<Value> implements TrackOwner {
     this.#isPaused = true;
   }
 
-  /** Delivers no record of these topics from these offsets on. Call `resume` after lifting a stop. */
+  /**
+   * Sets offsets at which deliveries stop: no record at or after them is delivered. To continue, call this again
+   * without `stops`, and then call `resume`.
+   */
   stopAt(stops: BusCursor = noStops): void {
     this.#stops = stops;
   }
@@ -103,8 +106,8 @@ export class BusReader<Value> implements TrackOwner {
   }
 
   /**
-   * Where to continue with the same subscriptions: after the last message that `deliver` got. It also
-   * advances past records that do not match. After `close`, it stays as it was then.
+   * Returns the offsets from which a later reader with the same subscriptions should continue. They lie after the
+   * last delivered message, and after any records that did not match. They no longer change after `close`.
    */
   cursor(): BusCursor {
     if (this.#lastCursor !== undefined) return this.#lastCursor;
@@ -114,7 +117,7 @@ export class BusReader<Value> implements TrackOwner {
     return [...placed, ...stored];
   }
 
-  /** How many offsets of its topics the reader has yet to pass, whether their records match or not. */
+  /** The reader's lag in offsets, summed over its topics. Records that match no subscription count too. */
   lag(): number {
     return this.#tracks.reduce((sum, [topic, track]) => sum + topic.lagOf(track), 0);
   }
@@ -142,8 +145,8 @@ export class BusReader<Value> implements TrackOwner {
   }
 
   /**
-   * Whether the reader can receive this message now: it is open, not paused, within quota and before any stop.
-   * @internal
+   * Whether the reader can receive this message now. It must be open, not paused and within its fetch quota, and
+   * the message must come before the offsets given to `stopAt`. @internal
    */
   isReady(message: BusMessage): boolean {
     if (this.#isPaused || this.#isClosed || this.#delay !== undefined) return false;

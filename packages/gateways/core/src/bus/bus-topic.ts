@@ -33,7 +33,7 @@ export class BusTopic {
   readonly #resuming: ResumeBatches;
   readonly #added: AddedPartitions;
   readonly #closing = new AbortController();
-  /** The id of the topic to which the readers' positions refer. It is kept when the feed is reopened. */
+  /** The id of the topic to which the subscribers' offsets refer. It is kept when reading stops and starts again. */
   #topicId: TopicId | undefined;
   #lease: FeedLease | undefined;
   #partitions: BusPartition[] = [];
@@ -77,7 +77,7 @@ export class BusTopic {
   }
 
   /**
-   * Waits until the topic's record feed is open.
+   * Returns this node's shared reader of the topic, and waits until that is open.
    * @throws {ClusterError} once the topic is closed; the signal's reason.
    */
   async feed(signal: AbortSignal | undefined): Promise<Feed> {
@@ -130,7 +130,7 @@ export class BusTopic {
     return track.next.reduce((sum, _, at) => sum + Math.max(0, (partitions[at]?.end ?? 0) - track.position(at)), 0);
   }
 
-  /** A reader's current offsets in this topic. Undefined until its track has been given a start position. */
+  /** A subscriber's current offsets in this topic. Undefined until the subscriber has been given start offsets. */
   cursorOf(track: Track): BusCursor[number] | undefined {
     if (track.next.length === 0) return undefined;
     // Leaving out the partitions that it has yet to enter makes a restored session wait for them again.
@@ -190,7 +190,10 @@ export class BusTopic {
     this.#open();
   }
 
-  /** Makes one attempt to start reading the topic. Waiting callers and the bus's timer make the next. */
+  /**
+   * Makes one attempt to start reading the topic. After a failure, a waiting caller or a periodic timer tries
+   * again.
+   */
   #open(): void {
     if (this.#closing.signal.aborted) return;
     this.#opening ??= this.#lookUpFeed().finally(() => {
@@ -262,8 +265,8 @@ export class BusTopic {
   }
 
   /**
-   * Starts a new reader at the position of the readers that keep up. The records since the lookup of `start` may
-   * be skipped, because they were concurrent with the subscribe request.
+   * Starts a new subscriber at the offsets that live delivery has reached. This may skip the records written since
+   * `start` was looked up, which is allowed because they were concurrent with the subscribe request.
    */
   #placeAtHead(track: Track, { start }: TrackEntry): void {
     track.next = this.#partitions.map(({ live }, at) => Math.max(live.offset, offsetIn(start, this.#topicId!, at)));

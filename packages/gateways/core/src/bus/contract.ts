@@ -19,10 +19,16 @@ export interface RecordPosition {
   readonly offset: number;
 }
 
-/** An offset for each partition of some topics. It is plain JSON, so a session can store it. */
+/**
+ * A subscriber's read position: an offset for each partition of the topics that it reads. It is plain JSON, so a
+ * session can store it.
+ */
 export type BusCursor = readonly { readonly topicId: TopicId; readonly offsets: readonly number[] }[];
 
-/** A record in one protocol's terms, shared by that protocol's subscribers on this node. */
+/**
+ * A record presented as a message of one publish/subscribe protocol, such as MQTT or NATS. All subscribers of that
+ * protocol on this node share the object.
+ */
 export interface BusMessage {
   /**
    * The message's subject, with the protocol's separator. Any producer can write it, so check that the protocol
@@ -50,11 +56,15 @@ export interface BusSubscriber<Value> {
    */
   readonly isStandIn?: boolean;
   /**
-   * Called once per message, in log order for each partition, and never from inside a call to the reader.
+   * Passes a message to the subscriber. Called once per message, in log order for each partition, and never from
+   * inside a call to the `BusReader`.
    * @param matches the values of the subscriptions that match. Valid only during the call.
    * @returns false to get no further message until `resume`. None is lost meanwhile.
    */
   deliver(message: BusMessage, matches: readonly Value[]): boolean;
-  /** Reports that the offsets from `from` up to `to` can no longer be read. The bus has counted and logged the loss. */
+  /**
+   * Tells the subscriber that it has missed the offsets from `from` up to `to`, which can no longer be read. The
+   * loss is already counted in metrics and logged.
+   */
   skipped?(from: RecordPosition, to: number): void;
 }

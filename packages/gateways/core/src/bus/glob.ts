@@ -14,7 +14,7 @@ type Token = string | Uint8Array;
 type Run = string | readonly Token[];
 
 export interface Glob {
-  /** The literal start of every match. */
+  /** The literal prefix that every subject matching the pattern starts with. */
   readonly prefix: Subject;
   /** Whether the pattern has no wildcard, and so matches only `prefix`. */
   readonly isExact: boolean;
@@ -74,7 +74,7 @@ function tokenize(pattern: Subject): Token[][] {
 }
 
 /**
- * Parses a character class into `run`.
+ * Parses a glob's character class, such as `[a-z]`, and appends it to the tokens in `run`.
  * @returns the index of the closing bracket. As in Redis, a class without one takes the rest of the pattern.
  */
 function readClass(pattern: Subject, start: number, run: Token[]): number {

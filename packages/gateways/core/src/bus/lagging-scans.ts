@@ -4,8 +4,8 @@ import { countWhile } from "@varve/model";
 import { Matcher, type Scan, type Track } from "./track.ts";
 
 /**
- * The most concurrent catch-up reads per partition. More would overlap, and an offline partition would fill the
- * node's queue.
+ * The most concurrent log reads per partition for lagging subscribers. More reads would overlap, and those of an
+ * offline partition would fill the node's queue of reads.
  */
 const readsMax = 3;
 
@@ -14,16 +14,16 @@ export function scanAt(offset: number, matcher: Matcher): Scan {
 }
 
 /**
- * Schedules and merges a partition's catch-up scans, which serve readers that are behind. The scan with the lowest
- * offset is favoured, so that it reaches the others and shares their work.
+ * Schedules and merges a partition's catch-up scans. Each {@link Scan} is a group of lagging subscribers at one
+ * offset. The group with the lowest offset is favoured, so that it reaches the others and shares their reads.
  */
 export class LaggingScans {
   readonly #partition: number;
   readonly #live: Scan;
   readonly #ascending: Scan[] = [];
-  /** The scans that wait for a turn to deliver records, oldest first. */
+  /** The groups of lagging subscribers that wait for a time slice in which to deliver records, oldest first. */
   readonly #due = new Set<Scan>();
-  /** The scans that wait to start a read, oldest first. */
+  /** The groups of lagging subscribers that wait to start a log read, oldest first. */
   readonly #unread = new Set<Scan>();
   #reads = 0;
   #isLowestsTurn = false;
@@ -34,8 +34,8 @@ export class LaggingScans {
   }
 
   /**
-   * Adds a lagging reader to the catch-up scan at `offset`, and creates that scan if needed.
-   * @param offset must be lower than the offset of the readers that are caught up.
+   * Adds a lagging subscriber (`track`) to the group of subscribers at `offset`, and creates that group if needed.
+   * @param offset must be lower than the offset of the subscribers that are caught up.
    */
   join(track: Track, offset: number): void {
     const scans = this.#ascending;
@@ -52,7 +52,10 @@ export class LaggingScans {
     this.#due.add(scan);
   }
 
-  /** Returns the next scan to run. The caller must then call `retire`, `needsTurn` or `needsRead` for it. */
+  /**
+   * Returns the next group of lagging subscribers to deliver records to. The caller must then call `retire`,
+   * `needsTurn` or `needsRead` for it.
+   */
   takeTurn(): Scan | undefined {
     this.#isLowestsTurn = !this.#isLowestsTurn;
     return take(this.#due, this.#isLowestsTurn ? this.#ascending[0] : undefined);
@@ -62,7 +65,10 @@ export class LaggingScans {
     if (!scan.isReading) this.#unread.add(scan);
   }
 
-  /** Returns the next scan that may read from the log. The caller must start the read, and then call `readEnded`. */
+  /**
+   * Returns the next group of lagging subscribers that may read from the log. The caller must start the read, and
+   * then call `readEnded`.
+   */
   takeRead(): Scan | undefined {
     const scan = this.#reads < readsMax ? take(this.#unread, this.#ascending[0]) : undefined;
     if (scan !== undefined) this.#reads += 1;
@@ -115,7 +121,10 @@ export class LaggingScans {
   }
 }
 
-/** Removes the preferred scan if it is waiting, or else the oldest. */
+/**
+ * Removes and returns one group of lagging subscribers from `waiting`: `preferred` if it is there, or else the
+ * oldest.
+ */
 function take(waiting: Set<Scan>, preferred: Scan | undefined): Scan | undefined {
   const [scan] = preferred !== undefined && waiting.has(preferred) ? [preferred] : waiting;
   if (scan !== undefined) waiting.delete(scan);

@@ -5,28 +5,34 @@ import type { Clock, Timer } from "@varve/runtime";
 import type { Track } from "./track.ts";
 
 /**
- * The lag, in offsets, below which a restored session catches up at once. Such a scan costs about as much as the
- * connection.
+ * The lag, in offsets, below which a restored session reads its backlog at once, instead of waiting to share the
+ * read with other sessions. Such a short read costs about as much as the connection.
  */
 const lagMin = 1_024;
-/** The assumed scan speed by which catch-up passes are spaced, so that they take a small share of a core. */
+/**
+ * The assumed speed of reading a backlog. It sets the interval between the shared backlog reads of restored
+ * sessions, so that they take a small share of a core.
+ */
 const offsetsPerMs = 100;
-/** The longest wait for the next catch-up pass, even if the last has not ended, as when a partition is unavailable. */
+/**
+ * The longest that restored sessions wait for the previous shared backlog read to end before theirs starts. A read
+ * may not end while a partition is unavailable.
+ */
 const waitMsMax = 10_000;
 const pollMs = 50;
 
 interface Batch {
-  /** The tracks of restored sessions that are in the current pass over the log. */
+  /** The restored sessions that are reading their backlog together now. */
   readonly scanning: readonly Track[];
-  /** The tracks of restored sessions that wait for the next pass over the log. */
+  /** The restored sessions that wait to read their backlog together, once the current read has ended. */
   readonly waiting: Set<Track>;
   readonly startedMs: number;
   timer: Timer;
 }
 
 /**
- * Groups restored sessions that are far behind, so that they share passes over the log. Only lags within a factor
- * of four share a pass, so a short scan never waits for a long one.
+ * Groups restored sessions that are far behind, so that they share one read of the backlog. Sessions share a read
+ * only if their lags are within a factor of four, so a short read never waits for a long one.
  */
 export class ResumeBatches {
   readonly #clock: Clock;
@@ -40,7 +46,8 @@ export class ResumeBatches {
   }
 
   /**
-   * Schedules a restored session's catch-up: calls `join` now, or when the next shared pass over the log starts.
+   * Schedules the reading of a restored session's backlog. Calls `join` now, or when the next read that it can
+   * share with other sessions starts.
    * @param lag in offsets.
    */
   add(track: Track, lag: number): void {

@@ -32,7 +32,10 @@ export class Routes {
     return this.#routes.some((route) => route.topic === topic);
   }
 
-  /** The topic of the first matching route, or else the protocol's own, and the subject as a key in it. */
+  /**
+   * Returns the topic and record key for a subject. The topic is that of the first matching route, or else the
+   * protocol's default topic.
+   */
   route(protocol: ProtocolName, subject: Subject): { readonly topic: string; readonly key: Subject } {
     const { separator, topic: own = protocol } = protocols[protocol];
     if (this.#routes.length === 0) return { topic: own, key: subject };

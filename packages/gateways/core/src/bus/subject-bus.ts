@@ -70,8 +70,8 @@ export class SubjectBus {
   }
 
   /**
-   * Where subscriptions with these filters start: after every record that was acknowledged before the call.
-   * Waits while a topic is unavailable.
+   * Returns the offsets at which new subscriptions with these filters start: after every record that was
+   * acknowledged before the call. Waits while a topic is unavailable.
    * @throws {ClusterError} at shutdown; the signal's reason.
    */
   locate(protocol: ProtocolName, filters: readonly SubjectFilter[], signal?: AbortSignal): Promise<BusCursor> {
@@ -79,7 +79,10 @@ export class SubjectBus {
     return Promise.all([...topics].map((topic) => topic.ends(signal)));
   }
 
-  /** The first offsets that retention has left in the topics of these filters. Waits and throws as `locate`. */
+  /**
+   * Returns the log start offsets of the topics that these filters read. Waits while a topic is unavailable.
+   * @throws {ClusterError} at shutdown; the signal's reason.
+   */
   logStarts(protocol: ProtocolName, filters: readonly SubjectFilter[], signal: AbortSignal): Promise<BusCursor> {
     const topics = new Set(filters.flatMap((filter) => this.#topicsOf(protocol, filter)));
     return Promise.all([...topics].map((topic) => topic.starts(signal)));
@@ -91,7 +94,10 @@ export class SubjectBus {
     return (await Promise.all(topics.map((topic) => topic.starts(signal).catch(() => [])))).flat();
   }
 
-  /** The starts and ends of these topics, which must exist. Leaves out those whose lookup fails. */
+  /**
+   * Returns the log start and end offsets of these topics, which must exist. Leaves out the topics whose lookup
+   * fails.
+   */
   async bounds(names: readonly string[], signal: AbortSignal): Promise<{ starts: BusCursor; ends: BusCursor }> {
     const topics = names.map((name) => this.#topic(name));
     const lookups = topics.map((topic) =>
@@ -102,8 +108,8 @@ export class SubjectBus {
   }
 
   /**
-   * Opens a reader, to which a connection adds its subscriptions.
-   * @param from continues a stored session. A reader without it starts at the live position.
+   * Opens a `BusReader`, which delivers the messages of one connection's subscriptions to `subscriber`.
+   * @param from the offsets at which a stored session continues. Without it, the reader gets only new messages.
    */
   open<Value>(
     caller: BusCaller,
@@ -113,7 +119,10 @@ export class SubjectBus {
     return new BusReader(this.#host, caller, subscriber, from);
   }
 
-  /** Resolves once this node has offered the record to the subscribers that keep up. Undefined if it already has. */
+  /**
+   * Resolves once this node has offered the record to its subscribers that are not lagging. Returns undefined if
+   * it already has.
+   */
   dispatched(position: RecordPosition): Promise<void> | undefined {
     return this.#topics.get(position.topic)?.dispatched(position);
   }
@@ -147,7 +156,7 @@ export class SubjectBus {
     }
   }
 
-  /** Counts and logs a message that was due to the caller, and that `read` no longer finds. */
+  /** Counts and logs a lost message: one that the caller should have received, but whose record has been deleted. */
   reportDeleted(caller: BusCaller, { topic, partition, offset }: RecordPosition): void {
     this.#host.lost(caller, { topic, partition, from: offset, next: offset + 1, gap: "retention" });
   }

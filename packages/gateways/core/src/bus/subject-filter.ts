@@ -8,7 +8,7 @@ export function exactFilter(subject: Subject, separator: string): SubjectFilter 
   return { levels: subject.split(separator), rest: "none" };
 }
 
-/** Matches the subjects that start with these bytes. */
+/** Returns a filter that matches the subjects which start with `prefix`. */
 export function prefixFilter(prefix: Subject, separator: string, test?: SubjectFilter["test"]): SubjectFilter {
   const levels = prefix.split(separator);
   const partial = levels.pop()!;
@@ -31,7 +31,7 @@ export function matchesFilter(filter: SubjectFilter, subject: Subject, separator
   return test?.(subject) ?? true;
 }
 
-/** The longest start that all matching subjects share. */
+/** Returns the longest prefix that all subjects matching the filter have in common. */
 export function literalPrefix({ levels, rest, partial = "" }: SubjectFilter, separator: string): Subject {
   const wildcardAt = levels.indexOf(null);
   if (wildcardAt >= 0) return [...levels.slice(0, wildcardAt), ""].join(separator);

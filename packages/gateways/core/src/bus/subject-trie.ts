@@ -13,7 +13,10 @@ type Entries<Value> = Map<Value, SubjectFilter["test"]>;
 class TrieNode<Value> extends BranchingNode<Subject | null, TrieNode<Value>> {
   exact: Entries<Value> | undefined;
   anyRest: Entries<Value> | undefined;
-  /** Filters that need a further level, by the length of its required start and then by that start. */
+  /**
+   * The subscriptions whose filter requires the subject's next level to start with a given prefix. They are keyed
+   * by the prefix's length, and then by the prefix.
+   */
   partials: Map<number, Map<Subject, Entries<Value>>> | undefined;
 
   get isEmpty(): boolean {

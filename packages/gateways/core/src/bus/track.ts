@@ -11,7 +11,10 @@ export interface TrackOwner {
   readonly subscriber: BusSubscriber<unknown>;
   /** The stored offsets at which a restored session continues. */
   readonly from: BusCursor | undefined;
-  /** Whether the reader is closed. Its tracks may remain for a few turns, while their subscriptions are removed. */
+  /**
+   * Whether the reader is closed. Its subscriptions are removed in steps, so they may remain for a few event loop
+   * turns.
+   */
   readonly isClosed: boolean;
   /**
    * Whether the reader can receive this message. False while it is paused, over its quota, or set to stop before
@@ -35,17 +38,17 @@ export interface TrackEntry {
  * serves the readers that keep up, and catch-up scans serve the others.
  */
 export interface Scan {
-  /** The offset of the next record that the scan delivers. */
+  /** The offset of the next record to deliver to this group of subscribers. */
   offset: number;
   readonly matcher: Matcher;
   /**
-   * The tracks that a catch-up scan serves. Empty for the live scan, which serves every track that is neither
-   * parked nor catching up.
+   * The lagging subscribers that share this position in the log. Empty for the position at the log's end, which
+   * implicitly serves every subscriber that is neither suspended nor lagging.
    */
   readonly members: Set<Track>;
-  /** Whether the scan is waiting for a catch-up read. */
+  /** Whether a log read for this group of lagging subscribers is in flight. */
   isReading: boolean;
-  /** The number of the scan's reads in a row that brought no records. */
+  /** How many log reads in a row for this group of subscribers have brought no records. */
   failedReads: number;
 }
 
@@ -57,8 +60,8 @@ export class Track {
   readonly owner: TrackOwner;
   readonly entries: Set<TrackEntry> = new Set();
   /**
-   * The lowest offset that may still be delivered to the reader, by partition. Empty until the track has a start
-   * position.
+   * The lowest offset that may still be delivered to the subscriber, by partition. Empty until the subscriber has
+   * been given start offsets.
    */
   next: number[] = [];
   /**
@@ -68,9 +71,12 @@ export class Track {
   scans: (Scan | undefined)[] = [];
   /** How many partitions the reader may read. It stays out of added partitions until it has read the earlier ones. */
   openPartitions: number = Number.POSITIVE_INFINITY;
-  /** The values of the track's subscriptions that match the record being delivered. */
+  /** The values attached to those of this subscriber's subscriptions that match the record being delivered. */
   readonly matches: unknown[] = [];
-  /** The size of the track's filters: the sum of their levels, plus one per filter. */
+  /**
+   * The total size of this subscriber's filters in the topic: the number of their subject levels, plus one per
+   * filter.
+   */
   levels = 0;
   /** Whether the reader continues a stored session, and has had no message from this topic yet. */
   isResuming: boolean;
@@ -98,7 +104,7 @@ export class Track {
     return true;
   }
 
-  /** Returns an index of only this track's subscriptions, which is built on first use. */
+  /** Returns an index of only this subscriber's subscriptions in the topic. It is built on first use. */
   trie(): SubjectTrie<TrackEntry> {
     if (this.#trie === undefined) {
       this.#trie = new SubjectTrie(protocols[this.owner.caller.protocol].separator);
@@ -107,7 +113,7 @@ export class Track {
     return this.#trie;
   }
 
-  /** The offset in a partition at which the track's earliest subscription starts. */
+  /** The offset in a partition at which this subscriber's earliest subscription starts. */
   startIn(topicId: TopicId, partition: number): number {
     let first = Number.POSITIVE_INFINITY;
     for (const { start } of this.entries) first = Math.min(first, offsetIn(start, topicId, partition));
@@ -132,20 +138,23 @@ export function offsetIn(cursor: BusCursor | undefined, topicId: TopicId, partit
 }
 
 /**
- * The most filter levels that are copied into a catch-up scan's subscription index when a reader joins it. A
- * reader with more is matched in its own trie at first.
+ * The most filter levels that are copied at once into the shared subscription index of a group of lagging
+ * subscribers, when a subscriber joins it. A subscriber with more is matched in its own trie at first.
  */
 const copiedLevelsMax = 64;
-/** The most readers whose filters are copied into a catch-up scan's subscription index after one record. */
+/**
+ * The most subscribers whose filters are copied into the shared subscription index of a lagging group while one
+ * record is matched.
+ */
 const copiesPerRecordMax = 16;
 
 /** The index of one protocol's subscriptions, within a `Matcher`. */
 export class ProtocolMatcher {
   readonly trie: SubjectTrie<TrackEntry>;
   /**
-   * Tracks with many filters, which are matched in their own tries, since a subscriber may pause and resume at
-   * each message. The number is how many more records pass before the filters are copied into `trie`; by then,
-   * matching them has cost as much as the copy.
+   * The subscribers whose filters are too many to copy into `trie` at once, since a subscriber may pause and
+   * resume at each message. Each is matched in its own trie for the mapped number of further records. Its filters
+   * are then copied, since matching has by then cost as much as the copy.
    */
   guests: Map<Track, number> | undefined;
 

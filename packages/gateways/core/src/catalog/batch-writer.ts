@@ -8,7 +8,10 @@ export type BatchOutcome<Write, Outage> =
    * another write.
    */
   | { readonly unsettled: readonly Write[] }
-  /** The catalog is unavailable, and every write of the batch has been given its result. */
+  /**
+   * The outcome when the cluster's key-value store is unavailable. Every write of the batch has been given its
+   * result.
+   */
   | { readonly outage: Outage };
 
 export interface BatchPolicy<Write, Outage> {
@@ -22,12 +25,15 @@ export interface BatchPolicy<Write, Outage> {
    * once, and the halves of a split batch are sent concurrently.
    */
   keyOf?(write: Write): string;
-  /** Lets more writes gather before a batch is sent, beyond the end of the event loop turn. */
+  /**
+   * Returns a promise that delays the next batch, so that more writes can join it. By default a batch is sent at
+   * the end of the event loop turn.
+   */
   gather?(waiting: number): Promise<void> | undefined;
   send(batch: readonly Write[]): Promise<BatchOutcome<Write, Outage>>;
   /**
-   * Fails a write that was waiting when the catalog became unavailable. If sent, it would overtake the failed
-   * writes, and wait out its own retries.
+   * Fails a write that was still queued when the cluster's key-value store became unavailable. If sent, it would
+   * overtake the failed writes, and wait out its own retries.
    */
   abandon(write: Write, outage: Outage): void;
 }

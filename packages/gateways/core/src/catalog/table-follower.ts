@@ -24,11 +24,17 @@ export interface TableCopy {
    * @returns the keys that the copy still has. Those that the snapshot lacks get deleted.
    */
   reset(): Iterable<string>;
-  /** Applies one change to the copy. A deletion that the watch missed has version 0. */
+  /**
+   * Applies one change of the key-value table to this node's copy. A deletion that was noticed only by comparing
+   * with a new snapshot has version 0.
+   */
   apply(update: CatalogUpdate): void;
   /** Called when the snapshot of the table is complete. */
   synced?(): void;
-  /** Called with the first failure of the watch since the copy was last synced. */
+  /**
+   * Reports that watching the table for changes has failed. Called only for the first failure since the copy was
+   * last synced.
+   */
   interrupted?(error: ClusterError): void;
 }
 
@@ -45,31 +51,40 @@ export class TableFollower {
     this.#source = source;
   }
 
-  /** The version up to which the copy has every write. Meaningful only for a table in one shard. */
+  /**
+   * The table version up to which this node's copy has every write. Meaningful only for a table that is stored in
+   * one partition.
+   */
   get version(): number {
     return this.#version;
   }
 
-  /** Whether the copy has a complete snapshot. While one is loading, the copy mixes old and new entries. */
+  /**
+   * Whether this node's copy of the table has loaded a complete snapshot. While one is loading, the copy mixes old
+   * and new entries.
+   */
   get isSynced(): boolean {
     return this.#isSynced;
   }
 
-  /** Whether the copy has a complete snapshot, and is not between the time slices of a large write. */
+  /**
+   * Whether this node's copy of the table is consistent: it has loaded a complete snapshot, and no large write is
+   * only partly applied.
+   */
   get isWhole(): boolean {
     return this.#isSynced && !this.#isApplying;
   }
 
   /**
-   * Whether the copy has a complete snapshot and its watch works. While the watch fails, the copy may be far
-   * behind.
+   * Whether this node's copy of the table has loaded a complete snapshot and is receiving changes. If not, the
+   * copy may be far behind.
    */
   get isCurrent(): boolean {
     return this.#isSynced && this.#isLive;
   }
 
   /**
-   * Resolves once `isWhole` and the condition `holds` are both true.
+   * Resolves once this node's copy of the table is consistent (`isWhole`) and `holds` returns true.
    * @throws the signal's reason.
    */
   until(holds: () => boolean, signal: AbortSignal): Promise<void> {
@@ -88,13 +103,19 @@ export class TableFollower {
     });
   }
 
-  /** Repeats `watch` until the signal aborts. Only the first call starts it. */
+  /**
+   * Keeps `copy` up to date with the table until the signal aborts, and retries after failures. Only the first
+   * call starts this work.
+   */
   follow(copy: TableCopy, backoffMs: number): Promise<void> {
     this.#following ??= this.#follow(copy, backoffMs);
     return this.#following;
   }
 
-  /** Runs one watch. @throws as `CatalogApi.watch`. */
+  /**
+   * Loads a snapshot of the table into `copy`, and then applies its changes, without retrying.
+   * @throws as `CatalogApi.watch`.
+   */
   async watch(copy: TableCopy): Promise<void> {
     const { clock, catalog, table, prefix = "", signal } = this.#source;
     /** The keys that the snapshot has not shown yet. */

@@ -12,7 +12,7 @@ export interface SequenceOwner<Message> {
   /** Sends a reply to the client, once all earlier commands have been reported. */
   send(reply: Uint8Array): void;
   /**
-   * Reports a published message, in command order. Either it has failed, or it is committed and this node's
+   * Reports a publish's result, in command order. Without a `failure`, the message is committed and this node's
    * subscribers have it.
    */
   published(message: Message, failure: PublishFailure | undefined): void;
@@ -23,7 +23,7 @@ export interface SequenceOwner<Message> {
   beforeReplies?(): Promise<void> | undefined;
 }
 
-/** Reading pauses while replies of this size wait for earlier publishes. */
+/** The bytes of replies that may be queued behind unfinished publishes before the connection is no longer read. */
 const queuedReplyBytesMax = 1_048_576;
 const replyOverheadBytes = 64;
 /**
@@ -39,7 +39,10 @@ export class CommandSequence<Message extends OutgoingMessage> {
   #caller: BusCaller | undefined;
   #channel: PublishChannel | undefined;
   #onSettled: Published | undefined;
-  /** Messages and replies, from `#head` on. The first is always a message. */
+  /**
+   * The connection's unreported publishes and unsent replies, in command order from index `#head`. The first is
+   * always a publish.
+   */
   #queue: (Message | Uint8Array)[] = [];
   #head = 0;
   #replyBytes = 0;
@@ -85,7 +88,7 @@ export class CommandSequence<Message extends OutgoingMessage> {
     return this.#queue.length === 0;
   }
 
-  /** Whether so many replies are waiting that reading has paused. */
+  /** Whether so many replies are queued behind unfinished publishes that reading from the connection has paused. */
   get isFull(): boolean {
     return this.#replyBytes > queuedReplyBytesMax;
   }
@@ -96,8 +99,9 @@ export class CommandSequence<Message extends OutgoingMessage> {
   }
 
   /**
-   * Whether `receive` may handle a further command. A few bytes can cost much time, as when a message
-   * meets many patterns, so once the turn's time is up the rest waits for the next turn.
+   * Whether the protocol may handle another command now. False if the connection is paused or closed, or has used
+   * up its time slice; the remaining input then waits for a later event loop turn. A few bytes can cost much time,
+   * as when a message is matched against many patterns.
    */
   mayContinue(): boolean {
     const connection = this.#connection;

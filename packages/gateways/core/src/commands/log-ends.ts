@@ -32,7 +32,10 @@ export async function locateWithin(
   }
 }
 
-/** Resolves once the reader has been offered every record that was acknowledged before the call, or after `catchUpMs`. */
+/**
+ * Waits until a subscriber (`reader`) has been offered every record that was acknowledged before the call, but at
+ * most `catchUpMs`.
+ */
 export async function catchUp(
   gateway: Gateway,
   protocol: ProtocolName,

@@ -24,7 +24,10 @@ export interface WaitLimits {
  */
 const defaultLimits: WaitLimits = { waitMsMax: 5_000, waitShare: 0.5, burstMs: 5_000 };
 
-/** The starting subscriptions that have the same filter. Checking a message costs the same however many there are. */
+/**
+ * The subscriptions with one filter that were requested and are not active yet. Grouping them keeps the cost of
+ * checking a published message independent of their number.
+ */
 interface Starting {
   count: number;
   started: Promise<unknown>;
@@ -35,9 +38,15 @@ export class StartingSubscriptions {
   readonly #limits: WaitLimits;
   readonly #trie: SubjectTrie<Starting>;
   readonly #byFilter = new Map<unknown, Starting>();
-  /** The monotonic time at which the last wait ended, so that overlapping waits count once. */
+  /**
+   * The monotonic time at which a publish last stopped waiting for a starting subscription. It makes overlapping
+   * waits count once.
+   */
   #waitedUntilMs = Number.NEGATIVE_INFINITY;
-  /** The monotonic time from which the waits so far are within `waitShare`. */
+  /**
+   * The monotonic time from which the publishers' total wait for starting subscriptions is again within the
+   * allowed fraction of time (`waitShare`).
+   */
   #repaidAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, separator: string, limits: WaitLimits = defaultLimits) {

@@ -44,7 +44,10 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
     this.#account = new SubscriptionAccount(gateway.subscriptionMemory, caller.session.principal);
   }
 
-  /** Takes a subscription's memory from the caller's share, until `release` or `close`. */
+  /**
+   * Reserves a subscription's memory from its user's share, until `release` or `close`.
+   * @returns a failure if this node or a peer has no memory for it.
+   */
   reserve(subscription: CountedSubscription): Failure | undefined {
     const peer = this.#interest.fullPeer(this.#account.holdsLittle);
     if (peer !== undefined) {
@@ -70,7 +73,8 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
 
   /**
    * Starts the subscriptions after every record that is already acknowledged.
-   * @param confirm runs once they are counted, and before any of their messages is delivered.
+   * @param confirm runs once they are in the cluster's subscription counts, and before any of their messages is
+   * delivered.
    * @throws {ClusterError} if a topic is unavailable. Nothing has changed then.
    */
   async add(subscriptions: readonly Subscription[], confirm?: () => Promise<void>): Promise<void> {
@@ -108,7 +112,7 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
     this.#active.delete(subscription);
   }
 
-  /** How many offsets the connection has yet to pass in its topics, whether their records match or not. */
+  /** The connection's lag in offsets, summed over its topics. Records that match no subscription count too. */
   lag(): number {
     return this.#reader.lag();
   }
@@ -119,8 +123,8 @@ export class SubscriptionSet<Subscription extends CountedSubscription> {
   }
 
   /**
-   * Delivers nothing more, and removes the subscriptions in steps. Their memory stays taken until they are gone.
-   * @param cleanup the caller's own work on them, which must not reject.
+   * Stops all deliveries, and removes the subscriptions in steps. Their memory stays reserved until they are gone.
+   * @param cleanup the caller's own cleanup of the subscriptions, which must not reject.
    */
   close(cleanup?: Promise<unknown>): void {
     this.#isClosed = true;

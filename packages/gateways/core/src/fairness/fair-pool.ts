@@ -6,8 +6,8 @@ import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
 
 /**
- * Names the holder to which a caller's use of a shared pool is charged: the user, or without a login the address.
- * The name appears in errors.
+ * Returns the name to which a caller's use of a node-wide limit is charged: its user, or without a login its
+ * address. The name appears in errors.
  */
 export function holderOf(
   { user, mechanism, host }: Pick<Principal, "user" | "mechanism" | "host">,
@@ -39,15 +39,16 @@ export class PoolError extends ClusterError {
 }
 
 /**
- * A node-wide limit that users or addresses (holders) share. Any holder may use the pool up to `max`. Beyond that
- * lies a reserve, from which a holder gets more only while it would hold no more than is free. So the holder that
- * filled the pool gets none of the reserve, and each later one leaves about half of the rest.
+ * A node-wide limit that users or addresses (holders) share fairly. Any holder may use the pool up to `max`.
+ * Beyond that lies a reserve, from which a holder gets more only while its own total would not exceed what is
+ * still free. So the holder that filled the pool gets none of the reserve, and each later one leaves about half of
+ * the rest.
  */
 export class FairPool {
   readonly #what: string;
   readonly #units: Allowance;
   readonly #held = new Map<string, number>();
-  /** For each shared unit, how many times each holder uses it. */
+  /** The reference counts of the units that were taken with `share`: by key, and then by user or address. */
   readonly #shared = new Map<string, Map<string, number>>();
   #gate: MemoryGate | undefined;
   /** The highest `total` so far. */
@@ -62,7 +63,7 @@ export class FairPool {
     this.#units = typeof max === "number" ? new Allowance(max) : max;
   }
 
-  /** What all holders have together. A shared unit counts once. */
+  /** The amount of the pool that is in use. A unit that several users share counts once. */
   get total(): number {
     return this.#units.held;
   }
@@ -72,8 +73,8 @@ export class FairPool {
   }
 
   /**
-   * Counts the pool in the node's memory budget, which can then reject a `take` too.
-   * @param held a plural for what a holder has, as in "subscriptions".
+   * Counts the pool's use against the node's memory budget, so that `take` also fails when that budget is used up.
+   * @param held names the pool's contents in reports, as a plural such as "subscriptions".
    */
   chargeTo(memory: StateMemory, held: string, heapBytesPerUnit: number): void {
     this.#gate = memory.gate("gateways");
@@ -87,15 +88,15 @@ export class FairPool {
     for (const [name, held] of this.#held) yield { name: prefix + name, amount: held * scale };
   }
 
-  /** Whether the holder has less than a quarter of what is in use. */
+  /** Whether a user or address (`holder`) has less than a quarter of what is in use of the pool. */
   holdsLittle(holder: string): boolean {
     return !isLargeShare(this.#heldBy(holder), this.total);
   }
 
   /**
-   * Throws if the node's memory budget rejects the amount. A holder of little may continue after the one that
-   * filled the budget is stopped. Consumers that reconnect take back what they have released, so only a new peak
-   * counts as new state.
+   * Throws if the node's memory budget has no space for `amount` more. A user or address (`holder`) that has
+   * little of the pool is rejected last. Only a new peak counts as new state, since consumers that reconnect take
+   * back what they have released.
    */
   #requireMemory(gate: MemoryGate, holder: string, amount: number): void {
     const what = `more ${this.#what} of ${holder}`;
@@ -111,7 +112,7 @@ export class FairPool {
   }
 
   /**
-   * Reserves an amount for a holder, until `release`.
+   * Reserves an amount of the pool for a user or address (`holder`), until `release`.
    * @param share the fraction of the pool's `max` that this call may fill.
    * @throws {PoolError}
    */
@@ -130,13 +131,20 @@ export class FairPool {
     add(this.#held, holder, -amount);
   }
 
-  /** Takes one unit. @throws {PoolError} */
+  /**
+   * Reserves one unit of the pool for a user or address (`holder`), until the result is disposed.
+   * @throws {PoolError}
+   */
   lease(holder: string): Disposable {
     this.take(holder, 1);
     return once(() => this.release(holder, 1));
   }
 
-  /** Takes the unit that all users of `key` share. @throws {PoolError} */
+  /**
+   * Reserves one unit of the pool that all callers with the same `key` share. The unit is released once all of
+   * them have disposed their results.
+   * @throws {PoolError}
+   */
   share(holder: string, key: string): Disposable {
     const users = this.#shared.get(key) ?? new Map<string, number>();
     if (users.size === 0) this.take(holder, 1);

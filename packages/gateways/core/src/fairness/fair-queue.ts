@@ -6,7 +6,7 @@
  */
 export class FairQueue<Item> {
   size = 0;
-  /** Each holder's waiting items, with the holders in the order of their turns. */
+  /** The waiting items of each user or address, in the round-robin order in which those are served. */
   readonly #lanes = new Map<string, Set<Item>>();
 
   add(holder: string, item: Item): void {

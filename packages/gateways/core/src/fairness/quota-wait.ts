@@ -7,7 +7,10 @@ import type { RateQuota } from "@varve/security";
 export const quotaRecheckMs = 1_000;
 /** How long a poll may wait for its fetch quota beyond its own wait time. After that it returns no job. */
 export const throttledMsMax = 5_000;
-/** The quota debt, as a delay, that concurrent polls may run up. Beyond it, a poll returns its jobs to the queue. */
+/**
+ * How far concurrent polls may overrun a caller's fetch quota, measured as the resulting throttle time. Beyond
+ * that, a poll returns its jobs to the queue.
+ */
 export const debtMsMax = 1_000;
 
 /**

@@ -7,9 +7,9 @@ import { patternSearchBytes } from "../limits.ts";
 import { type FairPool, holderOf } from "./fair-pool.ts";
 
 /**
- * Estimates a subscription's memory. Each level is a node of a trie, and a pattern is compiled, so both cost
- * far more than their text.
- * @param tries how many of them hold the filter.
+ * Estimates a subscription's memory in bytes. Each level of its filter is a node of a trie, and a pattern is
+ * compiled, so both cost far more than their text.
+ * @param tries how many tries hold the filter.
  */
 export function subscriptionBytes(filter: SubjectFilter, textLength: number, tries = 1): number {
   const { levels, test, stepsPerByte = 0 } = filter;

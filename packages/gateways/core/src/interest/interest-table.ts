@@ -35,7 +35,10 @@ interface Entry extends InterestEntry {
   total: number;
   readonly nodes: Map<NodeId, number>;
   readonly filter: SubjectFilter | undefined;
-  /** The bytes that this entry adds to `InterestTable.#peerBytes`. */
+  /**
+   * The heap that this entry takes because other nodes have subscriptions with its key. It is included in
+   * `InterestTable.#peerBytes`.
+   */
   peerBytes: number;
 }
 
@@ -72,7 +75,10 @@ export class InterestTable {
   readonly #ready = Promise.withResolvers<void>();
   readonly #readyByMs: number;
   readonly #gate: MemoryGate;
-  /** The heap that the peers' subscriptions take here. Those of this node include their entries in their own cost. */
+  /**
+   * The heap, in bytes, that other nodes' subscriptions take in this table. This node's subscriptions are not
+   * included, since they are charged to their users.
+   */
   #peerBytes = 0;
   #heartbeat: Timer | undefined;
 
@@ -101,7 +107,7 @@ export class InterestTable {
     return this.#ready.promise;
   }
 
-  /** Counts one more subscription on this node. */
+  /** Counts one more subscription with this key on this node. */
   add(key: string): void {
     this.#change(key, 1);
   }
@@ -110,7 +116,10 @@ export class InterestTable {
     this.#change(key, -1);
   }
 
-  /** Resolves once the live nodes know this node's changes so far. It waits at most two seconds, and never rejects. */
+  /**
+   * Resolves once the other live nodes know of this node's subscription changes so far. It waits at most two
+   * seconds, and never rejects.
+   */
   async announced(): Promise<void> {
     this.#followNodes();
     await Promise.all([...this.#updaters.values()].map((updater) => updater.flush()));

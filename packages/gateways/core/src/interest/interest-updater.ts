@@ -14,7 +14,7 @@ export interface InterestUpdate {
   readonly sender: string;
   /** The update's sequence number: one more than that of the previous update, unless `isFirst`. */
   readonly sequence: number;
-  /** Whether this update replaces everything that this node has sent. */
+  /** Whether this update starts a full list of this node's subscriptions, which replaces all earlier updates. */
   readonly isFirst: boolean;
   /** Whether a further update follows at once. */
   readonly hasMore?: boolean;
@@ -31,15 +31,18 @@ const entryLength = 8;
 const changedSlack = 100_000;
 
 /**
- * The factor from the time to an updater's first sequence number, so that its numbers exceed those of the updater
- * that it replaces.
+ * The factor by which the current time in milliseconds is multiplied to get the first sequence number of the
+ * updates to a peer. It makes a new updater's numbers exceed those of the updater that it replaces.
  */
 const sequencesPerMs = 1_000;
 
 export class InterestUpdater {
-  /** False while the peer does not serve the protocol. */
+  /** Whether the peer runs this protocol's gateway, as far as this node knows. */
   isServed = true;
-  /** One of `peerPressures`, from the peer's response to the last update. */
+  /**
+   * The peer's memory pressure, as reported in its response to the last subscription update. One of
+   * `peerPressures`.
+   */
   pressure: number = peerPressures.none;
   readonly #clock: Clock;
   readonly #sender: string;
@@ -71,13 +74,19 @@ export class InterestUpdater {
     if (!this.#isFailing && this.isServed) void this.probe();
   }
 
-  /** Waits for the changes so far, but not for a peer that did not respond the last time. */
+  /**
+   * Resolves once the peer has been sent this node's subscription changes so far. Returns undefined, without
+   * waiting, if the peer did not respond the last time.
+   */
   flush(): Promise<void> | undefined {
     if (this.#isFailing) return undefined;
     return this.#changed?.size === 0 ? (this.#next ?? this.#running) : this.probe();
   }
 
-  /** Sends an update that starts after this call, even an empty one. Concurrent callers share it. */
+  /**
+   * Sends the peer a subscription update that starts after this call, even if nothing has changed. Concurrent
+   * callers share one update.
+   */
   probe(): Promise<void> {
     this.#next ??= this.#running.then(() => {
       this.#next = undefined;

@@ -150,7 +150,10 @@ export interface NamedChange<Attributes> {
  */
 export type NamedAccess = "describe" | "write" | "read" | "alter" | "delete";
 
-/** The named resources (entries) of one kind, such as all SQS queues. A name has 1 to 1,000 characters and no NUL. */
+/**
+ * A registry of the resources of one kind that clients create by name, such as all SQS queues. A name has 1 to
+ * 1,000 characters and no NUL.
+ */
 export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
   /**
    * Looks up a queue or topic with a linearizable read. It checks no ACL: call `authorize` before showing the
@@ -178,8 +181,9 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
    */
   require(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): void;
   /**
-   * Throws unless the caller has this access to a name that was just looked up. So that names cannot be
-   * probed, a caller that may not describe the name gets the same denial whether or not the entry exists.
+   * Throws unless the caller has this access to a queue or topic that was just looked up by name. A caller that
+   * may not describe the name gets the same denial whether or not `entry` exists, so that it cannot discover
+   * names.
    */
   authorize(caller: BusCaller, access: NamedAccess, name: string, entry: Named<Attributes> | undefined): void;
   /** Whether the caller has this access to the named queue or topic. A denial is not audited. */

@@ -204,7 +204,7 @@ export class Entries<Attributes> {
   }
 
   /**
-   * Chooses the topic and share group for a new named queue or topic, and stores its catalog entry as
+   * Chooses the topic and share group for a new named queue or topic, and stores its definition in the state
    * "creating".
    * @returns undefined after a conflicting write.
    */
@@ -263,7 +263,7 @@ export class Entries<Attributes> {
     if (target !== undefined) requireCopy(caller, topics, target);
   }
 
-  /** Whether the group has settings, and the topics that it has read. */
+  /** Looks up whether a share group has stored settings, and which topics it has read. */
   async #useOf(groupId: string, signal: AbortSignal) {
     const { hasSettings, partitions = [] } = (await this.#host.gateway.queueGroups.describe(groupId, signal)) ?? {};
     return { hasSettings, topics: [...new Map(partitions.map((read) => [read.topicId, read])).values()] };
@@ -293,8 +293,8 @@ export class Entries<Attributes> {
   }
 
   /**
-   * Returns the catalog entry of a named queue or topic with the change applied. An invalid change could
-   * never be finished once stored, so it is rejected here.
+   * Returns the stored definition of a named queue or topic with the change applied. An invalid change could never
+   * be finished once stored, so it is rejected here.
    */
   async #changed(
     caller: BusCaller,

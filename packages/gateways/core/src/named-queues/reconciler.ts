@@ -26,16 +26,15 @@ import {
 import { reap, type Tombstone, tombstonePrefix, tombstonesOf } from "./tombstones.ts";
 
 /**
- * Thrown to stop work on the catalog entry of a named queue or topic that another caller has changed
- * since it was read.
+ * Thrown to stop work on a named queue or topic whose stored definition another caller has changed since it was
+ * read.
  */
 class Superseded extends Error {}
 
 /**
- * Creates, changes and deletes the topics and share groups behind named queues and topics, as their
- * catalog entries ask. An entry in the state "creating" or "altering" becomes "ready", and one in
- * "deleting" is removed. Each step is conditional on the entry's version, so a stalled node cannot bring
- * a deleted queue back.
+ * Creates, changes and deletes the topics and share groups behind named queues and topics, to match their stored
+ * definitions (entries). An entry in the state "creating" or "altering" becomes "ready", and one in "deleting" is
+ * removed. Each step is conditional on the entry's version, so a stalled node cannot bring a deleted queue back.
  */
 export class Reconciler<Attributes> {
   readonly table: CatalogJsonTable<StoredEntry<Attributes>>;

@@ -93,7 +93,7 @@ export interface LiveEntry<Attributes = unknown> extends Named<Attributes> {
 const liveEntries = new WeakMap<EntryRow, LiveEntry>();
 
 /**
- * Converts a catalog row to the named queue or topic that protocols see, always the same object per row.
+ * Converts a stored definition to the named queue or topic that protocols see, always the same object per row.
  * Undefined while the queue or topic is being created or deleted.
  */
 export function liveEntryOf<Attributes>(row: EntryRow<Attributes> | undefined): LiveEntry<Attributes> | undefined {

@@ -33,8 +33,8 @@ const warningIntervalMs = 10_000;
 /** How long topic creation waits for more brokers to register, since each controller is probably a broker too. */
 const registrationMs = 5_000;
 /**
- * How long to wait for the feature level that gateways need. A new cluster raises its level once all nodes are up,
- * so one that takes longer is being upgraded.
+ * How long topic creation waits for the cluster to reach the feature level that gateways need. A new cluster
+ * raises its level once all nodes are up, so one that takes longer is being upgraded.
  */
 const featureLevelMs = 60_000;
 
@@ -63,9 +63,10 @@ export class BusTopics {
 
   /**
    * Creates a gateway's topic if it is missing, and waits for as long as the cluster is starting or unavailable.
-   * The node's client is then connected.
-   * @param name a protocol's default topic or a routed one. If it comes from a client, check its permission first.
-   * @param config for a new topic, in place of that of a protocol's topic.
+   * The node's SDK client is connected once this resolves.
+   * @param name a protocol's default topic, or a topic from `gateway.routes`. If it comes from a client, check its
+   * permission first.
+   * @param config the settings for a new topic, in place of the defaults for a gateway's topic.
    * @throws {ClusterError} if the topic cannot be created; UNSUPPORTED_VERSION; BROKER_NOT_AVAILABLE at shutdown.
    */
   ensure(name: string, config?: TopicSpec["config"]): Promise<EnsuredTopic> {
@@ -180,8 +181,8 @@ export class BusTopics {
   }
 
   /**
-   * The default config of a topic that a gateway creates. Routed topics and job topics hold what an operator chose
-   * to keep, so they get no retention limit of their own.
+   * The default config of a topic that a gateway creates. Topics from `gateway.routes` and topics for jobs hold
+   * what an operator chose to keep, so they get no retention limit of their own.
    */
   async #defaultConfigOf(name: string): Promise<TopicSpec["config"]> {
     const { cluster } = this.#options;

@@ -40,12 +40,15 @@ export interface ChannelHost {
   readonly clock: Clock;
   readonly memory: FairPool;
   isClosed: boolean;
-  /** The sequence number of the last message that any channel has accepted. */
+  /** The sequence number of the last message that any connection has published on this node. */
   sequence: number;
   route(protocol: BusCaller["protocol"], subject: Subject): { readonly topic: string; readonly key: Subject };
   readonly topicOf: GatewayOptions["topicOf"];
   writerOf(topic: string): TopicWriter;
-  /** Arranges for the channel's `report` to be called soon, outside any call to a channel or the producer. */
+  /**
+   * Arranges for a connection's publish results to be reported soon (`Channel.report`), outside any call to a
+   * channel or the producer.
+   */
   schedule(channel: Channel): void;
   /** Calls a message's `published` callback with its result. */
   notify(protocol: BusCaller["protocol"], message: PendingMessage): void;
@@ -67,7 +70,10 @@ export class Channel implements PublishChannel, MessageOwner {
   #last: PendingMessage | undefined;
   #isScheduled = false;
   #release: (() => void) | undefined;
-  /** The value to which `bytes` must fall before a paused connection is read again. */
+  /**
+   * The size to which the connection's unacknowledged messages (`bytes`) must fall before it is read again after a
+   * pause.
+   */
   #resumeBytes = 0;
   /** The messages that wait for the caller's produce quota. Set only while the caller is over it. */
   #throttled: PendingMessage[] | undefined;
@@ -76,7 +82,10 @@ export class Channel implements PublishChannel, MessageOwner {
    * results have been reported.
    */
   #blocker: { readonly sequence: number; readonly failure: PublishFailure } | undefined;
-  /** The last message's topic and its holder in the memory pool, cached to save building the name. */
+  /**
+   * The topic of the last published message. It is the cache key of `#holder`, the name to which that topic's
+   * messages are charged in the node's memory pool.
+   */
   #topic = "";
   #holder = "";
 

@@ -44,8 +44,8 @@ export interface DirectRecord {
 
 export interface ChannelOptions {
   /**
-   * A topic that receives every message regardless of the routes, with the subject as key. It must not come from a
-   * client.
+   * A topic that receives every message regardless of `gateway.routes`, with the subject as key. It must not come
+   * from a client.
    */
   readonly topic?: string | undefined;
   /**
@@ -53,22 +53,22 @@ export interface ChannelOptions {
    * subject.
    */
   readonly orderBy: "connection" | "subject";
-  /** Pauses the connection while it is over its quota or has too much in flight. */
+  /** Pauses the connection while it is over its quota or has too much in flight. Returns a function that resumes it. */
   readonly hold: () => () => void;
 }
 
-/** One connection's writes. An idle channel is a small object. */
+/** Publishes one connection's messages, and reports their results in order. An idle channel is a small object. */
 export interface PublishChannel {
   /** The number of published messages whose result has not been reported yet. */
   readonly pending: number;
   /** The estimated memory of the messages whose result has not been reported yet. */
   readonly bytes: number;
   /**
-   * Routes the message, checks ACL and size, creates a missing bus topic, and writes with acks=all.
-   * A message that is denied or unacceptable fails alone. After any other failure, the channel's later
-   * messages fail too until `pending` is 0, so that none overtakes it in its partition.
-   * @param published called once, never before `publish` returns, and in the order of the calls. The channel
-   * needs no closing: messages settle even after their connection has closed.
+   * Chooses the message's topic by its subject, checks ACL and size, creates the topic if it is missing, and
+   * writes with acks=all. A message that is denied or invalid fails alone. After any other failure, the channel's
+   * later messages fail too until `pending` is 0, so that none overtakes it in its partition.
+   * @param published called once, never before `publish` returns, and in the order of the calls. The channel needs
+   * no closing: messages get their results even after their connection has closed.
    */
   publish(message: OutgoingMessage, published: Published): void;
   /**

@@ -8,14 +8,20 @@ export const transientRetentionMs = 3_600_000;
 /** The `retention.bytes` of `mqtt`, `nats`, `redis` and `zeromq`, as a share of the free disk space at their creation. */
 export const busDiskShare = 0.125;
 export const busRetentionBytesMin = 67_108_864;
-/** A message waits this long for a leader with a full disk to hand over to another replica. */
+/** How long a published message waits for a leader with a full disk to hand over to another replica. */
 export const fullDiskTimeoutMs = 5_000;
 
 /** A connection is paused while its unacknowledged messages take more than this many bytes. */
 export const publishWindowBytes = 2_097_152;
-/** Replaces `publishWindowBytes` for a topic whose unacknowledged messages exceed `publishBacklogBytes`. */
+/**
+ * The lower limit on a connection's unacknowledged bytes, which replaces `publishWindowBytes` while the topic's
+ * unacknowledged messages exceed `publishBacklogBytes`.
+ */
 export const publishWindowUnderPressureBytes = 16_384;
-/** The bytes of unacknowledged messages, per topic and node, above which publishers get a smaller window. */
+/**
+ * The bytes of unacknowledged messages, per topic and node, above which each publisher may have only
+ * `publishWindowUnderPressureBytes` in flight.
+ */
 export const publishBacklogBytes = 16_777_216;
 /**
  * The limit on the bytes of a node's unacknowledged messages. Above it a message fails, unless its user has few in

@@ -32,9 +32,12 @@ export interface WriteTicket {
 }
 
 export interface OnceOptions {
-  /** The stored ticket, if an earlier attempt got that far. */
+  /** The producer id and sequence that an earlier attempt to write this message has stored, if any. */
   readonly ticket: WriteTicket | undefined;
-  /** Makes a new ticket durable. It must fail on a node that no longer serves the sender. */
+  /**
+   * Durably stores the producer id and sequence (`ticket`) chosen for the message, so that a retry can reuse them.
+   * It must fail on a node that no longer serves the sender.
+   */
   store(ticket: WriteTicket): Promise<void>;
   readonly signal: AbortSignal;
 }
@@ -52,7 +55,10 @@ interface Draft {
   readonly headers: NonNullable<OutgoingMessage["headers"]>;
 }
 
-/** A producer id with one write at a time. It is used again only after a success. */
+/**
+ * An idempotent producer id and its next sequence number, used for one write at a time. It is reused only after a
+ * success.
+ */
 interface Lane {
   readonly producerId: number;
   readonly sequence: number;
@@ -70,11 +76,14 @@ interface Lanes {
  */
 const lanesMax = 128;
 const [firstBackoffMs, backoffMsMax] = [10, 200];
-/** The errors which mean that the partition lacks the record, and would accept it with a new ticket. */
+/**
+ * The errors which mean that the partition lacks the record, and would accept it under a new producer id and
+ * sequence.
+ */
 const staleCodes: readonly ErrorCode[] = ["UNKNOWN_PRODUCER_ID", "OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_TOPIC_ID"];
 /**
- * The size limits of a single-record batch. They are generous, since the topic's own limit is checked before a
- * ticket is issued.
+ * The size limits of a single-record batch. They are generous, since the topic's own limit is checked before the
+ * batch is built.
  */
 const batchLimits = { bytesTarget: 1_024, bytesMax: 16_777_216 };
 
@@ -87,8 +96,8 @@ export class OnceWriter {
   }
 
   /**
-   * Writes a message exactly once. Routes and checks it like a channel that orders by subject, and waits for its
-   * quota.
+   * Writes a message exactly once. As for an ordinary publish, the subject chooses its topic and partition, and
+   * ACLs and the produce quota apply.
    * @returns undefined once it is stored, or why it never will be.
    * @throws {ClusterError} if the outcome is unknown: that of `store`, or the signal's reason.
    */
@@ -147,7 +156,10 @@ export class OnceWriter {
     }
   }
 
-  /** Retries until the partition has the record, or lacks and rejects it. */
+  /**
+   * Writes the record under the ticket's producer id and sequence. Retries until the partition either has the
+   * record, or is known to lack it and rejects it.
+   */
   async #append(ticket: WriteTicket, draft: Draft, isRetry: boolean, signal: AbortSignal) {
     const { ports, cluster } = this.#options;
     const { clock, compression } = ports;
@@ -195,7 +207,7 @@ async function enter(lanes: Lanes, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Frees a write slot of a partition, or hands it to the oldest waiting write. */
+/** Ends one exactly-once write to a partition, so that the oldest waiting write can start. */
 function leave(lanes: Lanes): void {
   const [next] = lanes.waiting;
   if (next === undefined) lanes.busy -= 1;

@@ -16,7 +16,10 @@ export interface MessageRecord {
 export interface MessageOwner {
   /** A number that pins the connection's messages to one partition. Undefined if each message's key chooses. */
   readonly affinity: number | undefined;
-  /** The failure of an earlier message, if `message` must not be stored after it. */
+  /**
+   * Returns the failure of an earlier message of the connection, if `message` must fail too so as not to overtake
+   * it.
+   */
   blockerOf(message: PendingMessage): PublishFailure | undefined;
   stored(message: PendingMessage, position: RecordPosition): void;
   /**
@@ -30,8 +33,8 @@ export interface MessageOwner {
 export interface MessageWriter {
   readonly name: string;
   /**
-   * Whether the topic is a direct destination, whose records are not routed and fail independently. See
-   * `Publisher.destination`.
+   * Whether records are written to this topic by name (`PublishChannel.write`), instead of being routed by
+   * subject. Such records fail independently of each other. See `Publisher.destination`.
    */
   readonly isDirect: boolean;
   /** The estimated memory of the topic's messages that are neither stored nor failed yet. */
@@ -46,7 +49,7 @@ export class PendingMessage {
   readonly record: MessageRecord;
   readonly published: Published;
   readonly writer: MessageWriter;
-  /** The bytes that the message counts against the memory limits. They are charged to `holder`. */
+  /** The bytes that the message counts against the memory limits, on the account of its user or address (`holder`). */
   bytes = 0;
   holder = "";
   retries = 0;

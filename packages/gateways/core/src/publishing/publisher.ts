@@ -42,7 +42,10 @@ export class Publisher {
   #scheduled: Channel[] = [];
   #isReporting = false;
   #anonymousChannels = 0;
-  /** The protocol of the `#stored` messages that the metric has yet to count. Updating it costs more than a message. */
+  /**
+   * The protocol that published the stored messages which the metric has yet to count (`#stored`). They are
+   * counted in bulk, since updating the metric costs more than handling a message.
+   */
   #storedBy: ProtocolName | undefined;
   #stored = 0;
 
@@ -90,10 +93,10 @@ export class Publisher {
   }
 
   /**
-   * A topic for `PublishChannel.write`. Its records wait for up to a day while it is unavailable or
-   * its disk is full. It needs no closing.
+   * Returns a handle for writing records to a topic with `PublishChannel.write`. The records wait for up to a day
+   * while the topic is unavailable or its disk is full. The handle needs no closing.
    * @param ensure called while the topic is missing. If it rejects, the waiting records fail.
-   * @param topicId keeps its records out of any other topic of that name.
+   * @param topicId keeps the records out of any other topic of that name.
    */
   destination(topic: string, ensure: () => Promise<KnownTopic>, topicId?: TopicId): Destination {
     const { clock, metadataVersion, topicOf } = this.#host;

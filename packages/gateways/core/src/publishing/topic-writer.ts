@@ -13,8 +13,8 @@ import type { ProducerSlot } from "./producer-slot.ts";
 export interface WriterHost {
   readonly clock: Clock;
   /**
-   * Whether the topic is a direct destination, whose records are not routed and fail independently. See
-   * `Publisher.destination`.
+   * Whether records are written to this topic by name (`PublishChannel.write`), instead of being routed by
+   * subject. Such records fail independently of each other. See `Publisher.destination`.
    */
   readonly isDirect?: boolean;
   /**
@@ -29,7 +29,10 @@ export interface WriterHost {
    * instead of failing.
    */
   writeRejection?(name: string): Failure | undefined;
-  /** Returns the holder of the shared producer. Call it only after `ensure`. */
+  /**
+   * Returns the object that owns the node's shared producer and replaces it after a failure. Call it only after
+   * `ensure`.
+   */
   slot(): ProducerSlot;
 }
 

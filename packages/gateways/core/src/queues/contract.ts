@@ -82,7 +82,7 @@ export interface QueueConsumer {
   readonly groupId: string;
   /** The number of jobs that this consumer has received and not yet acknowledged. */
   readonly unsettled: number;
-  /** Tells the consumer that its subscriber may have credit for more jobs. Cheap enough to call often. */
+  /** Tells the consumer that its subscriber may be able to receive more jobs. Cheap enough to call often. */
   wake(): void;
   /**
    * Acknowledges the job with this tag. An unknown or already acknowledged tag is ignored.

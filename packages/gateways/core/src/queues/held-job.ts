@@ -12,8 +12,8 @@ export const rejectedJobCause = "rejected by a gateway's client";
 export type Stored = (failure: ClusterError | undefined) => void;
 
 /**
- * How a node acknowledges a job that it holds. Besides a consumer's ack types, a number releases the job with
- * a delay of that many milliseconds, and "interrupt" releases it without using up a delivery.
+ * How a node acknowledges a job that it has locked. Besides a consumer's ack types, a number requeues the job with
+ * a delay of that many milliseconds, and "interrupt" requeues it without counting against its delivery limit.
  */
 export type NodeAckType = AcknowledgeType | "interrupt" | number;
 

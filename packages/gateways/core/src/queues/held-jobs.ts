@@ -29,8 +29,8 @@ export interface HoldingNode {
   /** Returns the functions that decode acquired jobs. The node's internal client must be connected. */
   decoding(): RawJobs["decoding"];
   /**
-   * Returns a rising number for a new subscription, by which a leader recognizes and ends this node's older
-   * subscriptions.
+   * Returns a rising number for a new job subscription at a partition leader. By this number, the leader
+   * recognizes and ends this node's older subscriptions.
    */
   nextGeneration(): number;
   /**
@@ -46,7 +46,7 @@ export interface HoldingNode {
   watch(watcher: () => void, topic?: string): () => void;
 }
 
-/** A reader that acquires jobs over the node's subscriptions to a queue's leaders. */
+/** A reader that acquires a queue's jobs over this node's subscriptions at the queue's partition leaders. */
 export interface AttachedReader {
   /** Lets the reader request more jobs. Called after a leader's subscription or the pending acks have changed. */
   pump(): void;

@@ -19,13 +19,13 @@ export interface Demand {
 }
 
 export interface JobSink {
-  /** How many jobs and bytes the sink wants now. Call `JobReader.pump` whenever that may have changed. */
+  /** How many jobs and bytes this receiver of jobs wants now. Call `JobReader.pump` whenever that may have changed. */
   demand(): Demand;
   /**
-   * Receives the jobs of one response. The sink must acknowledge each of them.
+   * Receives the jobs of one acquire response. Each of them must later be acknowledged.
    * @param isFull whether the response has as many jobs as were requested.
-   * @param requeues how many jobs the node had requeued when the request was sent. If `HeldJobs.requeues`
-   *   is higher now, these jobs may overtake a requeued one.
+   * @param requeues how many jobs the node had requeued when the request was sent. If `HeldJobs.requeues` is
+   * higher now, these jobs may overtake a requeued one.
    */
   receive(jobs: readonly ReceivedJob[], isFull: boolean, requeues: number): void;
   /**
@@ -180,7 +180,10 @@ export class JobReader implements AttachedReader {
     return state;
   }
 
-  /** Sorts the leaders' links so that the least recently asked comes first, and no leader's jobs starve. */
+  /**
+   * Sorts the subscriptions at a queue's leaders so that the leader least recently asked for jobs comes first, and
+   * no leader's jobs starve.
+   */
   #leastRecentFirst(links: readonly LeaderLink[]): LeaderLink[] {
     return links.toSorted((one, other) => this.#stateOf(one).grantNumber - this.#stateOf(other).grantNumber);
   }

@@ -29,7 +29,7 @@ export interface LinkOwner {
    */
   split(link: LeaderLink, partitions: readonly PartitionId[]): LeaderLink;
   /**
-   * Reports that a link's subscription has failed.
+   * Reports that the job subscription at one leader (`link`) has failed.
    * @param id set if only this partition has failed.
    */
   failed(link: LeaderLink, error: ClusterError, id?: PartitionId): void;
@@ -54,7 +54,10 @@ const backoffMsMax = 1_000;
 export class LeaderLink {
   /** The broker that leads this link's partitions. Undefined for the link that collects the leaderless partitions. */
   readonly leader: NodeId | undefined;
-  /** The partitions that this link covers. Partitions that fail while others work move to a new link. */
+  /**
+   * The partitions that this subscription at the leader covers. Partitions that fail while others work move to a
+   * new `LeaderLink`.
+   */
   partitions: readonly PartitionId[];
   /**
    * The partitions for which requests may be sent to this leader: all of `partitions`, or none. Empty
@@ -70,14 +73,14 @@ export class LeaderLink {
   needsRenewals = false;
   /** Whether a response may have been lost, so that the leader has locked jobs that never reached this node. */
   isInDoubt = false;
-  /** When this link's current series of failures began, in monotonic milliseconds. Undefined after a success. */
+  /** When the current series of failures at this leader began, in monotonic milliseconds. Undefined after a success. */
   failingSinceMs: number | undefined;
   /**
    * The sequence number of the latest request for jobs that was sent to this leader. A new reader starts
    * with the leader whose number is lowest, so that no leader's jobs starve.
    */
   grantNumber = 0;
-  /** When this link last subscribed, in monotonic milliseconds. */
+  /** When this node last subscribed at the leader, in monotonic milliseconds. */
   openedMs = 0;
   readonly #owner: LinkOwner;
   readonly #noLeader: () => ClusterError;

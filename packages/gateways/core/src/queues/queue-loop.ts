@@ -23,7 +23,7 @@ export interface LoopConsumer {
   blockedCredit?(): number;
   /**
    * Receives a job, which the consumer must later acknowledge through `QueueLoop.held`.
-   * @returns false if the consumer declines the job, which then stays with the loop.
+   * @returns false if the consumer declines the job, which then stays buffered for any consumer on this node.
    */
   deliver(job: ReceivedJob): boolean;
   /** Reports that the queue cannot be used any more. The consumer must remove itself from the loop. */
@@ -81,7 +81,7 @@ export class QueueLoop {
   readonly #ahead: ReadAhead;
   readonly #stopping = new AbortController();
   readonly #warnings: ThrottledLogger;
-  /** The pending calls of `drain`, each waiting for its consumer's credit to run out or the queue to be empty. */
+  /** The pending calls of `drain`. Each waits until its consumer can take no more jobs, or the queue is empty. */
   readonly #drains = new Set<{
     readonly consumer: LoopConsumer;
     end(): void;
@@ -142,7 +142,7 @@ export class QueueLoop {
     this.#ahead.giveBack();
   }
 
-  /** Resolves once the consumer has no credit or has left, or the queue was found empty after the call. */
+  /** Resolves once the consumer can take no more jobs or has left, or the queue was found empty after the call. */
   drain(consumer: LoopConsumer): Promise<void> {
     if (!this.#consumers.has(consumer)) return Promise.resolve();
     return new Promise((resolve) => {

@@ -105,8 +105,8 @@ export class ReadAhead {
   }
 
   /**
-   * How many jobs to prefetch beyond the consumers' credit. To avoid small requests, 0 until a quarter of the
-   * buffer is free.
+   * How many jobs to prefetch beyond what the consumers can take now. To avoid small requests, 0 until a quarter
+   * of the buffer is free.
    */
   wanted(): number {
     if (this.#mode === "off") return 0;

@@ -12,7 +12,10 @@ interface EpochSource {
   acquire(): Promise<ClientLease>;
 }
 
-/** A position just before `offset`, up to which the log has no record of a later leader epoch than `epoch`. */
+/**
+ * A reader's position in a partition: the next offset, and an upper bound for the leader epochs of the records
+ * before it.
+ */
 export interface EpochPosition {
   readonly offset: number;
   readonly epoch: number;
@@ -24,8 +27,8 @@ export interface LogEnd extends PartitionOffset {
 }
 
 /**
- * The most epochs by which a leader can be behind a cursor and count as merely deposed, so that a retry helps. A
- * mirror's promotion adds far more.
+ * The most leader epochs by which a client's cursor may be ahead of a broker for the broker to count as a deposed
+ * leader, so that a retry helps. Promoting a mirror topic adds far more epochs.
  */
 const missedElectionsMax = 1_000;
 
@@ -42,7 +45,7 @@ export class LogEpochs {
     this.#topicOf = topicOf;
   }
 
-  /** Whether every node accepts a cursor with epochs. */
+  /** Whether every node is new enough to accept a read cursor that contains leader epochs. */
   get isEnabled(): boolean {
     return this.#node.featureLevel() >= featureLevels.cursorEpochs;
   }
@@ -60,8 +63,9 @@ export class LogEpochs {
   }
 
   /**
-   * The epoch of each log's last record, by partition. The leader's own epoch would not do: on a cluster that
-   * returns, it is above the epochs of the records that will replace the tail.
+   * Returns the leader epoch of each partition's last record. The current leader epoch would not do: when a
+   * cluster returns after a failover to its mirror, that epoch is above those of the records that will replace its
+   * log's tail.
    */
   async latest(ends: readonly LogEnd[], signal: AbortSignal): Promise<number[]> {
     const previous = await this.endsOf(
@@ -78,9 +82,11 @@ export class LogEpochs {
   }
 
   /**
-   * The offsets to which a cursor must go back, for the partitions that have lost records which it has passed.
+   * Detects log truncation under a client's cursor. Returns the offset to go back to for each partition that has
+   * lost records which the cursor has passed.
    * @param ends the current ends of the cursor's partitions.
-   * @throws {ClusterError} OFFSET_OUT_OF_RANGE if the cursor is from a promotion or a restore that this log lacks.
+   * @throws {ClusterError} OFFSET_OUT_OF_RANGE if the cursor is from a promoted mirror or a restored backup whose
+   * history this log lacks.
    */
   async divergences(
     { offsets, epochs }: Pick<Cursor, "offsets" | "epochs">,

@@ -28,12 +28,12 @@ export interface Page {
   readonly scanned: number;
 }
 
-/** The records that a page's scan has found in one partition. */
+/** The records that the read of one page has found in one partition. */
 class Lane {
   readonly partition: number;
   /** The partition's matching records, ordered in the direction of the read. */
   readonly records: ConsumerRecord[] = [];
-  /** The offset that the scan has reached in this partition. */
+  /** The offset that the read of the page has reached in this partition. */
   frontier: number;
   /** How many of `records` are in the page. */
   taken = 0;
@@ -59,11 +59,11 @@ class Lane {
 }
 
 /**
- * The size, in offsets, of a backward read's first window. A log can only be read forward, so a backward read
- * scans windows that start small and grow.
+ * How many offsets a backward read fetches first. A log can only be read forward, so a backward read fetches ever
+ * earlier ranges of offsets, which start small and grow.
  */
 const firstWindowOffsets = 16;
-/** The target size of the windows that a backward read scans in one pass over all partitions. */
+/** The target number of bytes that a backward read fetches in one step, over all partitions together. */
 const roundBytes = 4_194_304;
 /**
  * The most parts into which a page is divided among partitions. With smaller parts, each partition would fetch

@@ -19,16 +19,16 @@ export interface ScanOptions {
   readonly quota?: RateQuota | undefined;
 }
 
-/** The range of offsets that a scan reads in one partition. */
+/** The range of offsets to read and filter in one partition. */
 export interface Span {
   readonly partition: number;
-  /** The first offset that is not scanned yet. */
+  /** The first offset of the range that has not been read yet. */
   next: number;
   /** The offset at which the scan of this partition ends, exclusive. */
   readonly end: number;
   /**
    * Receives a record that has passed the filter.
-   * @returns false to end the span after this record.
+   * @returns false to stop reading this partition after this record.
    */
   found(record: ConsumerRecord): boolean;
 }
@@ -36,7 +36,10 @@ export interface Span {
 /** The memory that a record object takes in addition to its bytes. */
 const recordOverheadBytes = 64;
 const fetchBytesMax = 1_048_576;
-/** How long a scan may spend on a batch that arrives after the scan's time is up, as it does under a quota. */
+/**
+ * How long a read of a page may spend on a batch that arrives after the read's time is up, as happens under a
+ * quota.
+ */
 const lateBatchMs = 250;
 
 export function sizeOf({ key, value, headers, decoded }: ReadRecord): number {
@@ -49,7 +52,10 @@ export function sizeOf({ key, value, headers, decoded }: ReadRecord): number {
 export class Scanner {
   /** The number of records read so far, whether they passed the filter or not. */
   scanned = 0;
-  /** Whether the scan may stop once its budget is spent. It is false at first, so that every page makes progress. */
+  /**
+   * Whether reading may stop once its budget of bytes and time is spent. It is false at first, so that every page
+   * makes progress.
+   */
   mayStop = false;
   readonly #varve: Varve;
   readonly #clock: Clock;

@@ -70,12 +70,12 @@ export function checkReplySubject(
   return explain(permissions.checkKey("read", topic, key, clientId), "a reply subject");
 }
 
-/** The protocol whose separator the topic's keys have. */
+/** Returns the protocol whose subject separator is used in the topic's record keys. */
 export function protocolOfTopic(topic: string): ProtocolName {
   return topic === "nats" || topic === "redis" || topic === "amqp" ? topic : "mqtt";
 }
 
-/** As much of a key or a header's value as an ACL can match. */
+/** Converts a key or a header's value to a subject for an ACL check, truncated to the length that an ACL can match. */
 export function subjectOfField(field: RecordField | undefined): Subject | undefined {
   if (field === undefined || field === null) return undefined;
   const start = typeof field === "string" ? encoder.encode(field.slice(0, checkedKeyBytes)) : field;

@@ -181,14 +181,17 @@ class RecordReader implements EnvelopeMembers {
     return unquote(decoder.decode(this.#bytes.subarray(start, end)));
   }
 
-  /** The bytes of a string without escapes. */
+  /**
+   * Returns the bytes between the quotes of a field that is a JSON string without escapes. Undefined for any other
+   * field.
+   */
   #plainText(field: number): Uint8Array | undefined {
     const start = this.#starts[field]!;
     const isPlain = this.#bytes[start] === ascii.quote && (this.#escaped & (1 << field)) === 0;
     return isPlain ? this.#bytes.subarray(start + 1, this.#ends[field]! - 1) : undefined;
   }
 
-  /** The value's bytes, if `toField` would return its source. */
+  /** Returns a field's JSON text if it can be stored unchanged, without parsing. Undefined if it needs `toField`. */
   #plainJson(field: number): Uint8Array | undefined {
     const bytes = this.#bytes;
     const start = this.#starts[field]!;

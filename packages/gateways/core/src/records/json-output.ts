@@ -35,7 +35,10 @@ export function fieldJson(bytes: Uint8Array | null): string {
   }
 }
 
-/** The value's text, if sending it back as JSON stores the same bytes. */
+/**
+ * Returns a value's text if it can be embedded in the output as JSON, so that a client which sends it back stores
+ * the same bytes.
+ */
 function embeddable(value: Uint8Array): string | undefined {
   if ((value[0] !== ascii.openBrace && value[0] !== ascii.openBracket) || value.at(-1)! <= 32) return undefined;
   try {

@@ -107,7 +107,10 @@ export class JsonScanner {
     return byte > 32 ? byte : this.peek();
   }
 
-  /** @returns the position of the next quote, backslash or control character, or the end. */
+  /**
+   * Skips the ordinary characters of a JSON string.
+   * @returns the position of the next quote, backslash or control character, or the end.
+   */
   #skipText(start: number): number {
     const words = this.#words;
     const lastWord = this.#bytes.length - 4;

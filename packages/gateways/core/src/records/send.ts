@@ -50,8 +50,8 @@ const sliceBytes = 65_536;
 const sharedBufferBytes = 536_870_912;
 
 /**
- * The producer and write windows of each SDK client. A request reports each record's result, so unlike the
- * `Publisher`'s, these producers go on after a failure.
+ * For each SDK client, its producer and its limits on bytes in flight. A request reports each record's result, so
+ * unlike the `Publisher`'s, these producers go on after a failure.
  */
 const writers = new WeakMap<Varve, Writer>();
 

@@ -85,7 +85,10 @@ export class WriteAccess {
   }
 }
 
-/** The record's own headers, and those that its options become and that need a check. */
+/**
+ * Returns the headers whose ACLs must be checked: the record's own, and those derived from its delay, job id and
+ * priority.
+ */
 function headersOf({ headers = [], delayMs, job }: GatewayRecord, nowMs: number): Header[] {
   const all: Header[] = Array.isArray(headers) ? [...headers] : Object.entries(headers);
   const dueMs = delayMs === undefined ? job?.deliverAt : nowMs + delayMs;

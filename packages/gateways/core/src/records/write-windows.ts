@@ -5,7 +5,10 @@ const windowBytes = 16_777_216;
 
 interface Window {
   bytes: number;
-  /** The requests that wait for capacity in this window, oldest first. */
+  /**
+   * The produce requests that wait for their caller's bytes in flight to the topic to fall below the limit, oldest
+   * first.
+   */
   readonly waiting: Set<() => void>;
 }
 
@@ -13,8 +16,10 @@ export class WriteWindows {
   readonly #windows = new Map<string, Window>();
 
   /**
-   * Admits requests in the order of the calls. The wait ends, since records in flight time out.
-   * @returns a function to call once, when the request's records have settled.
+   * Waits until the caller (`holder`) has less than `windowBytes` in flight to the topic, and then counts `bytes`
+   * as in flight. Requests proceed in the order of the calls. The wait always ends, since records in flight time
+   * out.
+   * @returns a function to call once, when the request's records are stored or have failed.
    */
   enter(holder: string, topic: string, bytes: number): Promise<() => void> {
     const key = `${topic} ${holder}`;

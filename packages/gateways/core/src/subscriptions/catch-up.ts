@@ -10,8 +10,8 @@ import { catchUpReadsMax } from "./limits.ts";
 import { isTransient } from "./topic-reader.ts";
 
 /**
- * Called once, when a catch-up read has ended. Without an error, look in the cache, and ask again if the offset is
- * not there.
+ * The callback for the end of a log read on behalf of a lagging subscriber. It is called once. Without an error,
+ * look for the offset in the record cache, and request another read if it is not there.
  */
 export type CaughtUp = (error?: unknown) => void;
 
@@ -28,7 +28,10 @@ interface Read extends CatchUpRequest {
   isStarted: boolean;
 }
 
-/** After this long a read gives up its turn, so that an offline partition does not block the others. */
+/**
+ * The longest that one log read for lagging subscribers may run, so that an offline partition does not block the
+ * reads of others.
+ */
 const readMsMax = 2_000;
 const retryMs = 100;
 
@@ -36,11 +39,11 @@ export class CatchUpReads {
   readonly #clock: Clock;
   readonly #cache: ChunkCache;
   readonly #started: Counter;
-  /** The catch-up reads that are waiting or running. Subscribers at the same offset share one. */
+  /** The log reads for lagging subscribers that are waiting or running. Subscribers at the same offset share one. */
   readonly #reads = new Map<string, Read>();
   /**
-   * The reads that wait for a turn. A shared read is queued for each of its users, and runs in the first of their
-   * turns.
+   * The log reads that wait to start, served round-robin by user. A read that several users share is queued for
+   * each, and starts when the first of them is served.
    */
   readonly #waiting = new FairQueue<Read>();
   #workers = 0;
@@ -74,7 +77,7 @@ export class CatchUpReads {
   }
 
   /**
-   * Tries one catch-up read.
+   * Makes one attempt to read records for lagging subscribers.
    * @returns an error that a retry would not fix.
    */
   async #attempt({ feed, partition, offset }: Read): Promise<unknown> {

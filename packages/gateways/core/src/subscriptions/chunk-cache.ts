@@ -8,7 +8,10 @@ import { streamCacheMs } from "./limits.ts";
 /** The read position and cached records of one partition of a topic that has subscribers on this node. */
 export class FeedPartition {
   readonly partition: number;
-  /** The offset at which the live read continues. Earlier offsets are in the cache or need a catch-up read. */
+  /**
+   * The offset at which this node's shared read of new records continues. Earlier offsets are in the cache, or
+   * need a separate read.
+   */
   head: number;
   /** The highest last stable offset seen. */
   end: number;
@@ -16,7 +19,7 @@ export class FeedPartition {
   start = 0;
   /** The monotonic time at which the last successful lookup of `start` began. */
   startCheckedMs: number = Number.NEGATIVE_INFINITY;
-  /** The partition's cached runs of records, ordered by their first offset. They may overlap. */
+  /** The partition's cached ranges of records, ordered by their first offset. They may overlap. */
   readonly chunks: Chunk[] = [];
 
   constructor(partition: number, head: number) {
@@ -33,14 +36,14 @@ export class FeedPartition {
 }
 
 /**
- * Caches fetched records for subscribers, and evicts the oldest chunk first. A subscriber never holds on to a
- * chunk, however slow it is.
+ * Caches fetched records for subscribers in chunks (ranges of consecutive records), and evicts the oldest chunk
+ * first. A subscriber never holds on to a chunk, however slow it is.
  */
 export class ChunkCache {
   readonly #clock: Clock;
   readonly #bytesMax: number;
   readonly #account = { bytes: 0 };
-  /** The cached chunks, oldest first. */
+  /** The cached ranges of records with their partitions, oldest first. */
   readonly #entries = new Map<Chunk, { readonly partition: FeedPartition; readonly addedMs: number }>();
 
   constructor(clock: Clock, bytesMax: number) {
@@ -64,8 +67,8 @@ export class ChunkCache {
   }
 
   /**
-   * Evicts old chunks until the cache fits its budget. The newest chunk always stays, or its subscribers would
-   * never advance.
+   * Evicts the oldest cached ranges of records until the cache fits its budget. The newest range always stays, or
+   * its subscribers would never advance.
    */
   trim(): void {
     const expiredMs = this.#clock.monotonicMs() - streamCacheMs;

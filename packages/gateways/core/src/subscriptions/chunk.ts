@@ -28,7 +28,7 @@ export class Chunk {
   readonly records: SharedRecord[] = [];
   /** The latest leader epoch of the fetch that the records came from. */
   epoch: number | undefined;
-  /** The memory that the chunk keeps alive. */
+  /** The bytes of memory that these cached records keep alive. */
   bytes: number = recordObjectBytes;
   /** A lower bound for the monotonic time at which the records arrived from the log. */
   fetchedMs: number = Number.POSITIVE_INFINITY;
@@ -112,8 +112,8 @@ export class SharedRecord {
 }
 
 /**
- * Splits a fetched batch into contiguous chunks for the cache. They end early with a gap if the batch holds
- * corrupt records.
+ * Splits a fetched batch into contiguous ranges of records for the cache. If the batch holds corrupt records, the
+ * last range is a gap that marks them as unreadable.
  */
 export async function* chunksOf(fetched: ConsumedBatch, clock: Clock): AsyncGenerator<Chunk, void> {
   // The copy keeps the rest of the fetch response from staying in memory.

@@ -31,7 +31,10 @@ export class FeedHistory {
     this.#onTruncated = onTruncated;
   }
 
-  /** Extends the history to the logs' ends, so that a subscriber may start anywhere before them. */
+  /**
+   * Records the partitions' end offsets and leader epochs as seen, after checking that no log was truncated. A
+   * subscriber may then start anywhere before those ends.
+   */
   async extendTo(ends: readonly LogEnd[], signal: AbortSignal): Promise<void> {
     if (!this.#logs.isEnabled) return;
     const epochs = await this.#logs.latest(ends, signal);
@@ -43,8 +46,8 @@ export class FeedHistory {
   }
 
   /**
-   * Checks that a chunk's leader epoch continues the history read so far. Call it before the chunk enters the
-   * cache.
+   * Checks, by their leader epoch, that newly fetched records (`chunk`) continue the log as this node has read it
+   * so far. Call it before they enter the cache.
    */
   async admit(
     partition: number,

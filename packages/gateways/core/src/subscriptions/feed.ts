@@ -15,8 +15,8 @@ export interface Waiter {
 
 const retryMs = 200;
 /**
- * How far a subscriber may be ahead of the live read before that read jumps to it. Subscribers in between then use
- * catch-up reads.
+ * How many offsets a subscriber may be ahead of the node's shared read of a partition before that read jumps to
+ * it. Subscribers in between then need separate reads.
  */
 const aheadOffsetsMax = 1_000;
 
@@ -49,7 +49,7 @@ export class Feed {
   readonly partitions: FeedPartition[] = [];
   /** The error with which reading the topic has stopped for good, if it has. */
   failure: unknown;
-  /** The number of subscriptions that use this feed. */
+  /** The number of subscriptions that use this shared reader of the topic. */
   users = 0;
   readonly #clock: Clock;
   readonly #cache: ChunkCache;
@@ -80,7 +80,7 @@ export class Feed {
     return this.#closing.signal.aborted;
   }
 
-  /** Aborts when the feed closes. */
+  /** Aborts when this shared reader of the topic closes. */
   get signal(): AbortSignal {
     return this.#closing.signal;
   }
@@ -91,8 +91,8 @@ export class Feed {
   }
 
   /**
-   * Looks up the last stable offsets, and extends `history` to them. The feed fails if a log was truncated under
-   * it.
+   * Looks up the last stable offsets, and records them in `history`. If a log was truncated below what this node
+   * has read, this reader of the topic fails.
    */
   checkedEnds(): Promise<readonly LogEnd[]> {
     return this.#checkedEnds.next();
@@ -114,8 +114,8 @@ export class Feed {
   }
 
   /**
-   * Reports that a subscriber waits for `offset`, which the live read has not reached. The read jumps there if it
-   * is far ahead.
+   * Reports that a subscriber waits for `offset`, which the node's shared read of the partition has not reached.
+   * The read jumps there if the offset is far ahead.
    */
   want(partition: FeedPartition, offset: number): void {
     if (offset - partition.head <= aheadOffsetsMax || offset > partition.end || this.#consumer === undefined) return;
@@ -126,7 +126,7 @@ export class Feed {
   }
 
   /**
-   * Raises the number of partitions that the feed reads.
+   * Raises the number of partitions that this shared reader of the topic reads.
    * @returns whether that adds partitions.
    */
   grow(partitionCount: number): boolean {

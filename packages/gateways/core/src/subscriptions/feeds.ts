@@ -51,8 +51,8 @@ export class Feeds {
   readonly logs: LogEpochs;
   readonly #options: FeedsOptions;
   /**
-   * The cache of live reads. It is separate from that of catch-up reads, so that lagging subscribers cannot evict
-   * the records that the others are about to get.
+   * The cache of newly written records. It is separate from the cache for lagging subscribers, so that those
+   * cannot evict the records that the others are about to get.
    */
   readonly #liveCache: ChunkCache;
   readonly #catchUpCache: ChunkCache;
@@ -61,7 +61,7 @@ export class Feeds {
   /** The topic names that each pattern matches, cached until the next `refresh`. */
   readonly #matches = new Map<string, readonly string[]>();
   #catalog: ReturnType<GatewayOptions["catalog"]> | undefined;
-  /** Whether a feed has gained partitions since the last `refresh`. */
+  /** Whether a subscribed topic has gained partitions since the last `refresh`. */
   #hasGrown = false;
   #lease: Promise<ClientLease> | undefined;
   readonly #followers = new Set<(hasChanged: boolean) => void>();
@@ -164,7 +164,7 @@ export class Feeds {
   }
 
   /**
-   * Applies the current metadata, closes unused feeds and expires cached records.
+   * Applies the current metadata, closes the readers of topics without subscribers, and expires cached records.
    * @returns whether topics, their partition counts or ACLs have changed.
    */
   #refresh(): boolean {
@@ -185,7 +185,7 @@ export class Feeds {
     return hasChanged || hasGrown;
   }
 
-  /** Closes all feeds and frees their cached records. `use` still works afterwards. */
+  /** Closes all shared topic readers and frees their cached records. `use` still works afterwards. */
   #clear(): void {
     this.#tick?.cancel();
     this.#tick = undefined;

@@ -32,7 +32,10 @@ export const streamKeepaliveMs = 15_000;
 export const streamCacheBytesMax = 33_554_432;
 /** A record leaves the cache after this long. */
 export const streamCacheMs = 10_000;
-/** A cached record is sent only if the log was seen to hold it at most this long before the subscriber asked for it. */
+/**
+ * The longest time before a subscriber's request at which the log must still have held a cached record, for the
+ * record to be sent without a new check. This keeps deleted records from being served out of the cache.
+ */
 export const streamCacheTrustMs = 100;
 /** The most concurrent reads for subscribers whose next record is not in the cache. */
 export const catchUpReadsMax = 8;

@@ -10,7 +10,8 @@ import { isMissingTopic } from "./topic-reader.ts";
 import { goneError, type Track, type Tracks, wholeTopic } from "./tracks.ts";
 
 /**
- * Adds the subscription's topics to `tracks`. Close `tracks` if this fails.
+ * Looks up a new subscription's topics and start offsets, and adds them to `tracks`, its list of topics. Close
+ * `tracks` if this fails.
  * @throws {ClusterError}
  */
 export async function locateStart(tracks: Tracks, feeds: Feeds, query: SubscriptionQuery): Promise<void> {

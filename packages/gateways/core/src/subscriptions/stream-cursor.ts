@@ -29,7 +29,10 @@ export function encodeStreamCursor(selector: TopicSelector, positions: readonly 
   return encodeTopics(selector, positions) || noTopics;
 }
 
-/** @returns a function that gives the cursor for any offset in one partition, without encoding the others again. */
+/**
+ * Returns a function that encodes a subscription's cursor for any offset in one partition, without encoding the
+ * other partitions again.
+ */
 export function cursorTemplate(
   selector: TopicSelector,
   positions: readonly TopicPosition[],

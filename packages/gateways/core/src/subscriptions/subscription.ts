@@ -55,9 +55,9 @@ export class Subscription {
   #isCatchingUp = false;
   #isAligning = false;
   #isFetchingSchema = false;
-  /** The monotonic time since which the subscription has been waiting for its next step. */
+  /** The monotonic time since which the subscription has been waiting for the scheduler to run it. */
   #dueMs: number | undefined;
-  /** Whether the subscription is new, or has run out of credit. */
+  /** Whether the subscription is new, or its subscriber has stopped asking for records since the last were sent. */
   #wasPaused = true;
   /** When the subscriber last began to ask for records. It gets none that were deleted before then. */
   #askedMs = Number.NEGATIVE_INFINITY;
@@ -140,7 +140,7 @@ export class Subscription {
     this.#isReconcileDue = false;
   }
 
-  /** Serves the next partition that has cached records, or else waits for the feeds. */
+  /** Sends records from the next partition that has some in the cache, or else waits for new records. */
   #advance(dueMs: number): void {
     const { tracks, quota } = this.#options;
     const delayMs = quota.delayMs();
@@ -172,7 +172,10 @@ export class Subscription {
     }
   }
 
-  /** The monotonic time since which the log must have been seen to hold a cached record, for that record to be sent. */
+  /**
+   * Returns the earliest monotonic time at which a check of the log still counts as recent. A cached record is
+   * sent only if the log was seen to hold it since then.
+   */
   #trustedSince(dueMs: number): number {
     // The condition spares a subscriber with little credit a check for every grant.
     if (this.#wasPaused && dueMs - this.#askedMs >= streamCacheTrustMs) this.#askedMs = dueMs;

@@ -19,7 +19,10 @@ import { Tracks } from "./tracks.ts";
 const streamHeapBytes = 8_000;
 
 export class Subscriptions {
-  /** The node's topic readers and record caches, which the subject bus uses too. */
+  /**
+   * The node's shared topic readers and record caches. The publish/subscribe gateways, such as MQTT and NATS, use
+   * them too.
+   */
   readonly feeds: Feeds;
   readonly #host: SubscriptionHost;
   readonly #decoders: Decoders;

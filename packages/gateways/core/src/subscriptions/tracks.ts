@@ -57,7 +57,7 @@ export class Tracks {
     return denial;
   }
 
-  /** The readable topics that match a pattern and are not followed yet. */
+  /** Yields the readable topics that match one of the subscription's patterns and are not part of it yet. */
   *unfollowed(): Generator<readonly [name: string, topic: KnownTopic]> {
     const followed = new Set(this.all.map(({ name }) => name));
     for (const pattern of this.selector.patterns) {
@@ -100,8 +100,8 @@ export class Tracks {
   }
 
   /**
-   * Moves a subscriber's offsets back to where the log was truncated, if it was, and adopts the feed's leader
-   * epochs.
+   * Moves a subscriber's offsets in one topic back to where the log was truncated, if it was, and updates the
+   * leader epochs in its cursor.
    * @returns the last stable offsets.
    * @throws {ClusterError}
    */

@@ -43,8 +43,8 @@ interface Plan extends Partial<DeclareOutcome> {
 
 const plainOutcome: DeclareOutcome = { isNew: false, isDenied: false, adoptsTopic: false, ignoredArguments: [] };
 /**
- * The options of the sessions that only declare. They neither publish nor own anything, so the callbacks do
- * nothing.
+ * The session options for an admin request that only declares exchanges, queues and bindings. Such a session
+ * neither publishes nor owns anything, so the callbacks do nothing.
  */
 const sessionOptions = { hold: () => () => {}, lost() {} };
 

@@ -79,7 +79,7 @@ class Smallest<Value> {
   }
 
   /**
-   * Offers a value for a key.
+   * Adds a value under a key, unless the key already has one.
    * @returns the first value that was offered for that key.
    */
   offer(key: string, value: Value): Value {

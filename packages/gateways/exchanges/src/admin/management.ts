@@ -40,8 +40,8 @@ export class Management {
   readonly #caller: BusCaller;
 
   /**
-   * Opens the management view for a caller. Resolves once this node has every declaration that has completed on
-   * any node.
+   * Creates the object through which a caller lists and manages exchanges and queues. Resolves once this node
+   * knows every declaration that has completed on any node.
    */
   static async open(context: ProtocolContext, session: BusCaller["session"]): Promise<Management> {
     const model = modelOf(context);
@@ -57,7 +57,10 @@ export class Management {
     this.virtualHosts = new VirtualHosts(model, caller, this.connections);
   }
 
-  /** Runs `work` as an AMQP client of the caller would, in a virtual host that exists. */
+  /**
+   * Runs `work` with a temporary AMQP session in the virtual host, under the caller's ACLs and quotas. The virtual
+   * host must exist.
+   */
   async inHost<Result>(virtualHost: string, work: (session: HostSession) => Promise<Result>): Promise<Result> {
     if (virtualHost !== defaultVirtualHost) this.#model.hostRights.require(this.#caller, virtualHost);
     if (!this.#model.state.hasVirtualHost(virtualHost))
@@ -85,7 +88,10 @@ export class Management {
     return [...names].filter((name) => isHostShown(this.#model.state, this.#caller, name)).sort();
   }
 
-  /** The declarations of one kind that the caller may see, unsorted, and without the predeclared exchanges. */
+  /**
+   * Lists the exchanges, queues or bindings (`kind`) that the caller may see, unsorted, and without the
+   * predeclared exchanges.
+   */
   async list<Kind extends Declared["kind"]>(
     kind: Kind,
     virtualHost: string | undefined,

@@ -80,8 +80,9 @@ export class VirtualHosts {
   }
 
   /**
-   * Reserves a virtual host's topic prefix against other hosts, by creating the host if it exists only by use.
-   * Call it before granting ACLs on that prefix; like a grant, it needs `alter` on the cluster.
+   * Reserves the prefix of a virtual host's topic names against other virtual hosts. To do so, it explicitly
+   * creates a host that so far exists only because clients use it. Call it before granting ACLs on that prefix;
+   * like a grant, it needs `alter` on the cluster.
    * @throws {ExchangeError} "precondition" if another host or a gateway has the prefix already.
    */
   async reservePrefix(name: string): Promise<void> {
@@ -100,8 +101,9 @@ export class VirtualHosts {
 
   /**
    * Deletes a virtual host with its queues, exchanges and policies, and closes its connections. Safe to repeat.
-   * @param revoke runs first if the host was created and no other has its topic prefix, since a later one would
-   * inherit its ACLs. It gets the topics with that prefix that none of the host's queues has created.
+   * @param revoke removes the ACLs on the prefix of the host's topic names, which a later host would otherwise
+   * inherit. It runs first, and only if the host was created explicitly and no other host has that prefix. It gets
+   * the topics with that prefix that none of the host's queues has created.
    */
   async delete(name: string, revoke: (otherTopics: readonly string[]) => Promise<void>): Promise<void> {
     requireAcl(this.#caller, "alter");

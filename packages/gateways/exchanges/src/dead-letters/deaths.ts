@@ -6,7 +6,10 @@ import type { Queue } from "../topology/contract.ts";
 /** The most entries in one message's dead-letter history. The oldest are dropped. */
 export const deathsMax = 128;
 
-/** The message as it goes to the queue's dead-letter exchange. */
+/**
+ * Returns the message to publish to the queue's dead-letter exchange, with this dead-lettering added to its
+ * history.
+ */
 export function deadMessage(queue: Queue, message: Message, reason: Death["reason"], nowMs: number): Message {
   const { deadLetterExchange = "", deadLetterRoutingKey } = queue.rules;
   const { ttlMs, expiresAtMs: _expiry, deliverAtMs: _delay, ...properties } = message.properties;

@@ -17,8 +17,8 @@ const stallMs = 250;
  */
 const totalShareMax = 16;
 /**
- * The least fraction of the in-flight limit that is left to healthy queues. Their fraction halves with each whole
- * limit that stalled queues hold.
+ * The least fraction of the limit on dead letters in flight that is left to healthy queues. That fraction halves
+ * each time the letters of stalled queues grow by another full limit.
  */
 const shareMin = 1 / 64;
 
@@ -43,8 +43,8 @@ export class LettersInFlight {
   /** The count and size of the dead letters in flight for groups that are not stalled. */
   readonly #load: Load = { letters: 0, bytes: 0 };
   /**
-   * The share groups whose dead letters make no progress, and that the relay's job filter excludes. Their later
-   * letters wait in the topic, in order.
+   * The stalled share groups whose dead letters this node no longer acquires for routing. Their later letters wait
+   * in the dead-letter topic, in order.
    */
   readonly #skipped = new Set<string>();
   #timer: Timer | undefined;
@@ -59,7 +59,10 @@ export class LettersInFlight {
     this.#hasLists = hasLists;
   }
 
-  /** A job filter that leaves out as many stalled groups as fit into it. */
+  /**
+   * The filter for acquiring dead letters, as JSON. It excludes the letters of as many stalled share groups as fit
+   * into it.
+   */
   get filter(): string | undefined {
     return this.#skipped.size === 0 ? undefined : filterWithout([...this.#skipped].sort(), this.#hasLists());
   }
@@ -113,8 +116,8 @@ export class LettersInFlight {
   }
 
   /**
-   * Chooses the stalled groups that the job filter excludes. Those with the most letters in flight come first,
-   * since they probably have the most waiting.
+   * Chooses the stalled share groups whose dead letters this node stops acquiring. Those with the most letters in
+   * flight come first, since they probably have the most waiting.
    */
   #chooseSkipped(): void {
     const lengthOf = (ids: readonly string[]) => filterWithout(ids, this.#hasLists()).length;

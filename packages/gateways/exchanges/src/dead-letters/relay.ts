@@ -48,13 +48,13 @@ const waitMsMax = 60_000;
  */
 const waitSteps = 16;
 /**
- * The attempts after which a dead letter moves to the end of its topic, where it no longer keeps all later records
- * on disk.
+ * The number of failed attempts after which a dead letter is written again at the end of its topic, so that it no
+ * longer keeps all later records on disk.
  */
 const attemptsPerRecordMax = 50;
 
 /**
- * Tries once to route a dead letter. Unlike `DeadLetter`, it never rejects and drops nothing.
+ * Tries once to route a dead letter to its target queues. Unlike `DeadLetter`, it never rejects and drops nothing.
  * @param storedIn the ids of the queues that have the letter from earlier attempts. They get no second copy.
  */
 export type OfferLetter = (
@@ -99,8 +99,8 @@ export class Relay implements LoopConsumer {
   }
 
   /**
-   * Tells the relay that a queue with a dead-letter exchange is in use, so the staging topic may just have been
-   * created.
+   * Reports that a queue with a dead-letter exchange is in use, so the topic of new dead letters may just have
+   * been created and should be read.
    */
   expectLetters(): void {
     if (!this.#hasTopic) this.#reviewing.abort();
@@ -237,8 +237,8 @@ export class Relay implements LoopConsumer {
   }
 
   /**
-   * The topic in which a dead letter waits for its retry. Until the waiting topic exists, letters wait where they
-   * are.
+   * Returns the topic in which a dead letter waits for its retry: the topic for retries (`waitingTopic`) once that
+   * exists, and otherwise the topic that the letter is in.
    */
   #placeToWait(): string {
     const { busTopics, node, topicOf } = this.#gateway;

@@ -78,15 +78,16 @@ export interface Message {
   /** The headers that the publishing application has set. */
   readonly headers: HeaderTable;
   /**
-   * The sender's encoding of all but the body, so that its protocol loses no type or order. A stored one
-   * is untrusted, since any producer can write it. `ttlMs`, `expiresAtMs` and `deaths` override it.
+   * The publisher's own encoding of everything but the body, kept so that consumers of the same protocol lose no
+   * field type or order. Once stored it is untrusted, since any producer can write it. `ttlMs`, `expiresAtMs` and
+   * `deaths` override it.
    */
   readonly original?: { readonly protocol: "amqp091" | "amqp10"; readonly bytes: Uint8Array } | undefined;
   /** The message's dead-letter history, the latest first. Only dead-lettering sets it. */
   readonly deaths?: readonly Death[] | undefined;
 }
 
-/** The same message with another body. */
+/** Returns a copy of the message with another body. */
 export function withBody(message: Message, body: Uint8Array): Message {
   const { exchange, routingKey, moreRoutingKeys, properties, headers, original, deaths } = message;
   return { body, exchange, routingKey, moreRoutingKeys, properties, headers, original, deaths };

@@ -52,7 +52,10 @@ const reasons: readonly unknown[] = ["rejected", "expired", "maxlen", "delivery_
 
 const ignoredHeaders: readonly string[] = Object.values(queueHeaders);
 
-/** For each record header that is not the application's, the function that applies it to the message being decoded. */
+/**
+ * The decoders of the record headers that hold a message's properties, by header name. Each sets its field on the
+ * message being decoded.
+ */
 const readers = new Map<string, (message: MessageDraft, value: Uint8Array) => unknown>([
   ...ignoredHeaders.map((name) => [name, () => {}] as const),
   ...textProperties.map(([property, name]) => [name, propertyReader(property, textOf)] as const),
@@ -92,8 +95,8 @@ export function recordOf(message: Message, stored?: StoredRules): MessageRecord 
 }
 
 /**
- * Builds one queue's copy of a message's record. It shares what it can with `record`, so a fan-out encodes its
- * message once.
+ * Builds the record that stores a message in one queue, from the message's encoded `record` and that queue's
+ * delivery options. It shares what it can with `record`, so a fan-out encodes its message once.
  * @param target a header that names the queue.
  */
 export function copyOf(record: MessageRecord, stored: StoredRules, target?: Header): MessageRecord {

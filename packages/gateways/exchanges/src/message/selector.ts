@@ -17,8 +17,9 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const lookups = new WeakMap<Message, HeaderLookup>();
 
 /**
- * A compiled JMS selector, which tests a message.
- * @param budget is charged with the text that it tests. Once that is negative, the result means nothing.
+ * A compiled JMS selector, which returns whether a message matches.
+ * @param budget is reduced by the number of header characters that the selector reads. Once it is negative, the
+ * result means nothing.
  */
 export type Selector = (message: Message, budget?: { characters: number }) => boolean;
 
@@ -40,7 +41,7 @@ export function selectorOf(text: string): Selector {
   };
 }
 
-/** The most heap that `selectorOf` takes for this text. */
+/** An upper bound for the heap bytes that a JMS selector takes once it is compiled. */
 export function selectorBytesOf(text: string): number {
   return 1_000 + 200 * Math.min(text.length, selectorLengthMax);
 }

@@ -48,8 +48,9 @@ export function checkMessage(
 }
 
 /**
- * Returns the routing key of a reply address on the bus exchange, which needs an ACL check. Other reply addresses
- * are not checked, as on RabbitMQ: Celery names a queue even if it expects no reply.
+ * Returns the routing key of a reply address on the exchange that shares its subjects with other protocols (see
+ * `isBusExchange`). That key needs an ACL check. Other reply addresses are not checked, as on RabbitMQ: Celery
+ * names a queue even if it expects no reply.
  */
 function busKeyOf(virtualHost: string, replyTo: string): string | undefined {
   if (!replyTo.includes("/")) return undefined;

@@ -18,7 +18,7 @@ export interface CommitOptions {
   readonly caller: BusCaller;
   /** Checks and routes a message. */
   readonly route: (message: Message) => Routed | ExchangeError;
-  /** Stores the record of a transaction that has only one, which needs no Kafka transaction. */
+  /** Writes the record of an AMQP or STOMP transaction that has only one record, and so needs no Kafka transaction. */
   readonly storeAlone: (copy: PlacedCopy) => Promise<void>;
 }
 

@@ -24,7 +24,10 @@ export interface Target {
   readonly destination: Destination;
   /** Resolves once the topic exists. */
   readonly ensure: () => Promise<KnownTopic>;
-  /** The queue that owns this topic. Undefined for a record that serves several queues, and for the bus topic. */
+  /**
+   * The queue that owns this topic. Undefined for a topic that several queues share, and for the topic through
+   * which other protocols' subscribers get the message.
+   */
   readonly queue?: Queue | undefined;
   readonly limit?: LengthLimit | undefined;
 }
@@ -61,8 +64,8 @@ export interface CopierOptions {
  */
 const zeroTtlMs = 100;
 /**
- * The lifetime that stands in for a TTL of 0 if a consumer on this node has credit for the message, so that a slow
- * write does not expire it.
+ * The lifetime that stands in for a TTL of 0 if a consumer on this node is ready to receive the message, so that a
+ * slow write does not expire it.
  */
 const reservedTtlMs = 10_000;
 /** How long a declared queue's topic may be missing from this node's metadata. */
@@ -104,8 +107,9 @@ export class Copier implements LengthLimitHost {
   }
 
   /**
-   * Routes a message, and builds the records to write. This node's declarations must be current. A dead letter is
-   * not written to the bus topic, and skips the queues in which it would loop.
+   * Routes a message, and builds the records to write. This node's copy of the exchanges, queues and bindings must
+   * be current. A dead letter is not passed to other protocols' subscribers, and skips the queues in which it
+   * would loop.
    * @param skipped the ids of queues that get no copy.
    */
   route(

@@ -17,8 +17,8 @@ export interface LengthLimitHost {
 
 const trustedMs = 1_000;
 /**
- * The factor by which a queue must be below its length limit for this node to trust its own count. It leaves space
- * for this many nodes to add as much.
+ * The factor by which a queue must be below its length limit for this node to rely on its own count, without
+ * measuring the queue again. It leaves space for this many nodes to add as many messages.
  */
 const headroom = 4;
 
@@ -100,7 +100,7 @@ export class LengthLimit {
     return isWithin(this.#rules, { count: this.#count * headroom, bytes: this.#bytes * headroom });
   }
 
-  /** Measures the queue and drops its excess messages, in a pass that begins after this call. */
+  /** Measures the queue and drops the messages that exceed its length limit. The measurement begins after this call. */
   #trim(): Promise<void> {
     this.#nextRound ??= Promise.resolve(this.#round).then(() => {
       this.#nextRound = undefined;

@@ -4,8 +4,8 @@
 import type { Destination, DirectRecord, PublishChannel, Published } from "@varve/gateway";
 
 /**
- * The bytes in flight from which further copies of a message wait. It exceeds the channel's window, so the
- * connection is paused meanwhile.
+ * The bytes in flight from which the remaining records of a message that goes to many queues must wait. It exceeds
+ * `publishWindowBytes`, so the connection is paused meanwhile.
  */
 const inFlightBytesMax = 8_388_608;
 

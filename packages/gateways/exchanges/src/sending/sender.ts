@@ -23,7 +23,7 @@ export interface SenderHost extends CheckHost {
   readonly deadLetter: DeadLetter;
 }
 
-/** A connection is paused while more messages than this have no result. */
+/** The most published messages of a connection that may await their results before the connection is paused. */
 const pendingMax = 16_384;
 const blockedCheckMs = 250;
 const noCopies: readonly Copy[] = [];
@@ -41,8 +41,8 @@ class Entry {
   copies: readonly Copy[] = noCopies;
   settledCopies = 0;
   /**
-   * The queues that the message was routed to. Set until `Topology.isKept` has been asked whether it may be
-   * confirmed.
+   * The queues that the message was routed to. Cleared once `Topology.isKept` has been asked whether they still
+   * exist, before the message is confirmed.
    */
   queues: readonly Queue[] | undefined;
   next: Entry | undefined;
@@ -140,7 +140,8 @@ export class OrderedSender implements Sender {
   }
 
   /**
-   * Follows the start of an operation, and pauses the connection if work piles up.
+   * Called after a publish or commit has started. Makes later operations queue behind it if needed, and pauses the
+   * connection if too much work is pending.
    * @param wait what later operations must wait for.
    */
   #began(wait: Promise<void> | undefined): void {
@@ -271,7 +272,10 @@ export class OrderedSender implements Sender {
     else this.#reportSoon();
   }
 
-  /** Whether a message's result must wait, because its queue is being deleted if it is empty. */
+  /**
+   * Whether a stored message's confirm must be held back, because one of its queues is being deleted with
+   * `ifEmpty`. If so, this arranges for the result to be reported later.
+   */
   #isHeld(entry: Entry): boolean {
     const { queues } = entry;
     entry.queues = undefined;

@@ -11,8 +11,8 @@ import type { Topology } from "../topology/contract.ts";
 import { type Copy, recordOfCopy } from "./copies.ts";
 
 /**
- * The least transaction timeout; each 8 MB adds a second. If the node dies during a commit, the readers of its
- * queues wait that long.
+ * The shortest timeout of the Kafka transaction that commits a client's messages; each 8 MB adds a second. If the
+ * node dies during a commit, the consumers of the target queues wait that long.
  */
 export const transactionMsMin = 3_000;
 const bytesPerMs = 8_000;

@@ -92,8 +92,8 @@ export class Claims {
   }
 
   /**
-   * Registers a consumer of the queue, and activates it unless it must wait for its turn. Call `leave`
-   * afterwards, even if this call fails.
+   * Registers a consumer of the queue, and activates it unless the queue has another single active consumer. Call
+   * `leave` afterwards, even if this call fails.
    * @throws {ExchangeError} "in-use", "not-found"
    */
   async join(queue: QueueEntry, claimant: Claimant, signal: AbortSignal): Promise<void> {
@@ -259,10 +259,10 @@ export class Claims {
   }
 
   /**
-   * Chooses a queue's single active consumer: the oldest consumer on the node that is first in line.
-   * If the queue honours priorities (`hasTakeovers`), it is that node's consumer with the highest
-   * priority. If another node has a higher priority still, the first node moves to the back of the
-   * line.
+   * Chooses a queue's single active consumer. Nodes with consumers form a line, and the oldest consumer on the
+   * first node is chosen. If the queue honours priorities (`hasTakeovers`), that node's consumer with the highest
+   * priority is chosen instead. If another node has a higher priority still, the first node moves to the back of
+   * the line.
    */
   #elect(id: string): void {
     const { state } = this.#model;

@@ -10,7 +10,10 @@ import type { Tasks } from "../topology/tasks.ts";
 
 type Stored = (failure: ExchangeError | undefined) => void;
 
-/** Counts the pending acks that were made between two calls of `settled`. */
+/**
+ * Counts the acks that were made between two calls of `Deliveries.settled` and are not durable yet, so that the
+ * later call can wait for them.
+ */
 class Generation {
   pending = 0;
   done: (() => void) | undefined;

@@ -26,7 +26,7 @@ import { claimPrefix } from "../topology/twins.ts";
 import { storeTable } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 
-/** What declaring and deleting need to know about the session that asks for it. */
+/** The session that declares or deletes an exchange, queue or binding, reduced to what those operations need. */
 export interface Declarer {
   readonly caller: BusCaller;
   readonly virtualHost: string;

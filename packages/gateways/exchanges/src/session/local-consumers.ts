@@ -5,25 +5,34 @@ import type { Queue } from "../topology/contract.ts";
 export interface LocalConsumer {
   /** The consumer's priority, from `x-priority`. */
   readonly priority: number;
-  /** Whether the consumer accepts only some messages, so that no other consumer or message can rely on its credit. */
+  /**
+   * Whether the consumer has a JMS selector. It then accepts only some messages, so its free capacity cannot be
+   * counted on for any given message.
+   */
   readonly hasSelector: boolean;
-  /** The consumer's credit, regardless of consumers with a higher priority. */
+  /** How many more messages the consumer can receive now, regardless of consumers with a higher priority. */
   ownCredit(): number;
   wake(): void;
 }
 
 class QueueCredit {
   readonly consumers = new Set<LocalConsumer>();
-  /** The consumers that gave way to a higher priority, and must be woken. */
+  /**
+   * The consumers that were refused messages because a consumer with a higher priority could take them. They must
+   * be woken once it is full.
+   */
   readonly yielded = new Set<LocalConsumer>();
   /** An upper bound for the priorities of the queue's consumers. */
   priorityMax: number = Number.NEGATIVE_INFINITY;
-  /** The monotonic end times, ascending, of the credits that are reserved for messages being written. */
+  /**
+   * One entry for each message being written for which a consumer's capacity is reserved: the monotonic time at
+   * which that reservation expires. Sorted in ascending order.
+   */
   readonly reservations: number[] = [];
 }
 
 export class LocalConsumers {
-  /** The credit of each queue's consumers on this node, by queue id. */
+  /** Each queue's consumers on this node, with their priorities and reserved capacity, by queue id. */
   readonly #queues = new Map<string, QueueCredit>();
 
   add({ id }: Queue, consumer: LocalConsumer): void {
@@ -41,7 +50,10 @@ export class LocalConsumers {
     if (local.consumers.size === 0) this.#queues.delete(id);
   }
 
-  /** The consumer's own credit, or 0 while one with a higher priority has some. */
+  /**
+   * How many messages the consumer may get now: as many as it can receive, or 0 while a consumer with a higher
+   * priority can receive some.
+   */
   creditOf({ id }: Queue, consumer: LocalConsumer): number {
     const credit = consumer.ownCredit();
     const local = this.#queues.get(id);
@@ -57,8 +69,9 @@ export class LocalConsumers {
   }
 
   /**
-   * Sets one credit aside for a message that is being written, until the next delivery or `untilMs`.
-   * @returns false if the consumers have none left.
+   * Reserves the capacity of this node's consumers for one message that is being written, until the next delivery
+   * or `untilMs`.
+   * @returns false if the consumers have no unreserved capacity left.
    */
   reserve({ id }: Queue, nowMs: number, untilMs: number): boolean {
     const local = this.#queues.get(id);

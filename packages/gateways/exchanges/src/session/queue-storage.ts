@@ -26,16 +26,17 @@ import {
 const stablePollMs = 50;
 
 /**
- * Whether a queue's state lives in its node's memory, and not in a share group. An exclusive queue still needs a
- * group if it rejects publishers when full, who must know its length, or if its dead letters must be able to wait.
+ * Whether a queue's state lives in its node's memory, and not in a share group. That is so for an exclusive queue,
+ * with two exceptions: one that rejects messages when full, since publishers on any node must know its length, and
+ * one whose dead letters must be able to wait for a retry.
  */
 export function isInMemory({ isExclusive, rules }: QueueSpec & { readonly rules: QueueRules }): boolean {
   return isExclusive && rules.overflow === "drop-head" && !rules.keepsDeadLetters;
 }
 
 /**
- * Chooses the storage of a new queue.
- * @param caller must be allowed to claim the topic. Undefined only for a forecast that no client sees.
+ * Chooses where a new queue is stored: in its own topic, in a shared topic, or in this node's memory.
+ * @param caller must be allowed to create or reuse the topic. Undefined only for a prediction that no client sees.
  * @returns undefined while the topic that the queue would get is being removed.
  */
 export function storageOf(

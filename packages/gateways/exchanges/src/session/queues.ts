@@ -46,8 +46,8 @@ interface Owned {
   readonly session: Declarer;
   expiry: Timer | undefined;
   /**
-   * The number of deletions under way at the session's own request. While there is one, the queue's end is not
-   * reported as a loss.
+   * How many deletions of this exclusive queue are under way at its own session's request. While there is one, the
+   * queue's removal is not reported to the session as a loss.
    */
   deletions: number;
 }
@@ -76,8 +76,8 @@ export class Queues {
   /** The monotonic time at which a queue creation last succeeded. */
   #createdMs = Number.NEGATIVE_INFINITY;
   /**
-   * The exclusive queues of this node's sessions, by id. The node deletes any other entry that it owns, such as
-   * one from a write that timed out.
+   * The exclusive queues of this node's sessions, by id. The node deletes any other stored queue that it owns,
+   * such as one left by a write that timed out.
    */
   readonly #owned = new Map<string, Owned>();
   /** The monotonic time at which this node last stored a use of each queue with `x-expires`. */
@@ -357,8 +357,8 @@ export class Queues {
   }
 
   /**
-   * Creates a queue with its storage. The catalog entry comes first, so that the background cleanup knows of any
-   * storage that a crash leaves.
+   * Creates a queue with its topic or share group. The declaration is stored first, so that the background cleanup
+   * knows of any storage that a crash leaves.
    */
   async #createStored(queue: NewQueue, signal: AbortSignal): Promise<void> {
     const { state, writer, groupStore, streamStore } = this.#model;

@@ -40,7 +40,7 @@ export interface QueueStore {
   ): Promise<{ message: Message; delivery: Delivery } | undefined>;
 }
 
-/** The store of queues that have no topic of their own. */
+/** The storage of queues that have no topic of their own, such as exclusive queues. */
 export interface TemporaryStore extends QueueStore {
   /**
    * Deletes the queue's storage. Idempotent. Called after the queue's consumers were cancelled, which other

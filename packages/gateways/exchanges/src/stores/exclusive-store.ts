@@ -32,8 +32,9 @@ const drainMsMax = 30_000;
 const logIntervalMs = 10_000;
 
 /**
- * The exclusive and reply queues of this node's connections. A queue exists from `create` until `remove` or
- * shutdown. `create` resolves only once the node reads the common topic, so that the queue misses no message.
+ * Stores the exclusive and reply queues of this node's connections. A queue exists from `create` until `remove` or
+ * shutdown. `create` resolves only once the node reads the topic that all such queues share, so that the queue
+ * misses no message.
  */
 export class ExclusiveStore implements TemporaryStore {
   readonly #queues = new Map<string, ExclusiveQueue>();

@@ -118,8 +118,8 @@ export class GroupStore {
   }
 
   /**
-   * Deletes a temporary queue's share group. The storage of a durable queue is deleted by the topology's
-   * reaper instead.
+   * Deletes a temporary queue's share group. The storage of a durable queue is deleted by a background task
+   * instead (`reapExchanges`).
    */
   remove(queue: Queue, signal: AbortSignal): Promise<void> {
     const { ports, queueGroups } = this.#gateway;

@@ -25,8 +25,8 @@ export interface Target {
 }
 
 /**
- * Whether this is the bus exchange, whose routing keys are subjects that other protocols share. ACLs on key
- * prefixes apply to it.
+ * Whether this is the exchange whose routing keys are subjects shared with other protocols, such as MQTT and NATS
+ * (the bus exchange). ACLs on key prefixes apply to it.
  */
 export function isBusExchange(virtualHost: string, name: string): boolean {
   return name === "amq.topic" && virtualHost === defaultVirtualHost;
@@ -80,9 +80,9 @@ export class Access {
   }
 
   /**
-   * Checks the declaration of an existing exchange or queue. A caller that may not know of it is denied as if it
-   * were new.
-   * @param uses the operations of which one suffices, besides `create`.
+   * Checks that the caller may redeclare an existing exchange or queue. A caller that may not know of it gets the
+   * same denial as for a new one.
+   * @param uses the ACL operations of which any one suffices, besides `create`.
    */
   checkRedeclare(
     caller: BusCaller,
@@ -115,7 +115,10 @@ export class Access {
       : this.checkKey(caller, "write", routingKey);
   }
 
-  /** Checks the caller's access to one routing key of the bus exchange. */
+  /**
+   * Checks the caller's access to one routing key of the exchange that is shared with other protocols (see
+   * `isBusExchange`).
+   */
   checkKey(
     { session, clientId }: BusCaller,
     operation: "read" | "write",
@@ -126,7 +129,8 @@ export class Access {
   }
 
   /**
-   * Checks the caller's access to a binding key of the bus exchange.
+   * Checks the caller's access to a binding key of the exchange that is shared with other protocols (see
+   * `isBusExchange`).
    * @param needsAll whether every routing key that it matches must be allowed, or only some.
    */
   checkPattern(
@@ -147,7 +151,10 @@ export class Access {
     return undefined;
   }
 
-  /** Whether a binding key of the bus exchange matches keys that the caller may not read. Not audited. */
+  /**
+   * Whether a binding key matches routing keys that the caller may not read, on the exchange that is shared with
+   * other protocols (see `isBusExchange`). Not audited.
+   */
   isRestricted(caller: BusCaller, pattern: string): boolean {
     return wordsOf(pattern).some(isWildcard) && this.#restrictedPrefixes(caller, "read", pattern).length > 0;
   }

@@ -58,7 +58,7 @@ export const comparedQueueArguments: readonly string[] = [
 ];
 
 const defaultRules: QueueRules = { overflow: "drop-head", maxPriority: 0, isSingleActiveConsumer: false };
-/** The behaviour of a queue that was created by its first use, which has the priorities of JMS. */
+/** The rules of a queue that a client has used without declaring it. Such a queue has the priorities of JMS, 0 to 9. */
 export const implicitRules: QueueRules = { ...defaultRules, maxPriority: 9, defaultPriority: 4 };
 
 /** Reads the arguments of one declaration. Each method throws "precondition" for a bad value. */

@@ -12,17 +12,23 @@ export type QueueStorage =
    * group.
    */
   | { readonly kind: "topic"; readonly topic: string; readonly groupId: string; readonly ownsTopic: boolean }
-  /** An auto-delete or server-named queue: a share group that filters a common topic. */
+  /**
+   * The storage of an auto-delete or server-named queue: a share group that filters a topic shared by all such
+   * queues.
+   */
   | {
       readonly kind: "shared";
       readonly groupId: string;
       /**
-       * Whether the queue's filter also matches a record that lists several queues. Needs
+       * Whether the share group's filter also matches a record that is addressed to several queues at once. Needs
        * `featureLevels.listFilters`.
        */
       readonly readsLists?: true | undefined;
     }
-  /** An exclusive or reply queue: its owner's node reads a common topic and tracks the acks. */
+  /**
+   * The storage of an exclusive or reply queue: the owning connection's node reads a topic shared by all such
+   * queues, and tracks the acks in memory.
+   */
   | { readonly kind: "exclusive" };
 
 /**
@@ -88,8 +94,8 @@ export interface Topology {
   /** A counter that rises with each change of this node's copy of the declarations. */
   readonly changes: number;
   /**
-   * Resolves once this node's declarations are current, or rejects after 30 s. Await it before routing. Undefined
-   * if they are current now.
+   * Resolves once this node's copy of the exchanges, queues and bindings is current, or rejects after 30 s. Await
+   * it before routing. Returns undefined if the copy is current now.
    */
   whenCurrent(): Promise<void> | undefined;
   /**
@@ -102,8 +108,8 @@ export interface Topology {
   /** Returns an error unless the caller may still receive this message of the queue. Cheap enough for each delivery. */
   checkDelivery(caller: BusCaller, queue: Queue, message: Message): ExchangeError | undefined;
   /**
-   * Whether a stored message may be confirmed. Waits while its queues are being deleted with `ifEmpty`, and
-   * rejects after 30 s.
+   * Whether a stored message may be confirmed to its publisher. Waits while its queues are being deleted with
+   * `ifEmpty`, and rejects after 30 s.
    * @param queues those that the message was routed to; at least one.
    * @returns false if all were deleted that way, so that the message counts as unroutable.
    */

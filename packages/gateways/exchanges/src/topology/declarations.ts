@@ -29,19 +29,22 @@ const deletedQueuesMax = 1_000;
 
 export class Declarations {
   readonly usage: UsageTable = new UsageTable();
-  /** How often an entry has been set or deleted. */
+  /**
+   * A counter that rises whenever an entry is set or deleted in this node's copy of the exchanges, queues and
+   * bindings.
+   */
   changes = 0;
   readonly #entries = new Map<string, Entry>();
   readonly #hosts = new Map<string, VirtualHost>();
   readonly #byId = new Map<string, ExchangeEntry | QueueEntry>();
   readonly #byGroup = new Map<string, QueueEntry>();
-  /** The last deleted queues whose dead letters may still be on their way, by share group. */
+  /** The recently deleted queues whose dead letters may still need routing, by share group id. */
   readonly #deleted = new Map<string, QueueEntry>();
   readonly #bySource = new Map<string, BindingIndex>();
   readonly #byDestination = new Map<string, Set<BindingEntry>>();
   readonly #claims = new Map<string, Set<ClaimEntry>>();
   readonly #policies = new Map<string, Set<PolicyEntry>>();
-  /** The virtual hosts that were created or have a declaration, by topic prefix. */
+  /** The names of the virtual hosts that were created or have a declaration, by the prefix of their topic names. */
   readonly #byPrefix = new Map<string, Set<string>>();
   #derivedBytes = 0;
 
@@ -64,7 +67,7 @@ export class Declarations {
     return this.#byGroup.size;
   }
 
-  /** The catalog version of an entry, or 0 if there is no such entry. */
+  /** The version of a key in the stored table of exchanges, queues and bindings, or 0 if the key is absent. */
   versionOf(key: string): number {
     return this.#entries.get(key)?.version ?? 0;
   }
@@ -86,14 +89,17 @@ export class Declarations {
     return this.#entries.get(keys.virtualHost(name)) as VirtualHostEntry | undefined;
   }
 
-  /** The other existing virtual hosts with the same topic prefix. */
+  /**
+   * Returns the other existing virtual hosts whose topic names get the same prefix as this one's, as `shop` and
+   * `/shop` do.
+   */
   twinsOf(name: string): string[] {
     return [...(this.#byPrefix.get(topicPrefixOf(name)) ?? none)].filter(
       (other) => other !== name && this.hasVirtualHost(other),
     );
   }
 
-  /** Each topic prefix, with the existing virtual hosts that have it. */
+  /** Yields each prefix that virtual hosts give their topic names, with the existing hosts that have it. */
   *hostsByPrefix(): Iterable<readonly [prefix: string, hosts: string[]]> {
     for (const [prefix, hosts] of this.#byPrefix)
       yield [prefix, [...hosts].filter((host) => this.hasVirtualHost(host))];

@@ -34,7 +34,10 @@ interface Declared {
 export interface VirtualHostValue extends Declared {
   readonly description: string;
   readonly tags: readonly string[];
-  /** The queue type for a lasting queue whose declaration names none. */
+  /**
+   * The queue type for a queue whose declaration names none, unless the queue is auto-delete, server-named or
+   * exclusive.
+   */
   readonly defaultQueueType: "classic" | "quorum";
 }
 
@@ -47,7 +50,7 @@ export interface PolicyValue extends Declared {
   readonly definition: Policy;
 }
 
-/** What a policy has given a queue or an exchange. A background task (the reaper) keeps it current. */
+/** The settings that a RabbitMQ policy has given a queue or an exchange. A background task keeps them current. */
 export interface AppliedPolicy {
   readonly name: string;
   /** The arguments that the policy adds or lowers. */
@@ -95,8 +98,8 @@ export interface ClaimValue {
   readonly consumers: number;
   readonly isExclusive: boolean;
   /**
-   * The node's place in line, which is higher than that of the queue's earlier claims. The node with the lowest
-   * has the single active consumer.
+   * The node's place in the line of nodes that consume the queue, which is higher than that of all nodes that came
+   * before. The node with the lowest rank has the single active consumer.
    */
   readonly rank: number;
   /** The highest priority among the node's consumers, if the queue has `hasTakeovers`. Absent means 0. */
@@ -112,8 +115,8 @@ export interface HoldValue {
 }
 
 /**
- * The stored mark that an exchange or queue is in use. It is rewritten by each new binding of an exchange, and by
- * each new claim on a queue or renewal of its `x-expires`.
+ * The stored marker that an exchange or queue is in use. It is rewritten for each new binding of an exchange,
+ * whenever a node starts consuming a queue, and when a queue's `x-expires` is renewed.
  */
 export interface UseValue {
   readonly id: string;
@@ -121,7 +124,10 @@ export interface UseValue {
   readonly wasUsed: boolean;
 }
 
-/** Reserves a topic name from a queue's declaration until its storage is removed. */
+/**
+ * The stored entry that reserves a topic name for a queue, from the queue's declaration until its storage is
+ * removed.
+ */
 export interface TopicValue {
   readonly queueId: string;
 }
@@ -137,8 +143,8 @@ export interface SecretValue {
 }
 
 /**
- * The stored name of the virtual host that came into use last. Each first declaration in a host rewrites it, so
- * that concurrent ones conflict; see `claimPrefix`.
+ * The stored name of the virtual host that came into use last. The first declaration in any host rewrites it, so
+ * that two hosts cannot concurrently take the same prefix for their topic names; see `claimPrefix`.
  */
 export interface NewestHostValue {
   readonly name: string;

@@ -29,19 +29,25 @@ const doubtfulQueuesMax = 10_000;
 
 export class Holds {
   readonly #model: HoldHost;
-  /** The catalog keys of the holds that pause each queue's confirms, by queue id. */
+  /**
+   * The keys of the stored markers that a queue is being deleted with `ifEmpty`, by queue id. While a queue has
+   * one, its messages are not confirmed.
+   */
   readonly #byQueue = new Map<string, Set<string>>();
   /**
-   * The keys of the holds that this node is using. It deletes any other that it owns, such as one from a write
-   * that timed out.
+   * The keys of the markers for the deletions with `ifEmpty` that this node is running. It deletes any other such
+   * marker that it owns, such as one from a write that timed out.
    */
   readonly #own = new Set<string>();
   /**
-   * The ids of the latest queues that may have been deleted with `ifEmpty`: they had a hold, or were deleted while
-   * this node could have missed one.
+   * The ids of the latest queues that may have been deleted with `ifEmpty`: they were marked for such a deletion,
+   * or were deleted while this node could have missed the marker.
    */
   readonly #doubtful = new Set<string>();
-  /** The wait for the end of each queue's hold, by queue id. All messages for that queue share it. */
+  /**
+   * For each queue that is being deleted with `ifEmpty`, a promise for the end of that attempt, by queue id. All
+   * messages for that queue wait on it before they are confirmed.
+   */
   readonly #waits = new Map<string, Promise<void>>();
 
   constructor(model: HoldHost) {
@@ -50,8 +56,9 @@ export class Holds {
   }
 
   /**
-   * Runs `work` while no node confirms a message for the queue.
-   * @param work must call `requireHeld` in the draft that deletes the queue.
+   * Runs `work` while no node confirms a message for the queue, so that `work` can safely delete the queue if it
+   * is empty.
+   * @param work must pass the change (`Draft`) that deletes the queue to `requireHeld`.
    */
   async during(
     queueId: string,

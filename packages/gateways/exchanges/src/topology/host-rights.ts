@@ -28,8 +28,9 @@ export class HostRights {
   }
 
   /**
-   * Whether using a virtual host needs a permission in it. This waits for a feature level, so that health can
-   * first name what will be rejected.
+   * Whether a client needs a permission in a virtual host to use it. This is enforced only from
+   * `featureLevels.virtualHostRights` on, so that the health report can first name the clients that will be
+   * rejected.
    */
   get isEnforced(): boolean {
     const { config, gateway } = this.#context;
@@ -51,8 +52,8 @@ export class HostRights {
   }
 
   /**
-   * Whether a client may use the virtual host. A missing permission is audited, but below the feature level it is
-   * tolerated and only reported.
+   * Whether a client may use the virtual host. A missing permission is audited. Until permissions are enforced
+   * (`isEnforced`), it is tolerated and only shown in the health report.
    */
   admits(caller: BusCaller, virtualHost: string): boolean {
     const isDenied = this.#isDenied(caller, virtualHost);

@@ -12,7 +12,10 @@ import { baseSettings, isForeign, placeOf, queueTopicConfig } from "../stores/gr
 import type { Queue } from "./contract.ts";
 import type { Model } from "./model.ts";
 
-/** Checks that a deleted queue's name is still reserved, and so has no successor. Also refreshes the metadata. */
+/**
+ * A check during the cleanup of a deleted queue: that its topic name is still reserved for it, so that no new
+ * queue uses the topic. It also refreshes this node's metadata.
+ */
 type Confirm = () => Promise<void>;
 
 /**

@@ -7,7 +7,10 @@ import { retryMs } from "../limits.ts";
 import { Declarations } from "./declarations.ts";
 import { decodeEntry, type Entry } from "./entries.ts";
 
-/** Called after each change of an entry, perhaps before the rest of its write or snapshot is applied. */
+/**
+ * A listener for changes in this node's copy of the exchanges, queues and bindings. It is called after each
+ * changed entry, perhaps before the rest of that write or snapshot is applied.
+ */
 export type EntryListener = (before: Entry | undefined, after: Entry | undefined) => void;
 
 export class Mirror extends TableFollower {

@@ -28,7 +28,10 @@ import { Writer } from "./writer.ts";
 
 const models = new WeakMap<Gateway, Model>();
 
-/** Returns the node's single model of exchanges and queues, which follows the catalog until the node shuts down. */
+/**
+ * Returns the node's single `Model`: its copy of the exchanges, queues and bindings, which is kept current until
+ * the node shuts down.
+ */
 export function modelOf(context: ProtocolContext): Model {
   const model = models.get(context.gateway) ?? new Model(context);
   models.set(context.gateway, model);
@@ -81,7 +84,8 @@ export class Model implements Topology {
   }
 
   /**
-   * This node's identity as the owner of catalog entries.
+   * Returns the identity under which this node owns stored entries, such as exclusive queues and consumer
+   * registrations.
    * @throws {ExchangeError} "unavailable" while it is fenced.
    */
   owner(): CatalogOwner {

@@ -56,7 +56,7 @@ export function topicNameOf(virtualHost: string, name: string): string {
   return homeTopicOf(clientNameOf(virtualHost, name));
 }
 
-/** A queue's or an exchange's name, as the gateway core maps and authorizes it. */
+/** Converts a queue's or an exchange's name to the form from which its topic name and ACL resource are derived. */
 export function clientNameOf(virtualHost: string, name: string): ClientName {
   return { protocol: "amqp", wanted: topicPrefixOf(virtualHost) + name, identity: [virtualHost, name] };
 }

@@ -43,7 +43,10 @@ export function compilePattern(pattern: string, flags = ""): NamePattern {
   }
 }
 
-/** Splits off a pattern's leading lookaheads. One that is optional, or in an alternative, is left for RE2 to reject. */
+/**
+ * Splits a regular expression into its leading lookaheads and the rest, each as a condition that must or must not
+ * match. A lookahead that is optional, or in an alternative, is left for RE2 to reject.
+ */
 function conditionsOf(pattern: string): { readonly source: string; readonly isWanted: boolean }[] {
   const whole = [{ source: pattern, isWanted: true }];
   if (!startsWithLookahead(pattern)) return whole;

@@ -34,8 +34,8 @@ function matchesName(policy: PolicyEntry, name: string): boolean {
 }
 
 /**
- * The keys of the entries that a change of one policy can affect. Testing all of them against every policy would
- * cost the product of their numbers.
+ * Returns the keys of the exchanges and queues that a change of one policy can affect: those that have the policy
+ * now, or match its pattern. Testing every exchange and queue against every policy would be too slow.
  */
 export async function keysConcernedBy({ state, context }: Model, virtualHost: string, name: string): Promise<string[]> {
   const policy = state.entries.get(keys.policy(virtualHost, name));
@@ -47,7 +47,10 @@ export async function keysConcernedBy({ state, context }: Model, virtualHost: st
   return concerned;
 }
 
-/** Returns what its virtual host's policies give a queue or exchange now. No policy applies to a stream. */
+/**
+ * Returns the settings that a virtual host's policies now give one of its queues or exchanges. No policy applies
+ * to a stream.
+ */
 export function policyFor(
   state: Declarations,
   virtualHost: string,
@@ -66,7 +69,10 @@ export function policyFor(
   return { name: matches[0].name, overrides: policyArguments(matches, target, declared) as Policy };
 }
 
-/** Warns once by name about each policy that matches the entry, if that is a stream. */
+/**
+ * Logs a warning for each policy that matches a stream queue, since policies do not apply to streams. Each policy
+ * name is logged once.
+ */
 export function warnAboutStreamPolicies(model: Model, entry: Entry | undefined): void {
   if (entry?.kind !== "queue" || entry.rules.stream === undefined) return;
   for (const policy of model.state.policiesOf(entry.virtualHost))

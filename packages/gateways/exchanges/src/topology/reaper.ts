@@ -24,8 +24,8 @@ const policyGoal = "apply a policy";
 const removalGoal = "remove a deleted queue's storage";
 
 /**
- * Starts the background cleanup of unused and deleted queues, exchanges and bindings. It runs until the catalog
- * shard unloads.
+ * Starts the background cleanup of unused and deleted queues, exchanges and bindings. It runs for as long as this
+ * broker hosts the table that stores them.
  */
 export function reapExchanges(context: ProtocolContext, table: HostedTable): void {
   new Reaper(modelOf(context), table).start();
@@ -34,13 +34,13 @@ export function reapExchanges(context: ProtocolContext, table: HostedTable): voi
 class Reaper {
   readonly #model: Model;
   readonly #table: HostedTable;
-  /** The keys of the entries that the reaper has yet to examine. */
+  /** The keys of the changed entries that this background cleanup has yet to examine. */
   #dirty = new Set<string>();
   #isReviewing = false;
   readonly #signal: AbortSignal;
   /**
-   * The reaper's scheduled tasks: an entry's deletion under its key, a queue's expiry under its id, and the check
-   * of its topic under `topic ID`.
+   * The scheduled cleanup tasks. An entry's deletion is keyed by the entry's key, a queue's expiry by the queue's
+   * id, and the check of a queue's topic by `topic ID`.
    */
   readonly #changes: Cleaner;
   readonly #removals: Cleaner;
@@ -126,8 +126,8 @@ class Reaper {
   }
 
   /**
-   * Schedules a queue's expiry. The time counts from when this reaper sees the queue unused, so a failover only
-   * postpones it.
+   * Schedules a queue's deletion under `x-expires`. The time counts from when this broker sees the queue unused,
+   * so a failover only postpones it.
    */
   #watch({ id, rules: { expiresMs }, isExclusive, isCreating }: QueueEntry): void {
     const { state } = this.#model;

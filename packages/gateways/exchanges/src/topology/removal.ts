@@ -4,8 +4,8 @@ import { type ExchangeEntry, keys, type QueueEntry, queueValueOf } from "./entri
 import type { Draft } from "./writer.ts";
 
 /**
- * Adds a queue's deletion to a draft. The reaper later removes its storage and its bindings, which have no effect
- * meanwhile.
+ * Adds a queue's deletion to an atomic change of the declarations (`draft`). A background task later removes the
+ * queue's storage and its bindings, which have no effect meanwhile.
  */
 export function dropQueue(draft: Draft, queue: QueueEntry): void {
   const { storage } = queue;
@@ -44,8 +44,8 @@ export function collect(draft: Draft, key: string): void {
 }
 
 /**
- * The least interval between stored uses of a queue with `x-expires`. The queue expires this much later to make up
- * for it.
+ * The least interval between two writes that record the use of a queue with `x-expires`. The queue expires this
+ * much later to make up for it.
  */
 export function expirySlackMs(expiresMs: number): number {
   return Math.min(expiresMs / 10, 10_000);

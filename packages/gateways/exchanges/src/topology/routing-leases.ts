@@ -14,15 +14,21 @@ import type { Mirror } from "./mirror.ts";
 import { exchangeErrorOf, type Tasks } from "./tasks.ts";
 
 /**
- * The node-to-node service that takes a version of the declarations in decimal, and responds once the node has
- * applied it.
+ * The name of the node-to-node call that waits for a node to apply a change of exchanges, queues or bindings. The
+ * request is the change's version in decimal.
  */
 const applyService = "exchanges.apply";
-/** How long another node's routing lease is assumed to last, with a margin for clocks that run at different rates. */
+/**
+ * How long another node is assumed to keep routing by its cached declarations after it renewed its lease. It
+ * includes a margin for clocks that run at different rates.
+ */
 const observedLeaseMs = leaseMs * 1.05;
 const entryLifetimeMs = 60_000;
 const callRetryMs = 100;
-/** How long to wait for the feature level that leases need. A new cluster raises its level once all nodes are up. */
+/**
+ * How long to wait for the cluster to reach the feature level that routing needs. A new cluster raises its level
+ * once all nodes are up.
+ */
 const featureLevelMs = 20_000;
 
 export class RoutingLeases {
@@ -31,8 +37,8 @@ export class RoutingLeases {
   readonly #mirror: Mirror;
   readonly #tasks: Tasks;
   /**
-   * The latest monotonic time at which each other node's lease can end. A lease began before this node saw its
-   * entry.
+   * For each other node, the latest monotonic time until which it may route by its cached declarations (the end of
+   * its lease). It counts from when this node saw the renewal, which is after the lease began.
    */
   readonly #othersEndMs = new Map<NodeId, number>();
   #endMs = Number.NEGATIVE_INFINITY;
@@ -40,11 +46,14 @@ export class RoutingLeases {
   #renewing: Promise<void> | undefined;
   #acquiring: Promise<void> | undefined;
   #timer: Timer | undefined;
-  /** How often this node has released its lease. A renewal that began before a release grants nothing. */
+  /**
+   * How often this node has given up its lease to route by cached declarations. A renewal that began before such a
+   * release has no effect.
+   */
   #releases = 0;
   /**
-   * The last run of `spread`, which later callers can share. Undefined if anything but a lease has changed since
-   * it began.
+   * The promise of the last call of `spread`, which waits for all nodes to apply the latest declarations. Later
+   * callers share it. Reset to undefined when anything but a lease changes.
    */
   #spreading: Promise<unknown> | undefined;
 
@@ -63,7 +72,10 @@ export class RoutingLeases {
     });
   }
 
-  /** Resolves once this node may route by its copy of the declarations. Undefined if it may now. */
+  /**
+   * Resolves once this node holds a lease to route by its copy of the exchanges, queues and bindings. Returns
+   * undefined if it already does.
+   */
   whenCurrent(): Promise<void> | undefined {
     this.#usedMs = this.#clock.monotonicMs();
     if (this.isCurrent) return undefined;
@@ -85,7 +97,10 @@ export class RoutingLeases {
     await this.#spreading;
   }
 
-  /** Ends this node's lease early, so that no change waits for it after a shutdown. */
+  /**
+   * Gives up this node's lease to route by its cached declarations, so that no change waits for the lease to
+   * expire after a shutdown.
+   */
   async release(signal: AbortSignal): Promise<void> {
     const { catalog, gateway } = this.#context;
     if (this.#clock.monotonicMs() >= this.#endMs) return;

@@ -78,8 +78,8 @@ export class Tasks {
   }
 
   /**
-   * Lets the time limit of a `run` count from a later time.
-   * @param restartMs monotonic. It is called whenever the limit would end.
+   * Lets the time limit of the task with this `signal` restart, so that it counts from a later time.
+   * @param restartMs returns that monotonic time. It is called whenever the limit would end.
    */
   restartLimit(signal: AbortSignal, restartMs: () => number): void {
     this.#restarts.set(signal, restartMs);

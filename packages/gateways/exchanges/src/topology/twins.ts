@@ -12,7 +12,10 @@ import { defaultVirtualHost, topicPrefixOf } from "./names.ts";
 import { hostResourceOf } from "./visibility.ts";
 import type { Draft } from "./writer.ts";
 
-/** The most topic prefixes for which a shared-prefix warning is logged, since clients choose the names. */
+/**
+ * The most warnings that are logged about virtual hosts whose topic names share a prefix. Clients choose the
+ * hosts' names, so there must be a limit.
+ */
 const warningsMax = 256;
 const namedPrincipalsMax = 5;
 
@@ -79,7 +82,10 @@ export function claimPrefix(hosts: Hosts, draft: Draft, name: string): void {
   else draft.check(keys.newestHost);
 }
 
-/** Names the existing virtual hosts that have no prefix of their own, and the grants on those prefixes. */
+/**
+ * Yields a health finding for each prefix of topic names that virtual hosts share with each other or with another
+ * gateway. It names the hosts and the ACLs that cover the prefix.
+ */
 export function* sharedPrefixFindings(state: Declarations, broker: LocalBroker): Iterable<GatewayFinding> {
   for (const [prefix, hosts] of state.hostsByPrefix()) {
     const isReserved = gatewayPrefixes.includes(prefix);

@@ -42,7 +42,10 @@ export class UserProofs {
     });
   }
 
-  /** Creates the cluster's secret if it has none. Call it before a client may publish or consume. */
+  /**
+   * Creates the cluster's secret for signing messages' user ids, if there is none. Call it before a client may
+   * publish or consume.
+   */
   async prepare(): Promise<void> {
     if (this.#hashing === undefined || this.#secret !== undefined) return;
     const model = this.#model;

@@ -31,8 +31,8 @@ export function storeTable(table: HeaderTable): StoredTable {
 }
 
 /**
- * A digest that distinguishes, in an address, bindings with the same source, destination and key. Empty for a
- * plain binding.
+ * Returns a digest of a binding's arguments and selector, which tells it from other bindings with the same source,
+ * destination and key. Empty for a binding that has neither.
  */
 export function bindingDigestOf(binding: {
   readonly arguments: HeaderTable;

@@ -26,7 +26,10 @@ export function isShown(state: Declarations, caller: BusCaller, entry: Declared 
   return entry.user === principal.user || permissions.allows("read", resource);
 }
 
-/** The ACL resource of a virtual host, which is its default exchange. The host's topic prefix covers that. */
+/**
+ * Returns the ACL resource that stands for a virtual host: the topic name of its default exchange. An ACL on the
+ * prefix of the host's topic names covers it.
+ */
 export function hostResourceOf(virtualHost: string): AclResource {
   return { type: "topic", name: topicNameOf(virtualHost, "amq.default") };
 }

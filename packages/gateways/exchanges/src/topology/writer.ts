@@ -99,8 +99,8 @@ export class Writer {
   }
 
   /**
-   * Stores the change that `decide` drafts. Resolves once every node routes by it, or by the entries that made it
-   * unnecessary.
+   * Stores a change of exchanges, queues or bindings, which `decide` builds in a `Draft`. Resolves once every node
+   * routes by the change, or by the entries that made it unnecessary.
    * @param decide runs again after each conflict, so it must have no effect but on its draft.
    */
   async change<Result>(decide: (draft: Draft) => Result, signal: AbortSignal): Promise<Result> {
@@ -141,8 +141,8 @@ export class Writer {
   }
 
   /**
-   * Writes a batch of drafts to the catalog.
-   * @returns those that must be decided again.
+   * Stores a batch of changes of declarations in one write.
+   * @returns the changes that were deferred or had a conflict, and must be built again.
    */
   async #write(batch: readonly Pending[], signal: AbortSignal): Promise<Pending[]> {
     const mirror = this.#mirror;
@@ -181,8 +181,8 @@ export class Writer {
   }
 
   /**
-   * Merges drafts into one write. Defers a draft that shares a key with an earlier one, unless both only check or
-   * mark it.
+   * Merges pending changes of declarations into one write. Defers a change that shares a key with an earlier one,
+   * unless both only check that key or mark it as in use.
    */
   #merge(batch: readonly Pending[]): {
     changes: Map<string, CatalogChange>;

@@ -7,7 +7,7 @@ export interface CleanerOptions {
   readonly clock: Clock;
   /** Stops the cleaner: no task starts after this signal has aborted. */
   readonly signal: AbortSignal;
-  /** The most tasks that run at once; by default unlimited. A failed task frees its slot during its backoff. */
+  /** The most tasks that run at once; by default unlimited. A failed task does not count during its backoff. */
   readonly inFlightMax?: number;
   /**
    * Handles a task's failure. It must rethrow an error that indicates a bug.

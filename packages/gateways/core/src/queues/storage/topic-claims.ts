@@ -22,7 +22,7 @@ export type Confirm = () => Promise<void>;
  * removed only after this cleanup.
  */
 export interface Departure extends TopicRef {
-  /** The name of the catalog table in which the deleted queue is registered. */
+  /** The name of the table, in the cluster's key-value store, in which the deleted queue is registered. */
   readonly table: string;
   /** The deleted queue's own share group, which does not count as a remaining user of the topic. */
   readonly groupId: string | undefined;
@@ -142,10 +142,7 @@ export class TopicClaims {
     return result.kind === "written" ? result.version : undefined;
   }
 
-  /**
-   * Finds the topics that an operator has deleted, and lets the catalog entries that record their use by
-   * queues expire.
-   */
+  /** Finds the topics that an operator has deleted, and lets the stored records of their use by queues expire. */
   async #prune(signal: AbortSignal): Promise<void> {
     const { cluster, catalog, topicOf } = this.#options;
     for (let after: string | undefined, more = true; more; ) {

@@ -10,7 +10,7 @@ import { exclusiveTopic, targetsOf } from "./targets.ts";
 
 type Feed = ReturnType<Gateway["subscriptions"]["feeds"]["use"]>["feed"];
 
-/** A range of log positions without a record, up to but excluding `next`. */
+/** A range without records in the log that all exclusive queues share, up to but excluding position `next`. */
 export class LogGap {
   readonly next: number;
   /** Why the records of this gap were lost. Undefined if there never was a message, as at a transaction's marker. */
@@ -59,8 +59,8 @@ export class CommonLog {
   /** The lowest position that can be read. Earlier positions belong to a log that was deleted or truncated. */
   #floor = 0;
   /**
-   * The next log position to pass to the listener. Invariant: no position is used twice, or a queue that
-   * remembers a position could deliver another queue's record.
+   * The position of the next record that is passed to the exclusive queues. Invariant: no position is used twice,
+   * or a queue that remembers a position could deliver another queue's record.
    */
   #next = 0;
   #waiters: { readonly position: number; readonly resolve: () => void }[] = [];
@@ -96,7 +96,10 @@ export class CommonLog {
     while (this.#topicId === undefined) await this.#reached(0, signal);
   }
 
-  /** Resolves once the listener has every record that was acknowledged before the call. */
+  /**
+   * Resolves once every record that was acknowledged before the call has been passed to this node's exclusive
+   * queues.
+   */
   async caughtUp(signal: AbortSignal): Promise<void> {
     for (;;) {
       const feed = this.#feed;
@@ -118,7 +121,10 @@ export class CommonLog {
     return new LogGap(this.#base + (shared?.record.offset ?? chunk.next), chunk.gap);
   }
 
-  /** Makes one attempt to read the position into the cache, and backs off if that fails. Never rejects. */
+  /**
+   * Makes one attempt to read the record at a log position into the cache, and backs off if that fails. Never
+   * rejects.
+   */
   async load(position: number): Promise<void> {
     const { subscriptions, ports, node } = this.#gateway;
     const feed = this.#feed;
@@ -131,7 +137,7 @@ export class CommonLog {
     await sleep(ports.clock, retryMs, node.signal).catch(() => {});
   }
 
-  /** Wakes the loop that reads the topic. The topic's feed calls this when it has new records. */
+  /** Wakes the loop that reads the topic of exclusive queues. Called when the topic has new records. */
   resume(): void {
     this.#wake?.();
   }

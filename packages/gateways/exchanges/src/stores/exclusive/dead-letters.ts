@@ -33,7 +33,10 @@ export class DeadLetters {
   readonly #progressed: () => void;
   #waiting: Letter[] = [];
 
-  /** @param progressed called after each batch of dead letters is finished, which frees capacity in the queue. */
+  /**
+   * Creates the writer of one exclusive queue's dead letters.
+   * @param progressed called after each batch of dead letters is finished, which frees capacity in the queue.
+   */
   constructor(host: QueueHost, queue: Queue, progressed: () => void) {
     this.#host = host;
     this.#queue = queue;

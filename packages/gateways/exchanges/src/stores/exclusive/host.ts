@@ -28,7 +28,7 @@ export interface QueueHost {
   isDraining(): boolean;
   /** Decodes a record into a message, only once for all the exclusive queues that it is for. */
   messageOf(shared: SharedRecord, queue: Queue): Message;
-  /** Runs one step of the task soon, in turn with the node's other work. */
+  /** Schedules one call of `task.step`, round-robin with the node's other delivery work. */
   schedule(task: { step(): void }): void;
   /**
    * Resolves once the exclusive queues have every message that was confirmed before the call.

@@ -25,9 +25,8 @@ export interface ReadQueue {
 const quotaWaitMsMax = 1_000;
 
 /**
- * A consumer, browser or single get of an exclusive queue. It is "new" until the first `wake`, then "started",
- * and finally "cancelled". Only a started reader has credit, so no message arrives before the protocol is
- * ready for it.
+ * A consumer, browser or single get of an exclusive queue. It is "new" until the first `wake`, then "started", and
+ * finally "cancelled". Only a started reader gets messages, so none arrives before the protocol is ready for it.
  */
 export class QueueReader implements Consumer {
   readonly caller: BusCaller;
@@ -40,11 +39,15 @@ export class QueueReader implements Consumer {
   /** This reader's cursor in the delivery order (`rankOf`). It has skipped or browsed the ready messages below it. */
   #rank = 0;
   /**
-   * The first arrival sequence of a browser's current pass. A browser reads in passes, so that it also sees
-   * messages of a high priority that arrive behind its cursor.
+   * The arrival number of the oldest message in a browser's current pass over the queue. A browser goes through
+   * the queue repeatedly, each time for the messages that have arrived since, so that it also sees new messages
+   * whose priority puts them before its cursor.
    */
   #passStart = 0;
-  /** The arrival sequence at which a browser's current pass over the queue ends, exclusive. */
+  /**
+   * The arrival number at which a browser's current pass over the queue ends, exclusive. Messages that arrive
+   * later are shown in the next pass.
+   */
   #passEnd = 0;
   #quotaTimer: Timer | undefined;
   #drains: (() => void)[] | undefined;
@@ -83,8 +86,8 @@ export class QueueReader implements Consumer {
   }
 
   /**
-   * Resolves the pending calls of `drain`. Called when this reader has no credit, or the queue has nothing
-   * more for it.
+   * Resolves the pending calls of `drain`. Called when this reader can take no more messages, or the queue has
+   * none for it.
    */
   drained(): void {
     for (const resolve of this.#drains ?? []) resolve();

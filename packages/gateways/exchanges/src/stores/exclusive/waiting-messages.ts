@@ -13,7 +13,10 @@ import type { QueueHost } from "./host.ts";
 import { exclusivePositionsMax, exclusiveWindowMax, exclusiveWindowUnderPressure } from "./limits.ts";
 import { targetsOf } from "./targets.ts";
 
-/** What the waiting messages need from their exclusive queue. */
+/**
+ * The callbacks through which `WaitingMessages`, the undelivered messages of an exclusive queue, reaches that
+ * queue.
+ */
 export interface WaitingOwner {
   readonly host: QueueHost;
   /** Schedules the queue to deliver, expire and index messages. */

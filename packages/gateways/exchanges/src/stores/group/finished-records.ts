@@ -33,9 +33,12 @@ type Positions = Map<string, Map<number, number>>;
 const checkMs = 1_000;
 /** The longest interval between two checks while disk space is low and nothing can be deleted. */
 const idleCheckMsMax = 8_000;
-/** How many checks ahead the disk's usage is projected, at the current write rate, to decide whether space is low. */
+/**
+ * How many periodic checks ahead the disk's usage is projected, at the current write rate, to decide whether space
+ * is low.
+ */
 const checksAhead = 5;
-/** While there is enough disk space, the logs of this many queues are measured per check, on average. */
+/** How many queues have their logs measured per periodic disk check, on average, while there is enough disk space. */
 const queuesPerCheck = 200;
 const callsInFlightMax = 32;
 const warningIntervalMs = 60_000;

@@ -23,7 +23,10 @@ export const sharedTopic: string = amqpCommonTopics.temporary;
  */
 export const sharedQueueHeader: string = `${amqpHeaderPrefix}queue`;
 export const stagingTopic: string = amqpCommonTopics.deadLetters;
-/** The topic for dead letters that a target queue could not store yet. It has the settings of `stagingTopic`. */
+/**
+ * The topic in which dead letters wait for a retry, because a target queue could not store them yet. It has the
+ * same settings as the topic of new dead letters (`stagingTopic`).
+ */
 export const waitingTopic: string = amqpCommonTopics.waitingLetters;
 
 /**
@@ -87,7 +90,7 @@ export function readsLists({ storage }: Queue): boolean {
   return storage.kind === "shared" && storage.readsLists === true;
 }
 
-/** Whether a record of `sharedTopic`, or its dead letter, is for the queue. */
+/** Whether a record of the topic that temporary queues share, or that record's dead letter, is for the given queue. */
 export function namesQueue(record: ConsumerRecord, { id }: Queue): boolean {
   return record.header(sharedQueueHeader)?.includes(id) === true;
 }

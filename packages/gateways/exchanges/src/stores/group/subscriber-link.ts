@@ -37,8 +37,8 @@ export function readMessage(
 }
 
 /**
- * The base of a queue's consumers and browsers. It is active, throttled while the fetch quota is used up, or
- * ended for good. Only an active link has credit, so that no message follows a cancel.
+ * The base class of a queue's consumers and browsers. Each is active, throttled while the fetch quota is used up,
+ * or ended for good. Only an active one gets messages, so that none follows a cancel.
  */
 export abstract class SubscriberLink {
   protected readonly options: LinkOptions;

@@ -18,8 +18,8 @@ export class StreamReader extends SubscriberLink implements Consumer {
   readonly #matches: (message: Message) => boolean;
   readonly #endOffset: () => Promise<number>;
   /**
-   * The received records that wait for the consumer's credit, in reverse order. While any wait, the
-   * subscription gets no credit, which bounds their memory.
+   * The received records that wait until the consumer can take them, in reverse order. While any wait, no more are
+   * requested, which bounds their memory.
    */
   #waiting: ConsumerRecord[] = [];
   #isWakeDue = false;

@@ -7,7 +7,10 @@ import { localRandomType } from "../arguments.ts";
 import type { Declarations } from "../declarations.ts";
 import type { BindingEntry, QueueEntry } from "../entries.ts";
 
-/** The node that routes a message. */
+/**
+ * What an `x-local-random` exchange needs from the node that routes a message: which queues are local, and random
+ * numbers.
+ */
 export interface RoutingNode {
   serves(queue: QueueEntry): boolean;
   randomUint32(): number;
