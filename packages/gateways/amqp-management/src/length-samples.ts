@@ -12,7 +12,7 @@ interface Sample {
   readonly atMs: number;
 }
 
-/** Each queue's samples, the newest first. */
+/** The recorded samples of each queue's length, the newest first. */
 const histories = new WeakMap<QueueEntry, readonly Sample[]>();
 
 /**

@@ -11,9 +11,12 @@ export const requestsPerUserMax = 64;
 export const columnsMax = 100;
 /** The most queues whose messages one listing counts concurrently. */
 export const countsInFlightMax = 16;
-/** A message rate is averaged over the time since an earlier request, which must be at least this long ago. */
+/**
+ * The shortest period over which a queue's message rates are averaged. The period runs from an earlier request for
+ * that queue.
+ */
 export const rateIntervalMs = 5_000;
-/** How long the overview waits for its queue totals. */
+/** How long `GET /api/overview` waits for the queues' message counts before it responds without their totals. */
 export const totalsMsMax = 1_000;
 /** The most samples of one queue's length that a node keeps. */
 export const lengthSamplesMax = 60;

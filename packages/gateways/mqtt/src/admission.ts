@@ -5,7 +5,7 @@ import type { Clock } from "@varve/runtime";
 import { withDeadline } from "./deadline.ts";
 import { admittedMax, admittedMsMax } from "./limits.ts";
 
-/** A CONNECT that waits for its turn, as a node of a doubly linked list. */
+/** A CONNECT that waits for the node's limit on concurrent CONNECTs, as a node of a doubly linked list. */
 interface Waiter {
   readonly admit: () => void;
   older: Waiter | undefined;

@@ -88,7 +88,7 @@ const labelOfCode: { readonly [reasonCode: number]: CloseLabel } = {
   [reasonCodes.quotaExceeded]: "quota",
 };
 
-/** How the node logs and counts a close with this code. */
+/** Returns the label under which the node logs and counts a connection that closes with this reason code. */
 export function closeLabelOf(reasonCode: number): CloseLabel {
   return labelOfCode[reasonCode] ?? "protocol";
 }

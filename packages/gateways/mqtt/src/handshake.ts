@@ -161,7 +161,10 @@ function expiryMsOf({ version, cleanStart, properties }: ConnectPacket): number 
   return cleanStart ? 0 : Number.POSITIVE_INFINITY;
 }
 
-/** The seconds that replace the client's keep-alive. Before MQTT 5 a client cannot be told, so it keeps its own. */
+/**
+ * Returns the Server Keep Alive in seconds, which replaces the client's keep-alive. Before MQTT 5 a client cannot
+ * be told, so it keeps its own.
+ */
 function serverKeepAliveOf({ version, keepAlive }: ConnectPacket, secondsMax: number): number | undefined {
   if (version < 5 || secondsMax === 0) return undefined;
   return keepAlive === 0 || keepAlive > secondsMax ? secondsMax : undefined;
@@ -170,7 +173,10 @@ function serverKeepAliveOf({ version, keepAlive }: ConnectPacket, secondsMax: nu
 interface Plan {
   readonly next: StoredSession;
   readonly isPresent: boolean;
-  /** The previous session, if its will must be published first. It stays stored until then. */
+  /**
+   * The client's previous session, if its will must be published before the new session starts. It stays stored
+   * until then.
+   */
   readonly dueWill: StoredSession | undefined;
   readonly discarded: StoredSession["subscriptions"];
 }

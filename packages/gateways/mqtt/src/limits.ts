@@ -10,7 +10,10 @@ export const receiveMaximum = 1_024;
 export const inFlightMax = 4_096;
 /** The most bytes that a session stores about its unacknowledged messages. */
 export const inFlightBytesMax = 131_072;
-/** The most unacknowledged messages to each client of a user who is over its share of the sessions' bytes. */
+/**
+ * The most unacknowledged messages to each client of a user whose stored sessions exceed its share of
+ * `mqtt.sessions.bytes`.
+ */
 export const reducedInFlightMax = 1;
 export const reducedReceiveMaximum = 100;
 /** The Topic Alias Maximum in CONNACK, and the most aliases that the server assigns. */
@@ -23,7 +26,10 @@ export const subscriptionBytesMax = 1_048_576;
 export const subscriptionOverheadBytes = 32;
 export const sharedSubscriptionsMax = 100;
 
-/** The reserve beyond `mqtt.sessions.bytes`, as a fraction of it, for users who hold little. */
+/**
+ * The extra storage beyond `mqtt.sessions.bytes`, as a fraction of it, that only users with few stored sessions
+ * may use.
+ */
 export const sessionReserveShare = 0.25;
 /** The bytes that each session is charged in addition to its stored entry. */
 export const sessionOverheadBytes = 1_000;

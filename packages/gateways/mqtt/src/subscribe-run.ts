@@ -17,7 +17,10 @@ import { PacketError } from "./errors.ts";
 
 export type ChangePacket = SubscribePacket | UnsubscribePacket;
 
-/** The most comparisons of a filter with a topic that are spent on finding a batch of subscription packets. */
+/**
+ * The most comparisons of a filter with a topic that are spent on deciding which pipelined SUBSCRIBE or
+ * UNSUBSCRIBE packets can be handled as one batch.
+ */
 const comparisonsMax = 10_000;
 
 /**
@@ -69,8 +72,8 @@ function filtersOf(packet: ChangePacket): readonly TopicFilter[] {
 }
 
 /**
- * Yields the packets in the input. Ends before an incomplete packet, or an invalid one, which fails in its own
- * turn.
+ * Yields the packets in the input. Ends before an incomplete packet, or an invalid one, whose error is raised
+ * later when it is handled.
  */
 function* packetsOf(bytes: Uint8Array, recipient: Recipient): Generator<ClientPacket> {
   try {

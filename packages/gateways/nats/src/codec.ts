@@ -25,7 +25,7 @@ export interface Subscribe {
 export interface Unsubscribe {
   readonly kind: "unsub";
   readonly sid: string;
-  /** The subscription ends once it has had this many messages in all. */
+  /** The `max_msgs` of an UNSUB: the subscription ends once it has had this many messages in all. */
   readonly messagesMax: number;
 }
 
@@ -48,7 +48,7 @@ export class OperationParser {
   frameBytes = 0;
   readonly #payloadBytesMax: number;
   #lastSubject: Subject = "";
-  /** How much of an incomplete line has no line feed. */
+  /** How many bytes of an incomplete line have already been searched for a line feed. */
   #searchedBytes = 0;
 
   constructor(payloadBytesMax: number) {
@@ -56,7 +56,8 @@ export class OperationParser {
   }
 
   /**
-   * @returns the operation at `start`, or undefined if it is incomplete. The next call must then pass it again.
+   * Parses the operation at `start`.
+   * @returns undefined if it is incomplete. The next call must then pass it again.
    * @throws {FrameError}
    */
   parse(bytes: Uint8Array, start: number): Operation | undefined {

@@ -13,14 +13,17 @@ export const recordOverheadBytes = 262_144;
 
 /** The node sends PING to each connection this often. */
 export const pingIntervalMs = 120_000;
-/** A connection is stale when a PING is due and this many have had no response, nor any other input. */
+/**
+ * The most PINGs that may go without a response or any other input. If another is then due, the connection is
+ * stale.
+ */
 export const pingsOutstandingMax = 2;
-/** At shutdown, clients have this long after the lame duck notice to drain or to move to another node. */
+/** How long clients have at shutdown, after the lame duck notice, to drain or to move to another node. */
 export const lameDuckMs = 500;
 
 /**
- * The most messages that wait on a node for the nodes to agree on their queue group's members, and per group, for
- * another node to take them.
+ * The most queue group messages that wait on a node for the nodes to agree on the group's members. It also limits,
+ * per group, the messages that wait for another node to take them.
  */
 export const groupBacklogMax = 16_384;
 export const groupBacklogBytesMax = 4_194_304;
@@ -31,14 +34,17 @@ export const leavingBatchMax = 500;
  * nodes with the lowest ids.
  */
 export const arbitersMax = 3;
-/** The time limit of one call to an arbiter of queue groups. */
+/** The time limit of one call to a node that decides queue group membership (an arbiter). */
 export const arbiterCallMs = 1_000;
 export const arbiterBackoffMs = 50;
-/** A node waits this much longer than `broker.session.timeout.ms` for an arbiter to respond or be fenced. */
+/**
+ * How much longer than `broker.session.timeout.ms` a node waits for a node that decides queue group membership (an
+ * arbiter) to respond or be fenced.
+ */
 export const arbiterGraceMs = 5_000;
 /**
- * The size at which a call to an arbiter is full. With one more history, and as JSON, it stays below the 4 MiB
- * limit of calls between nodes.
+ * The size at which a call to a node that decides queue group membership (an arbiter) is full. With one more
+ * group's history, and as JSON, it stays below the 4 MiB limit of calls between nodes.
  */
 export const arbiterCallBytes = 524_288;
 /**
@@ -46,7 +52,10 @@ export const arbiterCallBytes = 524_288;
  * for nodes that are behind.
  */
 export const groupHistoryBytesMax = 1_048_576;
-/** An arbiter forgets a group after this long without a message; the shorter time applies above `arbiterBytesMax`. */
+/**
+ * How long a node that decides queue group membership (an arbiter) remembers its decisions for a group without
+ * messages. Above `arbiterBytesMax`, `arbiterMemoryMsMin` applies instead.
+ */
 export const arbiterMemoryMsMax = 3_600_000;
 export const arbiterMemoryMsMin = 120_000;
 export const arbiterBytesMax = 67_108_864;
@@ -56,6 +65,9 @@ export const arbiterBytesMax = 67_108_864;
  */
 export const inlineViewBytesMax = 512;
 export const longViewsBytesMax = 67_108_864;
-/** The most queue group messages that one call offers to another node. */
+/**
+ * The most queue group messages that one call passes to another node, because no member on this node could take
+ * them.
+ */
 export const offerMessagesMax = 256;
 export const offerCallMs = 5_000;

@@ -76,7 +76,10 @@ function isReserved(name: string): boolean {
   return name.startsWith(protocolHeaderPrefix) || name === messageHeaders.replyTo;
 }
 
-/** A message as it is sent to any subscription, whose id goes between the two parts. */
+/**
+ * An encoded MSG or HMSG in two parts, which all subscriptions share. Each subscription's id is sent between the
+ * parts.
+ */
 export interface MessageFrame {
   readonly head: Uint8Array;
   readonly tail: Uint8Array;

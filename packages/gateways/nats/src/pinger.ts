@@ -7,7 +7,7 @@ export interface Pinged {
   pingIsDue(): void;
 }
 
-/** Connections that are checked before the event loop gets a turn. */
+/** How many connections are checked for a due PING before yielding to the event loop. */
 const checksPerTurn = 200;
 
 export class Pinger {

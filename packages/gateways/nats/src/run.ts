@@ -13,7 +13,10 @@ export interface ClientMessage extends OutgoingMessage {
 export class Run {
   readonly starting: Set<Subscription> = new Set();
   readonly ending: Set<Subscription> = new Set();
-  /** Messages and replies, in the order of their operations. */
+  /**
+   * The messages to publish and the replies to send for this batch of pipelined commands, in the order of their
+   * operations.
+   */
   readonly steps: (ClientMessage | Uint8Array)[] = [];
   /** The subjects on which the batch's messages may reach this connection's own subscriptions. */
   readonly subjects: Set<Subject> = new Set();

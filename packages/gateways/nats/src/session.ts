@@ -54,7 +54,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
   #hasFailed = false;
   /** Whether other nodes may not know of a change to the subscriptions yet. PONG waits until they do. */
   #hasUnannounced = false;
-  /** Ping intervals that have ended since the last input. */
+  /** The number of ping intervals that have ended since the last input from the client. */
   #silentIntervals = 0;
 
   constructor(node: NatsNode, connection: Connection) {
@@ -159,8 +159,9 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
   }
 
   /**
-   * Handles one operation.
-   * @returns false if it must be passed again, after a login, a batch or others' subscriptions.
+   * Handles one operation of the client.
+   * @returns false if it must be passed again later, because it waits for a login, a batch of earlier commands, or
+   * other clients' starting subscriptions.
    * @throws {FrameError}
    */
   #handle(operation: Operation): boolean {

@@ -25,7 +25,10 @@ export interface SubscriberOptions {
   readonly connection: Connection;
   readonly caller: BusCaller;
   readonly hasHeaders: boolean;
-  /** Messages with this origin are the connection's own, and it does not want them. */
+  /**
+   * The id that this connection's own messages carry in a header, if it has `echo: false`. Messages with this id
+   * are not delivered to it.
+   */
   readonly origin: string | undefined;
 }
 
@@ -37,7 +40,7 @@ export class Subscriber implements BusSubscriber<Subscription>, Recipient<Subscr
   readonly #bySid = new Map<string, Subscription>();
   /** An index of the connection's subscriptions, built when the first request finds no responder. */
   #bySubject: SubjectTrie<Subscription> | undefined;
-  /** Subscriptions with a queue name that have not ended. */
+  /** The number of this connection's active subscriptions that are queue group members. */
   #memberCount = 0;
   /** The number of this connection's messages that wait behind messages for queue groups. */
   #deferredCount = 0;

@@ -6,7 +6,10 @@ import type { Subscribe } from "./codec.ts";
 import type { Member } from "./queue-groups/index.ts";
 import { filterOfKey, memberKey } from "./subjects.ts";
 
-/** The connection's side of a queue group's member. */
+/**
+ * The connection that a NATS subscription belongs to, as far as the subscription needs it to act as a queue group
+ * member.
+ */
 export interface SubscriptionOwner {
   readonly isBehind: boolean;
   /** Whether all the connection's subscriptions have ended. */
@@ -23,7 +26,7 @@ export class Subscription implements CountedSubscription, Member {
   readonly sidBytes: Uint8Array;
   readonly bytes: number;
   delivered = 0;
-  /** The subscription ends once `delivered` reaches this number. */
+  /** The number of delivered messages at which the subscription ends, from the `max_msgs` of an UNSUB. */
   messagesMax: number = Number.POSITIVE_INFINITY;
   /** Whether the subscription has joined its queue group and has not begun to leave. */
   isMember = false;

@@ -7,7 +7,7 @@ import type { Version } from "./codec.ts";
 import type { HostHeaders } from "./host-header.ts";
 import type { Steps } from "./steps.ts";
 
-/** What the STOMP connections of one node share. */
+/** The state and services that the STOMP connections of one node share. */
 export interface StompNode {
   readonly ports: GatewayPorts;
   readonly exchanges: Exchanges;

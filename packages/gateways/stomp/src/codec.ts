@@ -168,7 +168,10 @@ export function trimmed(frame: Frame): Frame {
   return { ...frame, headers: new Map(Array.from(frame.headers, ([name, value]) => [name, value.trim()])) };
 }
 
-/** Replaces what no header of this version can hold, for a header that must be present. */
+/**
+ * Returns a header value with the characters replaced that this STOMP version cannot carry. It is for headers that
+ * must not be omitted.
+ */
 export function expressible(value: string, version: Version): string {
   return value.replace(version === "1.0" ? /[\0\r\n]/g : /\0/g, "\ufffd");
 }

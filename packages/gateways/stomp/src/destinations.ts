@@ -52,7 +52,10 @@ export function parseDestination(text: string, isTopic: boolean): Destination {
   return { kind: "queue", name: address.name, ifMissing };
 }
 
-/** Where the message was sent, in the form of the destination that the client subscribed to. */
+/**
+ * Returns the `destination` header for a delivered message: where it was sent, written in the form of the
+ * destination that the client subscribed to.
+ */
 export function destinationOf(
   { exchange, routingKey }: Message,
   subscribed: string,

@@ -14,7 +14,7 @@ export class StompError extends Error {
     this.summary = summary;
   }
 
-  /** How the node logs and counts the close. */
+  /** The label under which the node logs and counts the connection's close. */
   get closeLabel(): CloseLabel {
     return closeLabels[this.summary] ?? "protocol";
   }
@@ -63,7 +63,7 @@ export function stompErrorOf(error: unknown): StompError | undefined {
   return new StompError(summaries[error.code === "THROTTLING_QUOTA_EXCEEDED" ? "limit" : "unavailable"], error.message);
 }
 
-/** A client's text, short enough for an error. */
+/** Shortens a client's text for quoting in an error message. */
 export function quoted(text: string): string {
   return JSON.stringify(text.slice(0, 80));
 }

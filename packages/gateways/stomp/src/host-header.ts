@@ -8,7 +8,10 @@ import { quoted } from "./errors.ts";
 
 /** The prefix that marks a `host` header as a virtual host's name, as in AMQP 1.0. */
 const virtualHostPrefix = "vhost:";
-/** The most unclear `host` headers that health remembers, since clients choose the names. */
+/**
+ * The most ambiguous `host` headers that are remembered for the cluster's health report, since clients choose the
+ * names.
+ */
 const findingsMax = 100;
 const ipAddress = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\[?[\da-f]*:[\da-f]*:[\da-f:.]*\]?)$/;
 /** A prefix that no topic has, so that only a permission on all topics covers it. */
@@ -20,7 +23,10 @@ export class HostHeaders {
   readonly #context: ProtocolContext;
   readonly #exchanges: Exchanges;
   readonly #listedNames: ReadonlySet<string>;
-  /** The unclear headers that this node has accepted, by their text. */
+  /**
+   * The accepted `host` headers that could name either the server or a virtual host, by their text. Each has its
+   * finding for the health report.
+   */
   readonly #unclear = new Map<string, { readonly finding: GatewayFinding; readonly isUnknown: boolean }>();
 
   constructor(context: ProtocolContext, exchanges: Exchanges) {
@@ -77,8 +83,8 @@ export class HostHeaders {
   }
 
   /**
-   * Yields the health findings about unclear `host` headers. Unknown names are left out once they are rejected,
-   * since their clients then get the advice.
+   * Yields the health findings about `host` headers that could name either the server or a virtual host. Unknown
+   * names are left out once they are rejected, since their clients then get the advice.
    */
   *#findings(): Iterable<GatewayFinding> {
     for (const { finding, isUnknown } of this.#unclear.values())

@@ -12,13 +12,19 @@ export const stompSubscriptionsMax = 10_000;
 export const stompSubscriptionBytes = 2_048;
 /** The most unacknowledged messages of a subscription that has no lower prefetch. */
 export const stompPrefetchMax = 65_535;
-/** A connection is paused while its unfinished frames, with their receipts, take more than this many bytes. */
+/**
+ * The most bytes that a connection's frames in progress, with their receipts, may take before the connection is
+ * paused.
+ */
 export const stompStepBytesMax = 4_194_304;
 /** The most open transactions of a connection. */
 export const stompTransactionsMax = 100;
 /** The most bytes of frames in the open transactions of a connection. */
 export const stompTransactionBytesMax = 16_777_216;
-/** The most bytes of frames in all open transactions on a node. It has a reserve; see `poolReserveShare`. */
+/**
+ * The most bytes of frames in all open transactions on a node. Users that hold little of it may go beyond the
+ * limit; see `poolReserveShare`.
+ */
 export const stompNodeTransactionBytesMax = 268_435_456;
-/** A shorter heart-beat interval is raised to this. */
+/** The shortest heart-beat interval. A client that asks for a shorter one gets this. */
 export const stompHeartbeatMsMin = 500;

@@ -50,7 +50,10 @@ export class Publisher {
     const finish = steps.add(receipt);
   }
 
-  /** Finds the errors of a frame that is stored later. @throws {StompError | ExchangeError} */
+  /**
+   * Validates a SEND frame of a transaction, whose message is stored only at the commit.
+   * @throws {StompError | ExchangeError}
+   */
   check(frame: Frame): void {
     const destination = this.#destinationOf(frame);
     const { exchange, routingKey } = this.#messageOf(frame, destination);

@@ -14,7 +14,7 @@ import { warnOfIgnoredHeaders } from "./ignored-headers.ts";
 import { stompConnectMsMax, stompHeadBytesMax } from "./limits.ts";
 import { type StepOwner, Steps } from "./steps.ts";
 
-/** The client is gone after this many of its heart-beat intervals without input. */
+/** The number of the client's heart-beat intervals without any input after which its connection counts as dead. */
 const silentIntervalsMax = 2;
 const encoder = new TextEncoder();
 

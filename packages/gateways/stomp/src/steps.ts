@@ -11,12 +11,12 @@ export interface StepOwner {
   idle(): void;
 }
 
-/** Ends the work of one frame (a step). Call it once. */
+/** The callback that reports the end of one STOMP frame's work, with its error if it failed. Call it once. */
 export type Finish = (error?: unknown) => void;
 
 interface Step {
   readonly receipt: string | undefined;
-  /** The function that starts the step once the earlier steps have ended. */
+  /** The function that starts this frame's work once that of the earlier frames has ended. */
   start: (() => void) | undefined;
   isDone: boolean;
   error: unknown;
@@ -26,7 +26,7 @@ interface Step {
 const stepBytes = ({ receipt }: Step) => 128 + (receipt?.length ?? 0);
 
 export class Steps {
-  /** Whether a step has failed, so that no further frame may be handled. */
+  /** Whether a frame's work has failed, so that no further frame may be handled. */
   hasFailed = false;
   readonly #connection: Pick<Connection, "hold">;
   readonly #owner: StepOwner;
@@ -53,7 +53,7 @@ export class Steps {
     return (error) => this.#finish(step, error);
   }
 
-  /** Runs the task after all earlier steps, and pauses the input until it has ended. */
+  /** Runs a frame's work (`task`) after that of all earlier frames, and pauses the input until it has ended. */
   alone(receipt: string | undefined, task: () => Promise<void> | void): void {
     const release = this.#connection.hold();
     const step = this.#append(receipt);

@@ -161,7 +161,10 @@ export class Subscription implements Subscriber {
     return version === "1.2" && this.#ackMode !== "auto" ? headers.set("ack", messageId) : headers;
   }
 
-  /** Sends a browser the queue's messages. As in ActiveMQ, it ends with an empty message that has `browser:end`. */
+  /**
+   * Sends the queue's messages to a subscription that only browses. As in ActiveMQ, it ends with an empty message
+   * that has `browser:end`.
+   */
   async #browse(): Promise<void> {
     const { version, output } = this.#client;
     this.#isDraining = true;

@@ -28,7 +28,7 @@ export class Subscriptions {
    */
   readonly #temporaries = new Map<string, { readonly name: string; implicit: Subscription | undefined }>();
   #lastSerial = 0;
-  /** The subscriptions that have not had their first `wake`. */
+  /** The new subscriptions that get no message until `wakeStarted`, so that their receipts come first. */
   #started: Subscription[] = [];
 
   constructor(client: Client) {
@@ -87,7 +87,10 @@ export class Subscriptions {
     if (name !== undefined) await host.deleteQueue(name, { ifUnused: false, ifEmpty: false });
   }
 
-  /** The real name of a temporary queue that exists. */
+  /**
+   * Returns the server-generated name of the temporary queue behind a destination, or undefined if there is no
+   * such queue yet.
+   */
   temporaryName(destination: string): string | undefined {
     return this.#temporaries.get(destination)?.name;
   }
@@ -191,7 +194,10 @@ export class Subscriptions {
     return { name, lifetime: given === "" ? "own" : isLasting ? "durable" : "other" };
   }
 
-  /** The queue of a subscription that is named as in ActiveMQ or Artemis. */
+  /**
+   * Returns the queue name for a durable subscription that the headers name in the way of ActiveMQ or Artemis.
+   * Undefined without such a header.
+   */
   #durableName(headers: Headers): string | undefined {
     const header = durableNameHeaders.find((name) => headers.has(name));
     if (header === undefined) return undefined;
@@ -205,12 +211,12 @@ function bytesOf({ id = "", destination, selectorBytes }: Subscription): number 
   return stompSubscriptionBytes + 2 * (id.length + destination.length) + selectorBytes;
 }
 
-/** The queue of a durable subscription in RabbitMQ's form, which its id and destination identify. */
+/** Returns the queue name for a durable subscription in RabbitMQ's form, which its id and destination identify. */
 function unnamedQueueOf(frame: Frame): string {
   return queueNameOf("stomp-subscription", required(frame, "id"), required(frame, "destination"));
 }
 
-/** Joins the parts as Artemis does, so that no two lists give one name. */
+/** Joins the parts of a queue name with dots, and escapes them as Artemis does, so that no two lists give one name. */
 function queueNameOf(...parts: readonly string[]): string {
   return parts.map((part) => part.replace(/[\\.]/g, "\\$&")).join(".");
 }

@@ -17,7 +17,7 @@ export function handshakeErrorOf({ code }: Failure): string | undefined {
   return code === "SASL_AUTHENTICATION_FAILED" || code === "TOPIC_AUTHORIZATION_FAILED" ? deniedStatus : undefined;
 }
 
-/** Whether the client would meet the same error again. */
+/** Whether the client caused this close, so that it would meet the same error again after reconnecting. */
 export function isClientsFault({ kind }: CloseReason): boolean {
   return kind === "malformed" || kind === "too-large" || kind === "login-ended";
 }

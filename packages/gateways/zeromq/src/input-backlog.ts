@@ -6,33 +6,42 @@ import type { Connection } from "@varve/listener";
 import type { Clock, Timer } from "@varve/runtime";
 import { readAheadBytesMax, readAheadSendersMax } from "./limits.ts";
 
-/** The read-ahead state that all sending clients of one node share. */
+/**
+ * The node-wide state that limits how many ZeroMQ senders have their sockets read faster than their messages are
+ * stored.
+ */
 export interface BacklogNode {
   readonly gateway: { readonly ports: { readonly clock: Clock } };
   readingAhead: number;
 }
 
-/** A read of this size has probably left more in the kernel. */
+/** The size from which a socket read has probably left more input in the kernel's buffer. */
 const fullReadBytes = 60_000;
-/** The most input that the two kernels can buffer: the sum of Linux's default maxima in tcp_wmem and tcp_rmem. */
+/**
+ * The most input that the client's and the node's kernels can buffer together: the sum of Linux's default maxima
+ * in tcp_wmem and tcp_rmem.
+ */
 const kernelBytesMax = 10_485_760;
 const checkMs = 15;
 /**
- * How many checks without a sign of unread input make a connection calm. Counting checks, and not time, keeps a
- * blocked event loop from looking calm.
+ * How many periodic checks in a row must find no sign of unread input before the node may write to a sending
+ * client. Counting checks, and not time, keeps a blocked event loop from looking like an idle client.
  */
 const calmChecksMin = 3;
 /**
- * How many calm checks are needed if the input stops within a frame. It then probably waits for a retransmission,
- * which takes Linux 200 ms or more.
+ * How many periodic checks in a row must find no new input before the node may write to a sending client whose
+ * input stopped within a frame. The rest probably waits for a retransmission, which takes Linux 200 ms or more.
  */
 const calmChecksInFrameMin = 20;
 /**
- * The number of checks in 20 s. A sender that stays ahead for that long may go on forever, and gets its PONG at
- * some risk.
+ * The number of periodic checks in 20 s, after which a sender that never pauses gets its PONG anyway. If it has
+ * already closed, that write resets the connection and may lose its buffered messages.
  */
 const saturatedChecksMin = 20_000 / checkMs;
-/** A read of at most this size is no more than a few PINGs. */
+/**
+ * The largest socket read that is assumed to hold only a few PINGs, and so is no sign that the client is sending
+ * messages.
+ */
 const idleReadBytes = 64;
 
 export class InputBacklog {
@@ -48,15 +57,18 @@ export class InputBacklog {
   #isInFrame = false;
   #command: Uint8Array | undefined;
   #timer: Timer | undefined;
-  /** What the read-ahead has read since it started or a command was sent. Undefined while there is none. */
+  /**
+   * The bytes that were read from the socket ahead of being handled, since such reading started or a command was
+   * sent. Undefined while the node is not reading ahead.
+   */
   #readBytes: number | undefined;
   /**
-   * Whether this connection counts in `node.readingAhead`, as it does from the start of a read-ahead until that
-   * input is handled.
+   * Whether this connection is one of the few on the node (`node.readingAhead`) that may buffer input ahead of
+   * handling it. That lasts until the buffered input is handled.
    */
   #hasMemory = false;
   #isHandled = true;
-  /** Consecutive checks that found the input at the end of a frame. */
+  /** The number of consecutive periodic checks at which the input so far ended with a complete frame. */
   #boundaryChecks = 0;
 
   constructor(node: BacklogNode, connection: Connection) {
@@ -64,7 +76,11 @@ export class InputBacklog {
     this.#connection = connection;
   }
 
-  /** Sends a command once the kernels hold no input from the client. A later command replaces one that still waits. */
+  /**
+   * Sends a ZMTP command once no input from the client is left in the kernels' buffers. Writing earlier to a
+   * client that has closed would reset the connection and lose that input. A later command replaces one that still
+   * waits.
+   */
   send(command: Uint8Array): void {
     const isWaiting = this.#command !== undefined;
     this.#command = command;

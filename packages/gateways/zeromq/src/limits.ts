@@ -8,13 +8,22 @@ export const messageFramesMax = 1_024;
 export const commandBytesMax = 65_536;
 /** The time limit of a handshake. Source: libzmq's default ZMQ_HANDSHAKE_IVL. */
 export const handshakeMsMax = 30_000;
-/** The most jobs that a worker is sent before it must have taken the earlier ones. */
+/**
+ * The most jobs in one batch to a worker (a PULL socket). It gets the next batch only once it has received this
+ * one.
+ */
 export const jobWindowMax = 256;
-/** A worker that takes longer to respond to its first PING is disconnected. It gets no job before. */
+/**
+ * How long a worker (a PULL socket) may take to respond to its first PING before it is disconnected. It gets no
+ * job until it has responded.
+ */
 export const probeMsMax = 30_000;
 /** The most unhandled input that the node reads from a sender, to empty the kernels' buffers before a PONG. */
 export const readAheadBytesMax = 33_554_432;
-/** The most senders of a node whose input is read ahead at a time. The others' PONGs wait. */
+/**
+ * The most senders of a node whose input is buffered ahead of being stored, to empty the kernels' buffers before a
+ * PONG. The others' PONGs wait.
+ */
 export const readAheadSendersMax = 4;
 /** At shutdown, how long a client gets to finish sending, or to take its jobs. */
 export const drainMsMax = 2_000;

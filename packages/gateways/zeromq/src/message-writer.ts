@@ -14,7 +14,7 @@ export class MessageWriter {
 
   /**
    * Creates the writer of a connection's messages.
-   * @param topic undefined follows the routes.
+   * @param topic the topic for all messages. If undefined, `gateway.routes` chooses one by each message's subject.
    */
   constructor(peer: Peer, topic: string | undefined) {
     const { node, caller, connection } = peer;

@@ -17,7 +17,7 @@ export class Requester implements Role, BusSubscriber<undefined> {
   readonly #isLockstep: boolean;
   #inbox: Inbox | undefined;
   #requestCount = 0;
-  /** In lockstep, the address of the request that has no reply yet. */
+  /** For a REQ socket, the reply address of the request that has no reply yet. */
   #awaited: Subject | undefined;
   #isDraining = false;
 

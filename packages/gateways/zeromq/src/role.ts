@@ -5,12 +5,18 @@ import type { CloseLabel, Connection } from "@varve/listener";
 import type { Subject } from "@varve/model";
 import type { InputBacklog } from "./input-backlog.ts";
 
-/** What the ZeroMQ connections of one node share. */
+/** The state and services that the ZeroMQ connections of one node share. */
 export interface ZeromqNode {
   readonly gateway: Gateway;
-  /** The number of messages, also of closed connections, and of closed workers' acks that are not stored yet. */
+  /**
+   * The number of this node's ZeroMQ writes that are not stored yet: published messages, even of closed
+   * connections, and the acks of closed workers.
+   */
   unsettled: number;
-  /** The number of senders whose input is read ahead. */
+  /**
+   * The number of sending clients whose input is currently buffered ahead of being stored, so that they can get a
+   * PONG.
+   */
   readingAhead: number;
 }
 
@@ -38,21 +44,21 @@ export interface Peer {
 }
 
 /**
- * The node's behaviour toward one socket type. It lacks the methods for what that type must not send. They may
- * throw a `FrameError`.
+ * The node's behaviour toward a client of one ZeroMQ socket type. The handlers for frames that this type must not
+ * send are absent. Its methods may throw a `FrameError`.
  */
 export interface Role {
   /**
-   * Delays writes to a sending client until its input has left the kernels. Every write after the handshake goes
-   * through it.
+   * Delays writes to a sending client until all its input has been read from the kernels' buffers. Every write
+   * after the handshake goes through it.
    */
   readonly backlog?: InputBacklog;
   /**
-   * Prepares the role before the node sends READY.
+   * Prepares to serve the client, before the node sends READY.
    * @throws {ClusterError} to reject the client.
    */
   prepare?(): Promise<void> | void;
-  /** Starts the role after the node has sent READY. */
+  /** Starts serving the client, after the node has sent READY. */
   start?(): void;
   message?(frames: readonly Uint8Array[]): void;
   subscription?(isAdding: boolean, prefix: Subject): void;

@@ -10,8 +10,8 @@ const subscribeMessage = encodeMessage([Uint8Array.of(1)]);
 const shortLivedPing = encodePing(1, "");
 
 /**
- * The role for a client that only sends messages. After the handshake, the node sends nothing unasked: a client
- * that closes with unread input resets the connection, and its kernel then drops what it has not sent.
+ * Serves a client that only sends messages. After the handshake, the node sends nothing unasked: a client that
+ * closes with unread input resets the connection, and its kernel then drops what it has not sent.
  */
 export class Sender implements Role {
   readonly backlog: InputBacklog;
@@ -20,8 +20,8 @@ export class Sender implements Role {
   readonly #writer: MessageWriter;
 
   /**
-   * Creates the role for a sending client.
-   * @param topic undefined for a publisher, whose messages follow the routes.
+   * Creates the handler for a sending client.
+   * @param topic undefined for a PUB socket, whose messages get their topics from `gateway.routes`.
    */
   constructor(peer: Peer, topic: string | undefined) {
     this.backlog = new InputBacklog(peer.node, peer.connection);

@@ -35,7 +35,7 @@ import { Subscriber } from "./subscriber.ts";
 import { Worker } from "./worker.ts";
 
 interface Pairing {
-  /** The socket type that the node takes. */
+  /** The socket type that the node presents to this kind of client. */
   readonly socketType: string;
   role(peer: Peer): Role;
 }
@@ -56,10 +56,13 @@ export const pairings: ReadonlyMap<string, Pairing> = new Map<string, Pairing>([
   ["ROUTER", responder],
 ]);
 
-/** Input that was read ahead is handled in steps of this size. */
+/** The most bytes of buffered input that are handled in one step. */
 const stepBytes = 131_072;
 const pingContextBytesMax = 16;
-/** A PONG that is sent ahead of waiting input. The PONG with the PING's context follows in its turn. */
+/**
+ * An encoded PONG without a context, which is sent while the PING still waits behind earlier input. The PONG with
+ * the PING's context follows once that input is handled.
+ */
 const earlyPong = encodeCommand("PONG");
 const decoder = new TextDecoder();
 

@@ -25,8 +25,8 @@ export class Worker implements Role, QueueSubscriber {
   #window = 1;
   #batch: number[] = [];
   /**
-   * The worker's state. "dealing" lasts for one call of the queue's loop, and "sent" until the client has the
-   * batch.
+   * The worker's state. It is "dealing" while the queue is handing it the jobs of one batch, and then "sent" until
+   * the client has received that batch.
    */
   #state: "starting" | "idle" | "dealing" | "sent" = "starting";
   #isDraining = false;

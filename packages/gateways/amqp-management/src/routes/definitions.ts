@@ -12,7 +12,10 @@ import { policyJson, putPolicy } from "./policies.ts";
 import { putQueue, queueDefinitionOf } from "./queues.ts";
 import { hostJson, putHost } from "./virtual-hosts.ts";
 
-/** The global parameters that only describe the cluster that an export comes from. */
+/**
+ * The global parameters in exported RabbitMQ definitions that only describe the cluster which the export comes
+ * from.
+ */
 const clusterLabels = ["cluster_name", "cluster_tags", "internal_cluster_id"];
 
 export const definitionRoutes: Routes = {

@@ -68,9 +68,10 @@ export const userRoutes: Routes = {
 };
 
 /**
- * Revokes the permissions of a virtual host that is being deleted. The caller keeps its own, so that it can create the
- * host again; it may grant itself any ACL anyway.
- * @param otherTopics have the host's prefix and outlive it. Each first gets the same grants by its name.
+ * Revokes the permissions of a virtual host that is being deleted. The caller keeps its own, so that it can create
+ * the host again; it may grant itself any ACL anyway.
+ * @param otherTopics the topics that have the host's prefix and outlive it. Each first gets the same grants under
+ * its own name.
  */
 export async function revokePermissions(
   { context, session, signal }: Call,

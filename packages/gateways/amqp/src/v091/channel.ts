@@ -36,7 +36,10 @@ export class Channel {
   #running: Promise<void> | undefined;
   #ending: Promise<void> | undefined;
   #failure: Fields<"channel.close"> | undefined;
-  /** The error of the last received command. Unlike `#failure`, it lets the earlier commands run. */
+  /**
+   * The channel error that a newly received frame has caused, as the fields of `channel.close`. Unlike `#failure`,
+   * it lets the commands that arrived earlier run.
+   */
   #inputFailure: Fields<"channel.close"> | undefined;
   #hasSentClose = false;
   #hasReceivedClose = false;

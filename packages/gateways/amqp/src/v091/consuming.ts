@@ -28,7 +28,7 @@ export class Consuming {
   readonly #deliveries: Deliveries;
   readonly #fail: FailChannel;
   readonly #consumers = new Map<string, ChannelConsumer>();
-  /** Consumers that had no credit when their queue last asked. */
+  /** The consumers that could take no more messages when their queue last asked. `wake` resumes them. */
   readonly #starved = new Set<ChannelConsumer>();
   #replies: { readonly consumer: ChannelConsumer; readonly address: string } | undefined;
   #consumerPrefetch = unlimited;
@@ -61,8 +61,8 @@ export class Consuming {
   }
 
   /**
-   * Lets the consumers that ran out of credit ask for messages again. Call it when credit may have risen. The acks
-   * of one socket read share one pass over the consumers.
+   * Lets the consumers that could take no more messages ask for more. Call it when that may have changed, as after
+   * an ack. The acks of one socket read share one pass over the consumers.
    */
   wake(): void {
     if (this.#starved.size === 0 || this.#isWakeDue) return;

@@ -14,10 +14,13 @@ export const tableDepthMax = 16;
 export const commandOverheadBytes = 512;
 /** The memory that a buffered command or message is charged for each value in its tables. */
 export const fieldOverheadBytes = 128;
-/** A connection is not read while its channels have this much waiting behind slow commands. */
+/**
+ * The bytes of commands that may be queued behind slow commands, on all channels of a connection, before the
+ * connection is no longer read.
+ */
 export const backlogBytesMax = 1_048_576;
 
-/** A channel gets no more messages while this many await their acks, whatever its prefetch. */
+/** The most unacked messages on one channel, whatever its prefetch. At this limit the channel gets no more. */
 export const unackedMax = 100_000;
 /** The most messages that a consumer without a prefetch limit acquires from its queue at a time. */
 export const creditMax = 2_000;

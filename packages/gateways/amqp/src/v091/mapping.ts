@@ -64,7 +64,7 @@ export function messageOfPublication(
   return { body, exchange, routingKey, moreRoutingKeys, properties, headers, original: { protocol: "amqp091", bytes } };
 }
 
-/** Returns a `readProperties` that reuses its last result when it gets the same array again. */
+/** Returns a memoized `readProperties`, which reuses its last result when it gets the same array again. */
 function rememberingReader(): typeof readProperties {
   let lastBytes: Uint8Array | undefined;
   let last: ContentProperties;

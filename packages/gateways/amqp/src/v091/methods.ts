@@ -11,9 +11,9 @@ interface FieldTypes {
   short: number;
   long: number;
   longLong: number;
-  /** A short string. */
+  /** The decoded type of a method field that is an AMQP short string. */
   text: string;
-  /** A long string. It is decoded as a view of the frame. */
+  /** The decoded type of a method field that is an AMQP long string: a view of the frame. */
   bytes: Uint8Array;
   table: HeaderTable;
 }

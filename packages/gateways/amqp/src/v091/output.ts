@@ -19,7 +19,7 @@ const writer = new Writer();
 export class Output {
   /** The largest frame size, as negotiated with the client. */
   frameBytesMax: number = frameBytesMax;
-  /** Whether the client has yet to read earlier frames. The session clears this flag. */
+  /** Whether the socket is full because the client has yet to read earlier frames. The session clears this flag. */
   isBehind = false;
   readonly #connection: Connection;
   #isEnded = false;

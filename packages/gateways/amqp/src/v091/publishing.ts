@@ -12,8 +12,8 @@ import { tableOverheadBytes } from "./tables.ts";
 
 const publishId = methodId("basic.publish");
 /**
- * The fewest messages for which a confirm is written at once, so that the client publishes more while the node
- * delivers these.
+ * The fewest messages for which a confirm is written at once, instead of at the end of the event loop turn. The
+ * client can then publish more while the node delivers these.
  */
 const flushedConfirmsMin = 64;
 const resolved = Promise.resolve();
@@ -24,7 +24,10 @@ export class Publishing {
   readonly #channel: number;
   readonly #fail: FailChannel;
   #sender: Sender | undefined;
-  /** The number of messages published so far. In confirm mode, this and the next counters are delivery tags. */
+  /**
+   * The number of messages published on this channel so far. In confirm mode, it is also the last message's
+   * delivery tag, and `#finished` and `#confirmed` count in the same way.
+   */
   #published = 0;
   #finished = 0;
   #confirmed = 0;

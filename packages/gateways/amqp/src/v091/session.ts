@@ -18,8 +18,8 @@ import { fieldOf } from "./tables.ts";
 import { frameEnd, frameOverheadBytes, frameStartBytes, frameTypes, Reader, uint16At, uint32At } from "./wire.ts";
 
 /**
- * The mean frame size from which the connection asks for large socket reads. Such a read then holds no more frames
- * than a default-sized read of the smallest messages.
+ * The mean frame size from which the connection uses a larger buffer for socket reads. Such a read then holds no
+ * more frames than a default-sized read of the smallest messages.
  */
 const largeFrameBytesMin = 160;
 const shutdownText = "broker forced connection closure with reason 'shutdown'";
@@ -335,7 +335,10 @@ export class Amqp091Session implements ConnectionHandler {
   }
 }
 
-/** The size of the body frame for the channel at `at`, or -1 if there is no whole one. */
+/**
+ * Returns the payload size of the frame at index `at`, if that is a complete body frame of this channel. If not,
+ * returns -1.
+ */
 function bodyBytesAt(bytes: Uint8Array, at: number, channel: number): number {
   if (at + frameOverheadBytes > bytes.length || bytes[at] !== frameTypes.body) return -1;
   const size = uint32At(bytes, at + 3);

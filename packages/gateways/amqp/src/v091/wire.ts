@@ -34,7 +34,7 @@ export class Reader extends ByteReader {
     return this.error("a field is longer than its frame or table");
   }
 
-  /** Moves to another frame of the same bytes. */
+  /** Points this reader at another frame within the same bytes. */
   moveTo(start: number, end: number): void {
     this.position = start;
     this.limit = end;
@@ -101,7 +101,10 @@ export class Writer {
     return this.#at - this.#start;
   }
 
-  /** Returns the bytes written since the last call. They never change, and keep their whole slab in memory. */
+  /**
+   * Returns the bytes written since the last call. They never change, and keep the whole shared buffer that they
+   * are part of in memory.
+   */
   take(): Uint8Array {
     const taken = this.#bytes.subarray(this.#start, this.#at);
     this.#start = this.#at;

@@ -158,8 +158,8 @@ export class OutgoingDeliveries {
   }
 
   /**
-   * Gives back the unsettled deliveries of a link, or of all links. A client that leaves in order has reported
-   * what it tried, so the rest was only prefetched and does not count as a failed delivery.
+   * Requeues the unsettled deliveries of a link, or of all links. A client that closes cleanly has reported the
+   * messages that it tried, so the rest were only prefetched and do not count as failed deliveries.
    */
   abandon(link: DeliveringLink | undefined, cause: StopCause): void {
     const ackType = cause === "lost" || cause === "failed" ? "abandon" : "return";

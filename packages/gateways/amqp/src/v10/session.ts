@@ -37,7 +37,10 @@ export class Session implements LinkSession {
   readonly #channel: number;
   readonly #slots = new Map<number, Slot>();
   #nextIncomingId: number;
-  /** The first id of a run of accepted deliveries whose disposition has not been sent. */
+  /**
+   * The first of the consecutive delivery ids that this node has accepted and has not yet reported in a
+   * `disposition` frame.
+   */
   #acceptedFirst = 0;
   #acceptedCount = 0;
   #stopped: Promise<unknown> | undefined;
@@ -103,7 +106,7 @@ export class Session implements LinkSession {
     if (slot?.link === link) void this.#stopLink(slot, "detached", error);
   }
 
-  /** Stops the links, and sends end unless it has been sent. */
+  /** Stops the session's links, and sends the `end` frame unless it has been sent. */
   async end(error?: AmqpError): Promise<void> {
     await this.stop(error === undefined ? "detached" : "failed");
     if (this.#hasSentEnd) return;

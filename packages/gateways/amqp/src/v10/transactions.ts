@@ -21,7 +21,10 @@ export interface BufferMemory {
 export interface Retirement {
   readonly delivery: Delivery;
   readonly ackType: AcknowledgeType;
-  /** Settles a delivery that the client has left unsettled. */
+  /**
+   * Tells the client that the delivery is settled, and with which outcome. Undefined if the client has settled it
+   * itself.
+   */
   readonly confirm: ((applied: AcknowledgeType) => void) | undefined;
 }
 

@@ -48,15 +48,19 @@ export function packetLength(bytes: Uint8Array, at: number): number {
   throw malformed("the remaining length is longer than 4 bytes");
 }
 
-/** Rejects another protocol by its first byte, before its second is taken for a length. @throws {PacketError} */
+/**
+ * Checks that a connection's first byte starts a CONNECT. This rejects another protocol before its second byte is
+ * mistaken for a length.
+ * @throws {PacketError}
+ */
 export function checkFirstByte(byte: number): void {
   if (byte === packetTypes.connect << 4) return;
   throw protocolError(byte === 0x16 ? "this port does not use TLS" : "the first packet is not an MQTT CONNECT");
 }
 
 /**
- * The version in which to reject the CONNECT at `at`, which may be incomplete or malformed. Before
- * MQTT 5, only an unsupported version and an invalid client id get a CONNACK.
+ * Guesses the protocol version of the CONNECT at `at`, which may be incomplete or malformed, in order to encode
+ * its rejection. Before MQTT 5, only an unsupported version and an invalid client id get a CONNACK.
  */
 export function peekVersion(bytes: Uint8Array, at: number): ProtocolVersion {
   let end = at + 1;

@@ -6,7 +6,7 @@ import { type AckType, type Properties, type ProtocolVersion, packetTypes, type 
 import { encodePropertyList, noProperties } from "./properties.ts";
 import { disallowedCharacters } from "./strings.ts";
 
-/** What a client's CONNECT says about the packets that it takes. */
+/** The client's protocol version and limits from its CONNECT, which decide how packets to it are encoded. */
 export interface Recipient {
   readonly version: ProtocolVersion;
   /**

@@ -98,7 +98,10 @@ export interface SubscriptionRequest extends TopicFilter {
   readonly qos: Qos;
   readonly noLocal: boolean;
   readonly retainAsPublished: boolean;
-  /** Retained messages are sent: 0 always, 1 if the subscription is new, 2 never. */
+  /**
+   * MQTT 5's Retain Handling option. Retained messages are sent with 0 always, with 1 only if the subscription is
+   * new, and with 2 never.
+   */
   readonly retainHandling: 0 | 1 | 2;
 }
 
@@ -123,7 +126,7 @@ export interface DisconnectPacket {
   readonly properties: Properties;
 }
 
-/** What a client may send after CONNECT. */
+/** A packet that a client may send after CONNECT. */
 export type ClientPacket =
   | PublishPacket
   | AckPacket

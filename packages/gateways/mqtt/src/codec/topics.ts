@@ -5,7 +5,10 @@ import type { Subject } from "@varve/model";
 import type { TopicFilter } from "./packets.ts";
 import { isMqttString } from "./strings.ts";
 
-/** The most levels in a topic filter, as in Mosquitto. Each level costs a node of the subject bus's trie. */
+/**
+ * The most levels in a topic filter, as in Mosquitto. Each level costs a node in the trie that indexes
+ * subscriptions.
+ */
 export const filterLevelsMax = 200;
 
 const sharePrefix = "$share/";

@@ -7,7 +7,7 @@ import { encodePropertyList, noProperties } from "../codec/properties.ts";
 import type { Message } from "./message.ts";
 import { messageOfRecord } from "./records.ts";
 
-/** How one subscriber gets a message. */
+/** The fields of a PUBLISH that can differ between the subscribers of one message. */
 export interface PublishOptions {
   readonly qos: Qos;
   readonly retain: boolean;

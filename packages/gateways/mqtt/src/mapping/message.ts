@@ -18,9 +18,9 @@ export interface Message {
 }
 
 /**
- * The message of a PUBLISH or a will. It shares their bytes.
- * @param nowMs starts the expiry interval. As in Mosquitto, an interval of 0 is no expiry.
- * @param topic replaces the packet's, for a topic alias.
+ * Converts a PUBLISH or a will to a `Message`, which shares its bytes.
+ * @param nowMs the start of the expiry interval. As in Mosquitto, an interval of 0 is no expiry.
+ * @param topic replaces the packet's topic, if that was given by a topic alias.
  */
 export function messageOf(
   publication: Publication,

@@ -17,7 +17,10 @@ const clientHeader = `${mqttHeaderPrefix}client`;
 const qosHeader = `${mqttHeaderPrefix}qos`;
 const retainHeader = `${mqttHeaderPrefix}retain`;
 const formatHeader = `${mqttHeaderPrefix}format`;
-/** Precedes the name of a user property that would otherwise act as one of Varve's headers. */
+/**
+ * The prefix that is added to a user property's name in the record, if the name would otherwise act as one of
+ * Varve's own headers.
+ */
 const escapePrefix = `${mqttHeaderPrefix}user.`;
 
 const digits = ["0", "1", "2"].map(bytesOfText);

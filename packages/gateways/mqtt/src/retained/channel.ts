@@ -16,7 +16,10 @@ import type { MessageChannel } from "./contract.ts";
 import { memoryOf, Throttle, type ThrottleHost } from "./throttle.ts";
 import type { RetainedWriter, StoredCopy } from "./writer.ts";
 
-/** A connection is paused while this many bytes of its messages wait for retained copies to be stored. */
+/**
+ * The bytes of a connection's messages that may wait for retained messages to be stored before the connection is
+ * paused.
+ */
 const channelBytesMax = 1_048_576;
 
 const topicReplaced = new ClusterError("UNKNOWN_TOPIC_ID", "the topic was deleted together with the retained copy");
@@ -26,8 +29,8 @@ export interface ChannelHost extends ThrottleHost {
   readonly writer: RetainedWriter;
   readonly starting: StartingSubscriptions;
   /**
-   * The bytes of waiting messages of all connections. While it is at its limit, each connection is paused after
-   * one message.
+   * The node-wide count and limit of the bytes of messages that wait for retained messages to be stored. At the
+   * limit, each connection is paused after one message.
    */
   readonly waitingBytes: Allowance;
 }
@@ -52,7 +55,10 @@ export class RetainingChannel implements MessageChannel {
   #waiting: Waiting[] | undefined;
   #waitingBytes = 0;
   #writing = 0;
-  /** The error with which waiting messages fail after an outage, until none is left. */
+  /**
+   * The error with which a retained message could not be stored during an outage. The messages that wait behind it
+   * fail with it too, until none is left.
+   */
   #blocker: ClusterError | undefined;
   #release: (() => void) | undefined;
 

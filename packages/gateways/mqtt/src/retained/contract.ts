@@ -9,14 +9,17 @@ import type { ClusterError, Failure, Subject } from "@varve/model";
 import type { TopicFilter } from "../codec/index.ts";
 import type { Deliverable, Message } from "../mapping/index.ts";
 
-/** One connection's writes, retained or not. It replaces the core's `PublishChannel`, with the same rules. */
+/**
+ * Publishes one MQTT connection's messages, retained or not. It is used in place of `PublishChannel`, and has the
+ * same rules for order and failures.
+ */
 export interface MessageChannel {
   /** The number of published messages that have no result yet. */
   readonly pending: number;
   /**
-   * Publishes a message, after storing its retained copy if it has the flag. Records and `published` callbacks
-   * keep the order of the calls. If the retained copy cannot be stored, no record is written. A failure that may
-   * leave the copy without its record is `isUnknown`.
+   * Publishes a message as a record in the log. With the RETAIN flag, it is first stored as its topic's retained
+   * message; if that fails, no record is written. Records and `published` callbacks keep the order of the calls. A
+   * failure that may leave the retained message without its record has `isUnknown` set.
    */
   publish(message: Message, published: Published): void;
   check(topic: Subject, responseTopic?: Subject): ClusterError | undefined;
@@ -30,7 +33,7 @@ export interface RetainedQuery extends Pick<TopicFilter, "filter"> {
 export interface RetainedMatch<Filter> {
   readonly filter: Filter;
   readonly deliverable: Deliverable;
-  /** The catalog version of the write that stored this retained message. */
+  /** The version of the write that stored this retained message in the cluster's key-value store. */
   readonly version: number;
 }
 
@@ -46,11 +49,12 @@ export interface Retained {
    */
   subscribing(filters: readonly SubjectFilter[]): () => void;
   /**
-   * Publishes a retained message: waits for the quota, stores the retained copy, and calls `writeRecord` in the
-   * order in which the copies were stored. The caller checks the ACL.
+   * Publishes a retained message: waits for the produce quota, stores the message as its topic's retained message,
+   * and then calls `writeRecord` to append it to the log. Those calls follow the order in which the messages were
+   * stored. The caller checks the ACL.
    * @param writeRecord gets a caller without quotas.
    * @returns the failure of either step, if it is final.
-   * @throws {ClusterError} any other; the signal's reason.
+   * @throws {ClusterError} any other failure; the signal's reason.
    */
   retain(
     caller: BusCaller,
@@ -59,9 +63,10 @@ export interface Retained {
     writeRecord: (caller: BusCaller) => Promise<Failure | undefined>,
   ): Promise<Failure | undefined>;
   /**
-   * Reads the first pages of retained messages ahead of a `matching` with the same query objects, so that a prompt
-   * PUBLISH does not replace them first. Call it before SUBACK.
-   * @returns the version of the latest write, or 0. A copy with a higher one gets its record after this call.
+   * Prefetches the first pages of retained messages for a later call of `matching` with the same query objects, so
+   * that a PUBLISH just after SUBACK does not replace them first. Call it before SUBACK.
+   * @returns the version of the latest write of retained messages, or 0. A retained message with a higher version
+   * is appended to the log after this call.
    * @throws as `matching`
    */
   prepare(caller: BusCaller, queries: readonly RetainedQuery[], signal: AbortSignal): Promise<number>;

@@ -35,8 +35,8 @@ export class RetainedStore implements Retained {
   readonly #reads: ReadLimiter;
   readonly #budget: PageBudget;
   /**
-   * The scans that `prepare` has started, by query. The page of one that is never used counts against the budget
-   * until it is dropped for another.
+   * The reads of retained messages that `prepare` has started, by query. A page that is never used stays in the
+   * memory budget until it is evicted for another.
    */
   readonly #prepared = new WeakMap<RetainedQuery, RetainedScan>();
   readonly #closed = new AbortController();
@@ -155,8 +155,8 @@ export class RetainedStore implements Retained {
   }
 
   /**
-   * Whether the caller may read a retained message. As for its record, the topic must still exist, and be the
-   * routed one or `mqtt`, which subscribers always read.
+   * Whether the caller may read a retained message. The Varve topic that has the message's record must still
+   * exist, and be one that subscribers read for this subject: that of its route, or `mqtt`.
    */
   #mayRead({ session, clientId }: BusCaller, subject: Subject, { name, topicId }: HomeTopic): boolean {
     const { gateway } = this.#context;

@@ -6,8 +6,8 @@ import { ClusterError } from "@varve/model";
 import { anySignal, untilAborted } from "@varve/runtime";
 
 /**
- * The most concurrent reads of retained messages. It is below the catalog's limit on calls per table, so that a
- * write never queues behind reads.
+ * The most concurrent reads of retained messages. It is below the key-value store's limit on calls per table, so
+ * that a write never queues behind reads.
  */
 export const readsMax = 48;
 

@@ -16,8 +16,8 @@ const noBytes = new Uint8Array(0);
 const timedOut = new ClusterError("REQUEST_TIMED_OUT", "another node has not written its retained messages");
 
 /**
- * A retained message's place in line for writing its record. Records follow the order in which their retained
- * copies were stored.
+ * A retained message's place in line for being appended to the log. Messages are appended in the order in which
+ * they were stored as retained messages.
  */
 export interface RecordTurn {
   /** Resolves when the message's record may be written. */
@@ -28,11 +28,14 @@ export interface RecordTurn {
   end(): void;
 }
 
-/** One catalog write of retained copies. Call `turnOf` for its messages in order, in the same tick as `end`. */
+/**
+ * One batch of retained messages that is being stored, and whose records must then be appended to the log in the
+ * same order. Call `turnOf` for its messages in order, synchronously with `end`.
+ */
 export interface OrderedWrite {
   /**
-   * Reports the end of the catalog write.
-   * @param version undefined if it has failed.
+   * Reports that storing the batch of retained messages has ended.
+   * @param version the write's version, or undefined if it has failed.
    */
   end(version: number | undefined): void;
   /**
@@ -56,8 +59,8 @@ export class RecordOrder {
   /** The latest pending record for each topic name, by the name's hash. A collision only adds a wait. */
   readonly #latest = new Map<number, Pending>();
   /**
-   * This node's catalog write in flight. It may have committed before another node's, without this node knowing
-   * yet.
+   * This node's write of retained messages that is in flight. It may have committed before another node's, without
+   * this node knowing yet.
    */
   #writing: { readonly hashes: ReadonlySet<number>; readonly ended: Promise<void> } | undefined;
 
@@ -67,7 +70,10 @@ export class RecordOrder {
     closed.addEventListener("abort", () => service[Symbol.dispose]());
   }
 
-  /** Registers a write of retained copies, before they are sent to the catalog. Only one may be in flight. */
+  /**
+   * Registers a write of retained messages, before it is sent to the cluster's key-value store. Only one may be in
+   * flight.
+   */
   begin(topics: Iterable<Subject>): OrderedWrite {
     const hashes = new Set(Array.from(topics, hashOf));
     const { promise: ended, resolve } = Promise.withResolvers<void>();

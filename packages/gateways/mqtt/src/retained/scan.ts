@@ -42,9 +42,9 @@ export class RetainedScan {
   readonly #catalog: CatalogReads;
   readonly #budget: PageBudget;
   readonly #filter: SubjectFilter;
-  /** The matches of the current page, the next one last. */
+  /** The matching retained messages of the current page that have not been taken yet, in reverse order. */
   #entries: CatalogEntry[] = [];
-  /** The catalog key up to which all matching retained messages have been taken. */
+  /** The storage key up to which all matching retained messages have been returned by `take`. */
   #takenUpTo = keysStart;
   /** Where the page after the current one starts; undefined if there is none. */
   #nextAfter: string | undefined = keysStart;
@@ -59,12 +59,15 @@ export class RetainedScan {
     if (after !== undefined) this.#takenUpTo = this.#nextAfter = after;
   }
 
-  /** Whether all matches have been taken. */
+  /** Whether `take` has returned all retained messages that match the filter. */
   get isDone(): boolean {
     return this.#entries.length === 0 && this.#nextAfter === undefined;
   }
 
-  /** The next match; undefined if the scan is done or needs a `load`. */
+  /**
+   * Returns the next retained message that matches the filter. Undefined if there are no more, or if `load` must
+   * read a page first.
+   */
   take(): CatalogEntry | undefined {
     const entry = this.#entries.pop();
     if (entry !== undefined) this.#takenUpTo = entry.key;
@@ -72,7 +75,10 @@ export class RetainedScan {
     return entry;
   }
 
-  /** Reads the next page, unless one is here or on its way. After a failure, it keeps failing. */
+  /**
+   * Reads the next page of retained messages, unless one is loaded or being loaded. After a failure, it keeps
+   * failing.
+   */
   load(signal: AbortSignal): Promise<void> {
     if (this.#entries.length > 0 || this.#nextAfter === undefined) return Promise.resolve();
     this.#loading ??= this.#read(this.#nextAfter, signal);

@@ -6,12 +6,15 @@ import type { Subject } from "@varve/model";
 /** A character that sorts after every character of a subject. */
 const highest = "\u0100";
 
-/** The longest start that all matching topics share. */
+/** Returns the longest prefix that all topics matching the filter have in common. */
 export function prefixOf(filter: SubjectFilter): Subject {
   return literalPrefix(filter, "/");
 }
 
-/** Returns the key to which a scan can skip from `topic`: no later topic up to that key matches the filter. */
+/**
+ * Returns the key to which a search of the sorted retained messages can skip from `topic`: no later topic up to
+ * that key matches the filter.
+ */
 export function skipAfter({ levels, rest }: SubjectFilter, topic: Subject): string {
   const found = topic.split("/", levels.length + 1);
   // The levels that have matched, each with its separator.

@@ -8,8 +8,8 @@ import { fenceOf, homeOf, keysStart } from "./table.ts";
 
 const intervalMs = 30_000;
 /**
- * In how many passes in a row a topic must be missing before its retained messages are deleted. A node's metadata
- * may lack a new topic for a while.
+ * In how many periodic checks in a row a Varve topic must be missing before its retained messages are deleted. A
+ * node's metadata may lack a new topic for a while.
  */
 const missesMin = 10;
 const pageEntries = 500;
@@ -24,7 +24,8 @@ export class RetainedSweeper {
 
   /**
    * Creates the cleanup of deleted topics' retained messages.
-   * @param table must have the limits that the writer declares, since the catalog stores those of the last write.
+   * @param table must have the same limits as the one that `RetainedWriter` uses, since the key-value store keeps
+   * the limits of the last write.
    */
   constructor(gateway: Pick<Gateway, "ports" | "topicOf">, catalog: Catalog, table: CatalogTable, signal: AbortSignal) {
     this.#gateway = gateway;
@@ -58,7 +59,7 @@ export class RetainedSweeper {
 
   /**
    * Deletes a deleted topic's retained messages.
-   * @returns false if it must be repeated, as when another node is sweeping too.
+   * @returns false if it must be repeated, as when another node is deleting them too.
    */
   async #sweep(topicId: TopicId): Promise<boolean> {
     const catalog = this.#catalog;

@@ -9,8 +9,8 @@ import { bytesOfText } from "../codec/strings.ts";
 import type { Message } from "../mapping/index.ts";
 
 /**
- * The catalog table of retained messages. It has one shard, so that a write can batch any topics and a filter
- * reads one sorted range.
+ * The table of retained messages in the cluster's key-value store. It has one partition, so that a write can batch
+ * any topics and a filter reads one sorted range.
  */
 export const retainedTable: CatalogTable = {
   name: "mqtt-retained-messages",
@@ -23,11 +23,14 @@ export const retainedTable: CatalogTable = {
 export const retainedTopicBytesMax = 2_048;
 /**
  * The most bytes of a retained message's payload and properties. With the rest of its entry, it must fit in one
- * catalog write.
+ * write to the key-value store.
  */
 export const retainedMessageBytesMax = 2_000_000;
 
-/** The topic that has a retained message's record. Its ACLs apply, and the message ends with it. */
+/**
+ * The Varve topic to which a retained message was also appended as a record. That topic's ACLs apply to the
+ * retained message, which is deleted with the topic.
+ */
 export interface HomeTopic {
   readonly name: string;
   readonly topicId: TopicId;
@@ -39,12 +42,15 @@ const formatVersion = 1;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
- * The catalog key after which the keys of all retained messages sort, since no topic has a NUL. The table's other
- * keys sort before it.
+ * The key after which the keys of all retained messages sort in their table, since no MQTT topic has a NUL. The
+ * table's other keys sort before it.
  */
 export const keysStart = "\0~";
 
-/** A change that is part of every write of retained messages, so that its entry has the version of the latest write. */
+/**
+ * A write of an empty marker entry that is added to every write of retained messages, so that the marker's version
+ * is always that of the latest write.
+ */
 export const versionMarker: CatalogChange = { kind: "put", key: "\0", value: new Uint8Array(0) };
 
 /**
@@ -66,7 +72,7 @@ export function measure({ topic, payload, properties, publisher = "" }: Message)
   return bytes + 2 * topic.length + 3 * publisher.length;
 }
 
-/** Builds the catalog change that stores a retained message. An empty payload deletes it instead (MQTT-3.3.1-6). */
+/** Builds the key-value change that stores a retained message. An empty payload deletes it instead (MQTT-3.3.1-6). */
 export function changeOf(message: Message, user: string, home: HomeTopic): RetainedChange {
   const { topic, payload, qos, properties, expiresAtMs, publisher = "" } = message;
   if (payload.length === 0) return { kind: "delete", key: topic };
@@ -86,7 +92,7 @@ function tooLarge(what: string, bytes: number, bytesMax: number): ClusterError {
   return new ClusterError("MESSAGE_TOO_LARGE", message);
 }
 
-/** The user who stored the message. Every version of the format starts with it. */
+/** Reads the user who published a stored retained message. Every version of the format starts with that field. */
 export function userOf(value: Uint8Array): string {
   // A name from a token or a certificate need not be an MQTT string.
   return decoder.decode(new PacketReader(value, 1).binary());

@@ -15,8 +15,8 @@ const noQuotas = { produceQuota: unlimited, fetchQuota: unlimited };
 export interface ThrottleHost {
   readonly clock: Clock;
   /**
-   * The node's memory for messages that wait for a quota. Pausing is no bound, since a client can leave a message
-   * behind with each connection.
+   * The node's memory for messages that wait for a produce quota. Pausing connections would not bound it, since a
+   * client can leave a message behind with each connection.
    */
   readonly throttledMemory: FairPool;
   readonly closed: AbortSignal;
@@ -45,7 +45,10 @@ export class Throttle {
     return this.#waiting === undefined && tryCharge(this.#quota, message);
   }
 
-  /** Pauses the connection until the message is charged. @returns an error if too many wait on this node. */
+  /**
+   * Pauses the connection until the produce quota allows the message, and then calls `admitted`.
+   * @returns an error if too many messages wait on this node.
+   */
   wait(message: OutgoingMessage, admitted: () => void): PoolError | undefined {
     try {
       this.#host.throttledMemory.take(holderOf(this.#caller.session.principal), memoryOf(message));

@@ -7,8 +7,8 @@ import type { LimitUse } from "@varve/runtime";
 import { keysStart, retainedTable, userOf } from "./table.ts";
 
 /**
- * The limits on retained messages. Half as much again is a reserve for users who hold little; the table has
- * capacity for both.
+ * The limits on the number and size of retained messages. Users with few retained messages may exceed them by
+ * half, and the table has capacity for that too.
  */
 export interface RetainedLimits {
   readonly messagesMax: number;
@@ -48,14 +48,15 @@ export class RetainedUsage {
     return (unit === "messages" ? this.#messages : this.#bytes).limitUse("the cluster");
   }
 
-  /** Updates the users' counts of retained messages with a change that is stored in the catalog. */
+  /** Updates the users' counts of retained messages after one has been stored or deleted. */
   update(key: string, value: Uint8Array | undefined): void {
     if (key > keysStart) this.#set(key, holdingOf(key, value));
   }
 
   /**
-   * Counts a write ahead of its commit. A write that does not grow its user's share always passes.
-   * @returns a function that takes the write back, or the error if the user is at a limit.
+   * Counts a retained message against its user's limits before it is stored. A write that does not grow the user's
+   * share always passes.
+   * @returns a function that undoes the count, or the error if the user is at a limit.
    */
   reserve(topic: Subject, value: Uint8Array | undefined): (() => void) | ClusterError {
     const before = this.#holdings.get(topic);

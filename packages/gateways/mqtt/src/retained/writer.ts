@@ -44,9 +44,12 @@ export interface CopyRequest {
 }
 
 export interface StoredCopy {
-  /** The topic in which the message's record must be written. The retained copy is valid only with that topic. */
+  /**
+   * The Varve topic to which the message's record must be appended. The stored retained message is valid only with
+   * that topic.
+   */
   readonly topicId: TopicId;
-  /** The message's place in line for writing its record. The caller must end it. */
+  /** The message's place in line for being appended to the log. The caller must call its `end`. */
   readonly turn: RecordTurn;
 }
 
@@ -61,11 +64,14 @@ interface PreparedWrite extends Write {
 }
 
 /**
- * The target size of one write of retained messages, which leaves catalog capacity to other nodes. One message may
- * exceed it.
+ * The target size of one write of retained messages, which leaves capacity in the key-value store to other nodes.
+ * One message may exceed it.
  */
 const batchBytesTarget = 524_288;
-/** The most retained messages in one catalog write, which also has a fence and the version marker. */
+/**
+ * The most retained messages in one write to the key-value store. Two more changes go with each write: a check
+ * that the node is not fenced, and `versionMarker`.
+ */
 const batchMessagesMax = catalogLimits.changesPerWriteMax - 2;
 const resumeMs = 5_000;
 
@@ -79,7 +85,7 @@ export class RetainedWriter {
   readonly #batches: BatchWriter<Write, ClusterError>;
   /** Each user's use of the retained messages' table. It is tracked once any node has written to the table. */
   #usage: Promise<RetainedUsage> | undefined;
-  /** What `#usage` has resolved to. */
+  /** Each user's use of the retained messages' table, once it has loaded: the resolved value of `#usage`. */
   #syncedUsage: RetainedUsage | undefined;
   #isResuming = false;
 

@@ -21,8 +21,8 @@ export interface Checkpointed {
 
 const tickMs = 1_000;
 /**
- * The most bytes of sessions that are stored per tick. Further changed sessions wait, so a failure of the node
- * repeats more QoS 1 messages.
+ * The most bytes of changed sessions that a node stores per second. Further changed sessions wait, so a failure of
+ * the node repeats more QoS 1 messages.
  */
 const bytesPerTickMax = 1_048_576;
 const sessionOverheadBytes = 512;
@@ -30,8 +30,8 @@ const ticksPerProbe = 5;
 const ticksPerAdoption = 2;
 const ticksPerLookup = 2;
 /**
- * The ticks between two passes over the offline sessions. A pass comes earlier while sessions await their turn,
- * and whenever retention may be near the stored cursors.
+ * The seconds between two rounds of upkeep for offline sessions (`OfflineQueues.pass`). A round comes earlier
+ * while sessions wait for memory to read their messages, and whenever retention may be near their stored offsets.
  */
 const ticksPerPass = 30;
 
@@ -46,7 +46,7 @@ export class Checkpoints {
   readonly #sessions = new Set<Checkpointed>();
   /** The sessions that have changed since they were stored, oldest first. */
   readonly #changed = new Set<Checkpointed>();
-  /** The tasks that have not finished since an earlier tick. */
+  /** The periodic background tasks that are still running, and so must not be started again. */
   readonly #running = new Set<Task>();
   #timer: Timer | undefined;
   #ticks = 0;
@@ -72,7 +72,7 @@ export class Checkpoints {
     this.#changed.delete(session);
   }
 
-  /** Has the session stored soon. */
+  /** Marks a session as changed, so that it is stored soon. */
   changed(session: Checkpointed): void {
     this.#changed.add(session);
   }

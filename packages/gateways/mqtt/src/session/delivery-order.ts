@@ -13,9 +13,15 @@ import { arrivesLive, findAgain } from "./redelivery.ts";
 import type { Subscription } from "./subscription.ts";
 
 export interface OrderOwner {
-  /** The current and former subscriptions that the reader follows. */
+  /**
+   * The subscriptions for which the session reads the log: the current ones, and removed ones that still have a
+   * backlog.
+   */
   followed(): readonly Subscription[];
-  /** Whether the session awaits this record, if it matches. */
+  /**
+   * Whether the session would miss a message if the record at this position were lost and matched one of its
+   * subscriptions.
+   */
   awaits(position: RecordPosition): boolean;
   /** Resumes deliveries from shared subscriptions, as far as the client can take messages. */
   resumeShared(): void;
@@ -27,8 +33,8 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
   readonly reader: BusReader<Subscription>;
   readonly bypass: Qos0Bypass;
   /**
-   * The catalog version of the latest retained message when this connection began. Set if the session's previous
-   * connection left retained messages to send.
+   * The version of the latest write of retained messages when this connection began. Set only if the session's
+   * previous connection left retained messages to send.
    */
   resumedVersion = 0;
   readonly #host: SessionHost;
@@ -95,7 +101,7 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
     this.bypass.update();
   }
 
-  /** Notes that a message was sent, and pauses the reader if the client has no more credit. */
+  /** Notes that a message was sent, and pauses reading the log if the client can take no more. */
   sent(): void {
     if (this.#outbound.credit === 0) this.reader.pause();
     this.bypass.update();
@@ -161,7 +167,10 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
     this.resume();
   }
 
-  /** Lets the reader advance for a while, up to the SUBSCRIBEs whose retained messages are due. */
+  /**
+   * Delivers the session's backlog for up to `pollMs`, but only records from before the SUBSCRIBEs whose retained
+   * messages are still to be sent.
+   */
   async #catchUp(pollMs: number, signal: AbortSignal): Promise<void> {
     if (this.#phase !== "catching-up") {
       this.#phase = "catching-up";
@@ -174,8 +183,8 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
   }
 
   /**
-   * Ends the wait for retained messages if none matches. A backlog may take long, and QoS 0 messages cannot pass
-   * it while retained ones are due.
+   * Checks whether any retained message matches the new subscriptions, and if not marks them as having had all
+   * theirs. Otherwise they would wait for the backlog, which may take long and holds up QoS 0 messages meanwhile.
    */
   async #settleIfNoneRetained(signal: AbortSignal): Promise<boolean> {
     const { node, caller } = this.#host;

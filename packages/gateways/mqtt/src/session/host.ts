@@ -17,8 +17,8 @@ export interface SessionHost {
   /** How long the session outlives its connection. With 0, its state is not stored. */
   readonly expiryMs: number;
   /**
-   * Whether the user had more than its share of the session table at the last write, so that the session's state
-   * should not grow.
+   * Whether the user's stored sessions exceeded its share of `mqtt.sessions.bytes` at the last write, so that this
+   * session's state should not grow.
    */
   readonly isOverShare: boolean;
   /** Resolves once the state at the time of the call is stored. If it rejects, the connection has closed. */
@@ -28,7 +28,8 @@ export interface SessionHost {
   /** Reports that the client may be able to receive messages again. */
   capacityFreed(): void;
   /**
-   * Runs a task that the session's last write waits for. If it throws, the connection closes.
+   * Runs a background task. When the connection closes, the session is stored only after the task has ended. If
+   * the task throws, the connection closes.
    * @param task its signal aborts when the connection closes.
    */
   run(task: (signal: AbortSignal) => Promise<void>): void;

@@ -163,7 +163,7 @@ export class Inbound {
 
   /**
    * Writes a QoS 2 message exactly once. This continues after the connection has closed, so that the session's
-   * last write has the outcome.
+   * final stored state has the outcome.
    */
   #writeOnce(message: Message, packetId: number, ticket: WriteTicket | undefined): Promise<Failure | undefined> {
     const { node, caller } = this.#host;

@@ -12,11 +12,17 @@ export interface DeliveryOptions {
   readonly identifiers: readonly number[] | undefined;
 }
 
-/** A cursor that has only passed other sessions' records is stored after this many offsets, or after `staleMs`. */
+/**
+ * How far a session's read position must advance, in offsets, to be stored although no record has matched. It is
+ * also stored after `staleMs`.
+ */
 const staleOffsets = 100_000;
 const staleMs = 3_600_000;
 
-/** A subscription that matches a message. One with an `end` is a `FormerSubscription`. */
+/**
+ * A subscription that matches a message. If it has an `end`, the client has since removed or weakened it, and it
+ * applies only to records before that position.
+ */
 export interface Match extends SubscriptionOptions {
   readonly text: Subject;
   readonly end?: BusCursor | undefined;
@@ -25,8 +31,9 @@ export interface Match extends SubscriptionOptions {
 const noCopies: readonly DeliveryOptions[] = [];
 
 /**
- * The copies of a record that a client gets. MQTT 5 (section 3.3.4) allows one for all overlapping subscriptions,
- * but clients such as Node-RED read only a single subscription identifier.
+ * Returns the delivery options of each PUBLISH that a client gets for one record. MQTT 5 (section 3.3.4) allows a
+ * single one for all overlapping subscriptions, but clients such as Node-RED read only one subscription identifier
+ * per message.
  */
 export function copiesOf(
   message: Message,
@@ -50,7 +57,10 @@ export function copiesOf(
   });
 }
 
-/** For each filter, the subscription that the client had when the record was written. QoS 0 is not session state. */
+/**
+ * Selects, for each filter, the subscription that the client had when the record was written. A removed
+ * subscription gets no QoS 0 message, since those are not session state.
+ */
 function inForce(message: Message, position: RecordPosition, matches: readonly Match[]): readonly Match[] {
   const endOf = ({ end }: Match) =>
     end === undefined ? Number.POSITIVE_INFINITY : offsetIn(end, position.topicId, position.partition);
@@ -95,7 +105,7 @@ export function isBefore({ topicId, partition, offset }: RecordPosition, cursor:
   return offset < offsetIn(cursor, topicId, partition);
 }
 
-/** The topics in which `start` is ahead of `cursor`. */
+/** Returns the part of `start` for the topics in which it is ahead of `cursor`. */
 export function aheadOf(start: BusCursor, cursor: BusCursor): BusCursor {
   return start.filter(({ topicId, offsets }) => offsets.some((offset, at) => offset > offsetIn(cursor, topicId, at)));
 }
@@ -114,7 +124,7 @@ export function latestOf(one: BusCursor, other: BusCursor): BusCursor {
   return Array.from(byTopic, ([topicId, offsets]) => ({ topicId, offsets }));
 }
 
-/** The cursor, moved back so that it has passed none of these records. */
+/** Returns the cursor moved back as far as needed for all the given records to be read again. */
 export function rewoundTo(cursor: BusCursor, positions: readonly RecordPosition[]): BusCursor {
   const rewound = cursor.map(({ topicId, offsets }) => ({ topicId, offsets: [...offsets] }));
   for (const { topicId, partition, offset } of positions) {
@@ -124,7 +134,7 @@ export function rewoundTo(cursor: BusCursor, positions: readonly RecordPosition[
   return rewound;
 }
 
-/** Whether the cursor has passed `end` in all the partitions that it has entered. */
+/** Whether the cursor is at or past `end` in every partition for which it has an offset. */
 export function hasReached(cursor: BusCursor, end: BusCursor): boolean {
   return cursor.every(({ topicId, offsets }) => offsets.every((offset, at) => offset >= offsetIn(end, topicId, at)));
 }

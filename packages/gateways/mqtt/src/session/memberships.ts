@@ -14,13 +14,13 @@ import type { Subscription } from "./subscription.ts";
 export interface MembershipOwner {
   /** Whether shared subscriptions may deliver. False while other messages go first. */
   isLive(): boolean;
-  /** Reports that a shared subscription's message has been sent. */
+  /** Reports that a shared subscription's message has been sent to the client. */
   sent(): void;
 }
 
-/** How often a subscription without its permission checks for it. */
+/** How often a restored shared subscription whose permission was revoked checks whether it has been granted again. */
 const permissionCheckMs = 1_000;
-/** The messages that a member at QoS 0 takes at once. */
+/** The most messages that a QoS 0 member of a shared subscription takes from the group at once. */
 const qos0Credit = 256;
 
 export class Memberships {

@@ -19,8 +19,8 @@ export interface BypassOwner {
 }
 
 /**
- * A client that takes fewer than `stallMessages` in this time is stalled, and gets a second reader for its QoS 0
- * messages.
+ * The period after which a client that has taken fewer than `stallMessages` messages counts as stalled. It then
+ * gets a second log reader, so that its QoS 0 messages can pass its QoS 1 and 2 backlog.
  */
 const stallMs = 100;
 const stallMessages = 32;

@@ -8,9 +8,13 @@ import type { SessionHost } from "./host.ts";
 import { deletedCause } from "./lost-messages.ts";
 
 /**
- * Whether a subscriber gets the record of the retained copy with this version, and so must not get the copy.
- * @param subscribedVersion later copies have their records after the subscription's start.
- * @param resumedVersion the same for the connection's start, before which nothing is sent at QoS 0.
+ * Whether a subscriber will get a retained message as an ordinary message from the log, and so must not also get
+ * it as a retained one.
+ * @param version the version of the write that stored the retained message.
+ * @param subscribedVersion the latest such version when the subscription started. Later messages are in the log
+ * after that start.
+ * @param resumedVersion the latest such version when the connection started. Earlier messages are not sent from
+ * the log at QoS 0.
  */
 export function arrivesLive(version: number, qos: Qos, subscribedVersion: number, resumedVersion: number): boolean {
   return version > subscribedVersion && (qos > 0 || version > resumedVersion);

@@ -35,9 +35,9 @@ export interface SessionOptions {
   readonly caller: MqttCaller;
   /** The properties of the client's CONNECT. */
   readonly properties: Properties;
-  /** This connection's exclusive claim on the session, which it has already taken. */
+  /** This connection's exclusive ownership of the stored session, which it has already acquired. */
   readonly claim: SessionClaim;
-  /** The session as it was stored when the claim took it. */
+  /** The stored session, as it was when this connection acquired it. */
   readonly stored: StoredSession;
   /** Whether the client's last session has just ended, because it had lost messages. */
   readonly replacesLost: boolean;
@@ -59,11 +59,14 @@ export class Session implements SessionHost, Checkpointed {
   isOverShare = false;
   #isEnding = false;
   /**
-   * Whether the client may not know that its last session was lost. Until a packet shows that it got this CONNACK,
-   * the next CONNACK would have to tell it.
+   * Whether the client may not yet know that its previous session was lost. It is true until a packet shows that
+   * the client got this connection's CONNACK. Until then, the next CONNACK must report the loss again.
    */
   #mayBeUntold: boolean;
-  /** The session's expiry interval before `lose`. Its shared subscriptions keep their other messages for that long. */
+  /**
+   * The expiry interval that the session had before it was ended for having lost messages. Its shared
+   * subscriptions keep their other messages for that long.
+   */
   #lostExpiryMs: number | undefined;
   readonly #claim: SessionClaim;
   readonly #inbound: Inbound;
@@ -74,7 +77,7 @@ export class Session implements SessionHost, Checkpointed {
   #storedAtMs: number;
   /** The write of the session's state that is in flight, if any. */
   #saving: Promise<void> | undefined;
-  /** The next write of the session's state, until it has read that state. */
+  /** The queued next write of the session's state. Cleared once that write has taken its snapshot of the state. */
   #nextSave: Promise<void> | undefined;
   #isLastWriteDue = false;
   /** The latest task for which the connection's input was paused. */
@@ -103,8 +106,8 @@ export class Session implements SessionHost, Checkpointed {
   }
 
   /**
-   * Continues a stored session. If this throws or returns a cause, the caller still has the claim, and the session
-   * is unusable.
+   * Continues a stored session. If this throws or returns a cause, this object is unusable, and the caller must
+   * release its ownership of the session (`claim`).
    * @returns why the stored session must end, if it has lost messages.
    */
   async restore(stored: StoredSession, signal: AbortSignal): Promise<string | undefined> {
@@ -122,7 +125,10 @@ export class Session implements SessionHost, Checkpointed {
     }
   }
 
-  /** Starts the session after CONNACK. It then owns the claim, and `end` must follow. */
+  /**
+   * Starts the session after CONNACK. From then on this object releases the ownership of the stored session
+   * (`claim`), so `end` must be called.
+   */
   begin(): void {
     this.node.checkpoints.add(this);
     this.#subscriptions.begin();
@@ -187,7 +193,10 @@ export class Session implements SessionHost, Checkpointed {
     });
   }
 
-  /** The connection is closing. Stores the session, publishes a will that is due, and releases the claim. */
+  /**
+   * Ends the session's use when its connection closes. Stores the session, publishes a will that is due, and lets
+   * another connection take the session.
+   */
   end(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;

@@ -14,7 +14,7 @@ export interface Subscription extends TopicFilter, Writable<SubscriptionOptions>
   end: BusCursor | undefined;
   retained: "due" | "sending" | "sent";
   retainedAfter: Subject | undefined;
-  /** The catalog version of the latest retained message at the time of SUBACK. Undefined until it is known. */
+  /** The version of the latest write of retained messages at the time of SUBACK. Undefined until it is known. */
   retainedVersion: number | undefined;
   retainedBehind: BusCursor | undefined;
   entries: BusSubscription | undefined;
@@ -32,7 +32,10 @@ export function subscriptionOf({ text, filter, shareName }: TopicFilter, options
   };
 }
 
-/** The stored size of a subscription, where a byte that is not printable ASCII takes up to six. */
+/**
+ * Estimates the stored size of a subscription. A byte of its filter that is not printable ASCII takes up to six
+ * bytes in JSON.
+ */
 export function bytesOf({ text }: TopicFilter): number {
   return subscriptionOverheadBytes + JSON.stringify(text).length + (text.match(/[\x80-\xff]/g)?.length ?? 0);
 }

@@ -200,7 +200,10 @@ export class Subscriptions implements OrderOwner {
     this.#memberships?.resume();
   }
 
-  /** The position from which the session's messages wait in the log. Undefined if no subscription queues messages. */
+  /**
+   * The log position from which the session still has to read its QoS 1 and 2 messages. Undefined if it has only
+   * QoS 0 subscriptions.
+   */
   queueCursor(): BusCursor | undefined {
     return this.followed().some(({ qos }) => qos > 0) ? this.#order.reader.cursor() : undefined;
   }
@@ -254,7 +257,11 @@ export class Subscriptions implements OrderOwner {
     return qos > 0 && entries !== undefined && (this.#host.expiryMs > 0 || this.#order.reader.lag() > 0);
   }
 
-  /** Keeps the subscription's present options for the records before `end`. @throws as `#count` */
+  /**
+   * Keeps a copy of a subscription that is being removed or weakened, so that its present options still apply to
+   * the backlog before `end`.
+   * @throws as `#count`
+   */
   #keep(subscription: Subscription, end: BusCursor): void {
     const former = { ...subscriptionOf(subscription, subscription), end };
     this.#count(former, 1);
@@ -309,8 +316,8 @@ export class Subscriptions implements OrderOwner {
 
   /**
    * Starts new subscriptions, and removes those that fail.
-   * @param repeated known subscriptions that get their retained messages again.
-   * @returns the error of each new one, if any, and the ends of the logs.
+   * @param repeated existing subscriptions that get their retained messages again.
+   * @returns the error of each new one, if any, and the log end offsets.
    */
   async #activate(added: readonly Subscription[], repeated: readonly Subscription[], signal: AbortSignal) {
     const direct = added.filter(isDirect);

@@ -19,11 +19,17 @@ export interface SharedDelivery {
 export interface SharedSubscriber {
   /** How many messages the client can take now: what is left of its Receive Maximum, or 0 if it is behind. */
   credit(): number;
-  /** Receives a message. Called only after a positive `credit`, and never from inside a call to the member. */
+  /**
+   * Receives a shared subscription's message. Called only after `credit` has returned more than 0, and never from
+   * inside a call to the `SharedMember`.
+   */
   deliver(deliverable: Deliverable, delivery: SharedDelivery): void;
   /** Reports that the group has skipped a record whose key is not a valid topic name. */
   skipped(): void;
-  /** The member gets no more messages, as after a lost permission. Close the connection. */
+  /**
+   * Reports that this member of a shared subscription gets no more messages, as after a lost permission. The
+   * subscriber must close the connection.
+   */
   failed(error: ClusterError): void;
 }
 
@@ -34,11 +40,15 @@ export interface SharedMember {
   /** Asks for more messages. Call it when `credit` may have risen; it is cheap. */
   resume(): void;
   /**
-   * The connection has closed. Releases the deliveries that it holds, also after `leave`.
+   * Ends the membership because the connection has closed. Returns its unacknowledged messages to the group, also
+   * after `leave`.
    * @param keepMs how long the session lasts from now, and the group keeps messages for it.
    */
   detach(keepMs: number): void;
-  /** The client has unsubscribed. Deliveries that it holds stay valid until `detach`. */
+  /**
+   * Leaves the group because the client has unsubscribed. Its unacknowledged messages can still be acknowledged
+   * until `detach`.
+   */
   leave(): void;
 }
 
@@ -60,7 +70,8 @@ export interface SharedSubscriptions {
   /** Whether the caller has the permission that `join` needs. A denial is not audited. */
   mayJoin(caller: BusCaller, filter: TopicFilter): boolean;
   /**
-   * A number that rises whenever one of the member's queues loses an unfinished message, other than to compaction.
+   * Returns a counter that rises whenever a share group behind the member's shared subscription loses an
+   * unfinished message, other than to compaction.
    * @throws {ClusterError}; the signal's reason.
    */
   lossMark(member: SharedMember, signal: AbortSignal): Promise<number>;

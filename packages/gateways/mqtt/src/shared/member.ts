@@ -5,7 +5,7 @@ import type { Subject } from "@varve/model";
 import { deliverableOf } from "../mapping/index.ts";
 import type { SharedMember, SharedSubscriber } from "./contract.ts";
 
-/** What all members of shared subscriptions on a node have in common. */
+/** The services that all members of shared subscriptions on a node use. */
 export interface MemberHost {
   /**
    * Reports that a member is leaving.

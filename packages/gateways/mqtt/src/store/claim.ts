@@ -7,8 +7,9 @@ import { encodeSession, expiresAtMs, type StoredSession } from "./stored-session
 
 export interface ClaimHolder {
   /**
-   * The holder must release its claim soon.
-   * @param cause "takeover" if another connection wants the session, "lost" if the claim has ended.
+   * Asks the user of a session to give it up soon.
+   * @param cause "takeover" if another connection wants the session; "lost" if this node's ownership of it has
+   * already ended.
    */
   evict(cause: "takeover" | "lost"): void;
 }
@@ -22,7 +23,7 @@ export function isSameOwner(one: CatalogOwner | undefined, other: CatalogOwner |
   return one?.nodeId === other?.nodeId && one?.epoch === other?.epoch;
 }
 
-/** The change that stores a session without a connection, or deletes one that has ended. */
+/** Builds the key-value change that stores a session as disconnected, or deletes one that has ended. */
 export function offlineChange(key: string, session: StoredSession | undefined, ifVersion: number): CatalogChange {
   if (session === undefined) return { kind: "delete", key, ifVersion };
   // The catalog must not delete a will that no node has published.
@@ -33,9 +34,12 @@ export function offlineChange(key: string, session: StoredSession | undefined, i
 export class SessionClaim {
   readonly key: string;
   readonly holder: ClaimHolder;
-  /** This node as the owner of the session's catalog entry. Undefined until a write has taken the session. */
+  /** The identity under which this node owns the stored session. Undefined until a write has acquired the session. */
   owner: CatalogOwner | undefined;
-  /** Called for each change of the session's entry. Set only while the claim waits for another node. */
+  /**
+   * Called for each change of the stored session. Set only while this node waits for another node to give the
+   * session up.
+   */
   wake: (() => void) | undefined;
   /** The size of the session at its last write. */
   storedBytes = 0;
@@ -49,7 +53,11 @@ export class SessionClaim {
     this.holder = holder;
   }
 
-  /** Takes the session if its entry still has that version. @throws as `CatalogApi.write` */
+  /**
+   * Makes this node the owner of the stored session, and stores `session`, if the stored version is still
+   * `ifVersion`.
+   * @throws as `CatalogApi.write`
+   */
   async take(owner: CatalogOwner, ifVersion: number, session: StoredSession): Promise<CatalogWriteResult> {
     const result = await this.#host.write(this.#ownedChange(owner, session, ifVersion));
     if (result.kind === "written") {
@@ -61,14 +69,14 @@ export class SessionClaim {
 
   /**
    * Stores the connected session. Only one call may run at a time.
-   * @throws {ClusterError} STALE_BROKER_EPOCH if the claim has ended; as `CatalogApi.write`
+   * @throws {ClusterError} STALE_BROKER_EPOCH if this node no longer owns the session; as `CatalogApi.write`
    */
   save(session: StoredSession): Promise<void> {
     return this.#write((version) => this.#ownedChange(this.owner!, session, version));
   }
 
   /**
-   * Stores the session as disconnected, in the claim's last write.
+   * Stores the session as disconnected. This must be the last write before `release`.
    * @param session undefined deletes it.
    * @throws as `save`
    */
@@ -76,7 +84,10 @@ export class SessionClaim {
     return this.#write((version) => offlineChange(this.key, session, version));
   }
 
-  /** Gives up the claim on the session. Call it once, when no write is in flight. */
+  /**
+   * Gives up the exclusive use of the session, so that another connection can have it. Call it once, when no write
+   * is in flight.
+   */
   release(): void {
     this.#host.released(this);
     this.#released?.resolve();
@@ -87,7 +98,7 @@ export class SessionClaim {
     return this.#released.promise;
   }
 
-  /** Asks the claim's holder to give the session up, and resolves once it has. */
+  /** Asks the session's current user on this node to give it up, and resolves once it has. */
   evict(): Promise<void> {
     const released = this.whenReleased();
     this.holder.evict("takeover");

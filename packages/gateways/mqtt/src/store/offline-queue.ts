@@ -28,12 +28,12 @@ import { unreadOffsets } from "./unread-offsets.ts";
 import { offlineCaller } from "./wills.ts";
 
 /**
- * The most messages that are noted in an offline session's entry. At this limit the cursor stays, and the log
- * holds the rest of its queue.
+ * The most waiting messages whose log positions are stored with an offline session. At this limit the session's
+ * read position stops advancing, and its further messages are found in the log when the client returns.
  */
 export const queuedMax = 256;
 
-/** The estimated heap of an offline session's queue with its reader. */
+/** The estimated heap of one `OfflineQueue`, which reads the log for an offline session. */
 const queueBytes = 2_500;
 const deliveryBytes = 300;
 const storedSubscriptionBytes = 150;
@@ -41,7 +41,10 @@ const storedSubscriptionBytes = 150;
 export interface QueueHost {
   readonly gateway: Gateway;
   readonly copiesPerIdentifier: boolean;
-  /** Counts more heap for a running queue. @returns false if the queue must stop growing. */
+  /**
+   * Charges more heap to the log reader of an offline session.
+   * @returns false if the reader must stop collecting messages.
+   */
   grow(bytes: number): boolean;
 }
 
@@ -55,7 +58,7 @@ export interface Followable {
   ])[];
   /** The number of levels in the session's filters, plus one for each filter. */
   readonly levels: number;
-  /** The estimated heap of the session's offline queue. */
+  /** The estimated heap of a log reader for this offline session. */
   readonly bytes: number;
 }
 
@@ -76,7 +79,7 @@ export function followableOf(entry: CatalogEntry, session: StoredSession): Follo
   return { entry, session, subscriptions, levels, bytes };
 }
 
-/** The topics that a session's reader reads. */
+/** Returns the Varve topics that must be read for an offline session's subscriptions. */
 export function topicsOf({ routes }: Gateway, { subscriptions }: Followable): string[] {
   return [...new Set(["mqtt", ...subscriptions.flatMap(([filter]) => routes.topicsOf("mqtt", filter))])];
 }
@@ -84,18 +87,21 @@ export function topicsOf({ routes }: Gateway, { subscriptions }: Followable): st
 export class OfflineQueue implements BusSubscriber<Match> {
   readonly isStandIn = true;
   readonly levels: number;
-  /** The estimated heap of this offline queue. */
+  /** The estimated heap of this offline session's log reader, with the message positions that it has collected. */
   bytes: number;
-  /** Whether this queue has stopped reading for lack of memory. */
+  /** Whether reading the log for this offline session has stopped for lack of memory. */
   isStarved = false;
-  /** Whether the queue's progress is stored. False if its last write failed. */
+  /** Whether the offline session's read progress is stored. False if its last write failed. */
   isSaved = true;
-  /** The version of the session's catalog entry that this queue continues. */
+  /** The version of the stored session from which this reader continues. */
   version: number;
   readonly key: string;
-  /** The monotonic time at which this queue started to read. */
+  /** The monotonic time at which reading the log for this offline session started. */
   readonly startedAtMs: number;
-  /** The monotonic time at which this queue last stored its progress, or else started. */
+  /**
+   * The monotonic time at which this offline session's read progress was last stored, or else at which reading
+   * started.
+   */
   storedAtMs: number;
   readonly #session: StoredSession;
   readonly #topics: readonly string[];
@@ -105,7 +111,10 @@ export class OfflineQueue implements BusSubscriber<Match> {
   #lastPacketId: number;
   #storedCursor: BusCursor;
   #storedCount: number;
-  /** Whether the queue has found `queuedMax` messages and stored its last progress. */
+  /**
+   * Whether `queuedMax` messages were found for the offline session and stored with it, so that no more reading is
+   * needed.
+   */
   #isComplete = false;
   #isClosed = false;
 
@@ -147,12 +156,15 @@ export class OfflineQueue implements BusSubscriber<Match> {
     return !this.isStarved && this.#deliveries.size < queuedMax;
   }
 
-  /** Whether the queue has read up to these offsets, or has stopped for good. */
+  /** Whether the log has been read up to these offsets for the offline session, or reading has stopped for good. */
   hasFinished(ends: BusCursor): boolean {
     return this.#isClosed || this.#deliveries.size >= queuedMax || hasReached(this.#reader.cursor(), ends);
   }
 
-  /** Where a later reader would continue. Empty if the session will not be read for any further. */
+  /**
+   * Returns the offsets from which a later reader would continue for this offline session, and which retention
+   * must keep. Empty if no more reading will be done for it.
+   */
   unread(): HeldOffsets {
     if (this.#isClosed || this.#isComplete) return new Map();
     const deliveries = [...this.#deliveries.values()];
@@ -167,7 +179,10 @@ export class OfflineQueue implements BusSubscriber<Match> {
     this.close();
   }
 
-  /** Stores the queue's progress if that saves enough work, or any at all if `isUrgent`. One call at a time. */
+  /**
+   * Stores the offline session's read position and the messages found so far. It writes only if the progress is
+   * large enough, or with `isUrgent` if there is any. Only one call may run at a time.
+   */
   async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isUrgent: boolean): Promise<void> {
     const deliveries = [...this.#deliveries.values()];
     // The log has the messages, so positions only save time. Without them, the cursor stops at the first one.

@@ -18,14 +18,14 @@ import { decodeSession, hashOf } from "./stored-session.ts";
 import { lowerTo, tighterOf, type UnreadFloor, unreadOffsets } from "./unread-offsets.ts";
 
 /**
- * The longest turn in which the log is read for one offline session. A turn ends earlier once its reader has
- * caught up.
+ * Offline sessions take turns at reading the log if their readers do not all fit into memory. This is the longest
+ * turn. A turn ends earlier once its reader has caught up.
  */
 const turnMsMax = 60_000;
 const writesMax = 100;
 /**
- * How long retention is still held for a client that has returned before its session's turn, and so scans the log
- * itself.
+ * How long retention still keeps a session's unread records after its client has returned, if they were not yet
+ * read on its behalf. The connection then reads them itself.
  */
 const returnedHoldMs = 60_000;
 
@@ -36,20 +36,29 @@ interface LogBounds {
   readonly atMs: number;
   /** False if the lookup of a topic failed, so that it is left out. */
   readonly isComplete: boolean;
-  /** How soon a session's progress must be stored, or its hold would delay retention by age. */
+  /**
+   * How soon an offline session's read progress must be stored, so that keeping its unread records does not delay
+   * time-based retention.
+   */
   readonly staleMs: number;
-  /** A lower bound of the unread offsets of the sessions whose turns ended at these log ends. */
+  /**
+   * A lower bound of the unread offsets of the offline sessions for which the log was last read up to these end
+   * offsets.
+   */
   readonly unread: UnreadFloor;
 }
 
-/** The resources that a reader for one offline session needs, as of a version of the session's entry. */
+/**
+ * The memory and filter levels that a log reader for one offline session needs, as of a version of the stored
+ * session.
+ */
 interface Need extends Size {
   readonly version: number;
-  /** The log ends that the session's last turn reached and stored, if it did. */
+  /** The log end offsets up to which the session's last reader got and stored its progress, if it did. */
   readonly reached?: LogBounds | undefined;
   /**
-   * A lower bound of the session's unread offsets, shared with sessions that are due for a turn no later than this
-   * one.
+   * A lower bound of the offline session's unread offsets. It is shared with the sessions whose next read of the
+   * log is due no later than this one's.
    */
   readonly unread: HeldOffsets;
 }
@@ -58,34 +67,40 @@ export class OfflineQueues {
   readonly #gateway: Gateway;
   readonly #store: SessionStore;
   readonly #hold: RetentionHold;
-  /** The disconnected sessions that may need a reader, in the order of their turns. */
+  /** The disconnected sessions for which the log may have to be read, in the order in which they get a reader. */
   readonly #offline = new Map<string, Need | undefined>();
   /** The resources that readers for all of this node's offline sessions would need together. */
   readonly #needed = { bytes: 0, levels: 0 };
-  /** The sessions that have just gone offline, and whether the last `adopt` saw them so. Many return at once. */
+  /**
+   * The sessions that have just gone offline, each with whether it was already offline at the last call of
+   * `adopt`. They get no log reader yet, since many clients return at once.
+   */
   readonly #recent = new Map<string, boolean>();
   readonly #queues = new Map<string, OfflineQueue>();
   readonly #host: QueueHost;
   readonly #space: ReaderSpace;
   #isCrowded = false;
   /**
-   * The log bounds from the last two passes, if they looked them up; newest first. A reader of a busy log may
-   * never reach the newest.
+   * The log start and end offsets that the last two rounds of upkeep (`pass`) looked up, if they did; newest
+   * first. A reader of a busy log may never reach the newest.
    */
   #recentBounds: readonly LogBounds[] = [];
   /**
-   * A lower bound of the unread offsets of the sessions that have been adopted, or have lost an unfinished turn,
-   * since the last pass began.
+   * A lower bound of the unread offsets of the offline sessions that this node has taken on, or whose reader was
+   * stopped before it caught up, since the last round of upkeep (`pass`) began.
    */
   #newlyDue: UnreadFloor = new Map();
   /**
-   * The unread offsets that are held for sessions whose clients have returned, by the monotonic second at which
-   * their hold ends.
+   * The unread offsets that retention must still keep for sessions whose clients have just returned, by the
+   * monotonic second until which it must.
    */
   readonly #returned = new Map<number, UnreadFloor>();
-  /** Whether the last pass held retention back. */
+  /** Whether the last round of upkeep (`pass`) told retention to keep records for offline sessions. */
   #isHolding = false;
-  /** Whether the catalog may have a hold on retention, which a later pass must remove. */
+  /**
+   * Whether a stored request may still make retention keep records for offline sessions, so that a later `pass`
+   * must remove it.
+   */
   #mayFindHolds = true;
 
   constructor(gateway: Gateway, store: SessionStore, hold: RetentionHold, copiesPerIdentifier: boolean) {
@@ -110,8 +125,8 @@ export class OfflineQueues {
   }
 
   /**
-   * Whether an offline session waits for its turn at reading the log to start or to end, so that the next `pass`
-   * should come soon.
+   * Whether the log readers of offline sessions do not all fit into memory, so that some wait to start or should
+   * stop. The next `pass` should then come soon.
    */
   get isCrowded(): boolean {
     return this.#isCrowded && this.#offline.size > 0;
@@ -128,7 +143,10 @@ export class OfflineQueues {
     this.#offline.set(key, undefined);
   }
 
-  /** Starts to follow this node's share of the sessions that have stayed offline since the last call. */
+  /**
+   * Starts reading the log for the sessions that have stayed offline since the last call, and are assigned to this
+   * node.
+   */
   async adopt(signal: AbortSignal): Promise<void> {
     if (this.#recent.size === 0) return;
     const nodes = await this.#servingNodes(signal);
@@ -163,8 +181,8 @@ export class OfflineQueues {
   }
 
   /**
-   * Starts readers for the offline sessions that are due.
-   * @param isHeld whether a stored hold on retention may cover sessions of this node.
+   * Starts log readers for the offline sessions that are due for one, as far as memory allows.
+   * @param isHeld whether retention may already be keeping records for sessions of this node.
    */
   async #giveTurns(
     nodes: readonly NodeId[],
@@ -205,8 +223,10 @@ export class OfflineQueues {
   }
 
   /**
-   * What retention must keep for this node's sessions. While any of them waits, so may each of the others at any
-   * moment. Otherwise a stored hold remains only for the readers that have yet to catch up.
+   * Returns the offsets from which retention must keep records for this node's offline sessions. While any session
+   * waits for a log reader, that covers all of them, since any reader may be stopped to make space. Otherwise it
+   * covers only the readers that have yet to catch up, and only if retention is already keeping records
+   * (`isHeld`).
    */
   async #findUnread(isHeld: boolean, signal: AbortSignal): Promise<HeldOffsets> {
     const floors = new Set<HeldOffsets>();
@@ -242,9 +262,9 @@ export class OfflineQueues {
   }
 
   /**
-   * The offsets that retention must keep for one of this node's sessions. A new reader starts at the stored
-   * cursor, which stays behind if the session has lost messages or has found one. What its last turn has shown
-   * then still applies.
+   * Returns the offsets from which retention must keep records for one offline session. It takes the later of the
+   * running reader's stored position and the bound known from earlier reads. The stored position can be the
+   * earlier one, since it stays behind if the session has lost messages or has found one.
    */
   #unreadOf(key: string): HeldOffsets {
     const { unread } = this.#offline.get(key)!;
@@ -290,8 +310,8 @@ export class OfflineQueues {
   }
 
   /**
-   * Stores the progress of the running readers, and ends as many finished turns as it takes to start what is
-   * `wanted`.
+   * Stores the progress of the offline sessions' running log readers. It also stops as many of those that have had
+   * their turn as it takes to free the memory that waiting sessions need (`wanted`).
    */
   async #saveAll(
     logStarts: BusCursor,
@@ -359,7 +379,10 @@ export class OfflineQueues {
     return { ...found, atMs, isComplete: found.ends.length === names.length, staleMs, unread: new Map() };
   }
 
-  /** Stops the session's queue if it is out of date. @returns what the session needs, if this node has to follow it. */
+  /**
+   * Stops an offline session's log reader if the stored session has changed.
+   * @returns the memory that a reader for it needs, if this node is the one to read for it.
+   */
   #update(key: string, nodes: readonly NodeId[]): Need | undefined {
     const entry = this.#store.mirror.get(key)!;
     const isOwn = nodes[hashOf(key) % nodes.length] === this.#gateway.nodeId;
@@ -412,7 +435,7 @@ export class OfflineQueues {
   }
 }
 
-/** Whether the logs have moved so far since a session's last turn that it needs another. */
+/** Whether the logs have moved so far since they were last read for an offline session that it needs a reader again. */
 function isDue({ reached }: Need, { starts, ends, atMs, staleMs }: LogBounds): boolean {
   if (reached === undefined) return true;
   const ageMs = atMs - reached.atMs;

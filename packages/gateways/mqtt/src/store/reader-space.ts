@@ -11,13 +11,16 @@ export const followedLevelsMax = 250_000;
 const followedBytesMax = 335_544_320;
 const followedBytesMin = 1_048_576;
 /**
- * The fraction of the offline readers' memory within which new readers start. The rest is for the messages that
- * they find.
+ * The fraction of the memory for offline sessions' log readers up to which new readers start. The rest is for the
+ * messages that they find.
  */
 const startingShare = 0.75;
-/** The fraction of their memory that offline readers keep each second under memory pressure. */
+/**
+ * The fraction of their memory that the log readers of offline sessions may keep after each second of memory
+ * pressure.
+ */
 const keptShare = 0.75;
-/** How long offline readers take to regain their whole memory limit after memory pressure. */
+/** How long the log readers of offline sessions take to regain their whole memory limit after memory pressure. */
 const regainMs = 600_000;
 
 export interface Size {
@@ -27,13 +30,16 @@ export interface Size {
 }
 
 export class ReaderSpace {
-  /** The heap of the running readers. */
+  /** The heap that the running log readers of offline sessions take. */
   bytes = 0;
   #levels = 0;
   readonly #memory: StateMemory;
   readonly #clock: Clock;
   readonly #bytesLimit: number;
-  /** What the readers may take now. It falls below the limit under memory pressure. */
+  /**
+   * The current heap limit for the log readers of offline sessions. It falls below the configured limit under
+   * memory pressure.
+   */
   #bytesMax: number;
   #resizedAtMs = 0;
 
@@ -50,12 +56,12 @@ export class ReaderSpace {
     return Math.max(followedBytesMin, Math.min(startingShare * this.#bytesMax, budgetBytes));
   }
 
-  /** Whether offline readers take so much memory that some should stop once they have caught up. */
+  /** Whether the log readers of offline sessions take so much memory that some should stop once they have caught up. */
   get isExceeded(): boolean {
     return this.bytes > this.startingBytesMax;
   }
 
-  /** Whether offline readers take so much memory that some must stop at once. */
+  /** Whether the log readers of offline sessions take so much memory that some must stop at once. */
   get isFull(): boolean {
     return this.bytes > this.#bytesMax;
   }
@@ -64,7 +70,7 @@ export class ReaderSpace {
     return this.#levels < followedLevelsMax && this.bytes + bytes <= this.startingBytesMax;
   }
 
-  /** Whether the budget could hold the reader for one turn, if no other ran. */
+  /** Whether the node has memory for an offline session's log reader of this size, if no other such reader ran. */
   fitsAlone({ bytes }: Size): boolean {
     return bytes <= followedBytesMin || bytes <= this.bytes + this.#memory.spareBytes("brief");
   }
@@ -87,7 +93,10 @@ export class ReaderSpace {
     this.#levels -= levels;
   }
 
-  /** Counts more heap for a running reader. @returns false if it must stop growing. */
+  /**
+   * Charges more heap to an offline session's running log reader.
+   * @returns false if it must stop growing.
+   */
   grow(bytes: number): boolean {
     this.bytes += bytes;
     return !this.isFull;

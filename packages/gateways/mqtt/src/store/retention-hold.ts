@@ -13,17 +13,26 @@ import type { Gateway } from "@varve/gateway";
 import { featureLevels, type NodeId } from "@varve/model";
 import { withDeadline } from "../deadline.ts";
 
-/** An unchanged hold is written again after this long, to extend its expiry. */
+/**
+ * How often the offsets that retention must keep for offline sessions are stored again although unchanged, so that
+ * the entry does not expire.
+ */
 const renewalMs = 3_600_000;
 
-/** The holds in the catalog, as one node sees them while the sessions are spread over `nodes`. */
+/**
+ * The stored holds (offsets that retention must keep for offline sessions), as one node sees them while the
+ * sessions are spread over `nodes`.
+ */
 export interface FoundHolds {
   readonly nodes: readonly NodeId[];
-  /** The holds that were made for `nodes`. */
+  /**
+   * The stored offsets that retention must keep, as computed while the sessions were spread over the present
+   * `nodes`.
+   */
   readonly current: readonly StoredSessionHold[];
-  /** The holds that were made for other sets of nodes. They may cover any session. */
+  /** The stored offsets that retention must keep, as computed for other sets of nodes. They may cover any session. */
   readonly outdated: readonly StoredSessionHold[];
-  /** Whether a hold may cover sessions of this node. */
+  /** Whether any of the stored offsets that retention must keep may be for offline sessions of this node. */
   readonly coversOwn: boolean;
 }
 
@@ -38,8 +47,8 @@ export class RetentionHold {
   readonly #expiryMsMax: number;
 
   /**
-   * Creates the manager of this node's hold on retention.
-   * @param expiryMsMax the longest that a session lasts without a connection. No hold needs to last longer.
+   * Creates the object that tells retention which records to keep for this node's offline sessions.
+   * @param expiryMsMax the longest that a session lasts without a connection. No record needs to be kept longer.
    */
   constructor(gateway: Gateway, catalog: Catalog, expiryMsMax: number) {
     this.#gateway = gateway;
@@ -48,8 +57,8 @@ export class RetentionHold {
   }
 
   /**
-   * Reads the stored holds on retention.
-   * @throws {ClusterError} if the catalog is unavailable.
+   * Reads the offsets that all nodes have told retention to keep for offline sessions.
+   * @throws {ClusterError} if the cluster's key-value store is unavailable.
    */
   async find(nodes: readonly NodeId[], signal: AbortSignal): Promise<FoundHolds> {
     const { nodeId, ports } = this.#gateway;
@@ -62,9 +71,10 @@ export class RetentionHold {
   }
 
   /**
-   * Stores this node's hold on retention. Changes nothing if an affected hold has changed since `find`.
-   * @param offsets must cover this node's whole share of the sessions.
-   * @throws {ClusterError} if the catalog is unavailable; the signal's reason.
+   * Stores the offsets that retention must keep for this node's offline sessions. Changes nothing if an affected
+   * entry has changed since `find`.
+   * @param offsets must cover all sessions that are assigned to this node.
+   * @throws {ClusterError} if the cluster's key-value store is unavailable; the signal's reason.
    */
   async replace({ nodes, current, outdated }: FoundHolds, offsets: HeldOffsets, signal: AbortSignal): Promise<void> {
     const { nodeId, ports } = this.#gateway;

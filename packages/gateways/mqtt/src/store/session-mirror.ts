@@ -12,7 +12,10 @@ const retryMs = 500;
 export class SessionMirror {
   readonly #entries = new Map<string, CatalogEntry>();
   readonly #bytesByUser = new Map<string, number>();
-  /** The growth of this node's writes that the copy does not show yet. It is part of the counts. */
+  /**
+   * The bytes by which this node's pending writes grow each session, by key. They count against the limits until
+   * this node's copy of the sessions shows the write.
+   */
   readonly #reserved = new Map<string, number>();
   readonly #bytesMax: number;
   #bytes = 0;
@@ -27,8 +30,8 @@ export class SessionMirror {
   }
 
   /**
-   * The definition of the sessions' catalog table, which writes must declare. It has capacity for all sessions in
-   * one shard.
+   * The definition of the sessions' table in the cluster's key-value store, which each write must declare. Its
+   * limits let all sessions fit into one partition.
    */
   get table(): CatalogTable {
     const bytes = Math.ceil(this.#bytesMax * (1 + sessionReserveShare));
@@ -66,8 +69,9 @@ export class SessionMirror {
   }
 
   /**
-   * Whether a user may store this many more bytes of sessions. Any user may fill the table. From the reserve, a
-   * user gets more only while it has less than is free.
+   * Whether a user may store this many more bytes of sessions. Any user may fill the table up to
+   * `mqtt.sessions.bytes`. Beyond that lies a reserve, from which a user gets more only while its own total would
+   * not exceed what is still free.
    */
   hasCapacity(user: string, bytes: number): boolean {
     if (bytes <= 0 || this.#bytes + bytes <= this.#bytesMax) return true;
@@ -86,8 +90,9 @@ export class SessionMirror {
   }
 
   /**
-   * Counts a write until the copy shows it, or `release`. Slight growth always passes, so that a session
-   * at the limit can still take its messages one by one, and store its end.
+   * Counts a pending write of a session against its user's limit, until this node's copy shows it or `release` is
+   * called. Slight growth always passes, so that a session at the limit can still take its messages one by one,
+   * and store its end.
    * @returns the error if the user may not store that much more.
    */
   reserve(entry: Pick<CatalogEntry, "key" | "value">): ClusterError | undefined {

@@ -39,7 +39,7 @@ export class SessionStore implements ClaimHost {
 
   /**
    * Opens the store of MQTT sessions.
-   * @param changed called when a session's entry in this node's copy changes, or its claim here ends.
+   * @param changed called when a stored session changes in this node's copy, or this node stops using the session.
    */
   constructor({ gateway, catalog, config }: ProtocolContext, changed: (key: string) => void, signal: AbortSignal) {
     this.mirror = new SessionMirror(config["mqtt.sessions.bytes"]);
@@ -78,8 +78,8 @@ export class SessionStore implements ClaimHost {
   }
 
   /**
-   * Creates a claim on a session, once its holder on this node has left. The claim has not yet taken the stored
-   * session.
+   * Reserves a session for one user (`holder`) on this node, once its previous user here has left. Call `take`
+   * next, to become the owner of the stored session.
    */
   async reserve(key: string, holder: ClaimHolder, signal: AbortSignal): Promise<SessionClaim> {
     while (this.#claims.has(key)) await untilAborted(this.#claims.get(key)!.evict(), signal);
@@ -89,8 +89,9 @@ export class SessionStore implements ClaimHost {
   }
 
   /**
-   * Takes the session once its owner has handed it over or is fenced.
-   * @param replace gives the session to store. It may be called again, with a newer one.
+   * Makes this node the owner of a stored session, once the previous owner has handed it over or is fenced.
+   * @param replace returns the session to store in place of the stored one. It may be called again, with a newer
+   * one.
    * @throws {ClusterError} that of `replace` or of a write; the signal's reason.
    */
   async take(claim: SessionClaim, replace: Replace, signal: AbortSignal): Promise<void> {
@@ -143,13 +144,16 @@ export class SessionStore implements ClaimHost {
     return { ...session, disconnectedAtMs: session.disconnectedAtMs ?? this.#gateway.ports.clock.wallMs() };
   }
 
-  /** Resolves once the present claims have ended, or `signal` aborts. */
+  /** Resolves once the sessions that are now in use on this node have been released, or `signal` aborts. */
   async whenIdle(signal: AbortSignal): Promise<void> {
     const ends = Array.from(this.#claims.values(), (claim) => claim.whenReleased());
     await untilAborted(Promise.all(ends), signal).catch(() => {});
   }
 
-  /** Whether a claim is still valid. False if this node knows that it was fenced after the claim took its session. */
+  /**
+   * Whether this node may still treat a session (`claim`) as its own. False if it knows that it was fenced after
+   * it acquired the session.
+   */
   holds(claim: SessionClaim): boolean {
     return claim.owner === undefined || isSameOwner(claim.owner, this.owner);
   }
@@ -167,7 +171,10 @@ export class SessionStore implements ClaimHost {
     return nodes.filter((_, at) => responses[at] !== undefined);
   }
 
-  /** Whether this node reaches neither the catalog nor another MQTT node. It then cannot learn that it is fenced. */
+  /**
+   * Whether this node reaches neither the cluster's key-value store nor another MQTT node. It then cannot learn
+   * that it is fenced.
+   */
   async isIsolated(signal: AbortSignal): Promise<boolean> {
     const failure = await this.#catalog.get(sessionTable, "a", signal).then(() => undefined, failureOf);
     if (failure?.code !== "COORDINATOR_NOT_AVAILABLE") return false;

@@ -10,7 +10,7 @@ const batchChangesMax = 250;
 const smallBatchChanges = 8;
 const batchBytesTarget = 131_072;
 
-/** While many clients connect, a write waits this long for more changes. */
+/** How long a write of sessions waits for more changes to batch with, while many clients are connecting. */
 const gatherMs = 20;
 /** How many overlapping connects within `stormWindowMs` make session writes wait for more changes. */
 const stormConnects = 8;

@@ -31,8 +31,8 @@ export interface StoredSubscription extends SubscriptionOptions {
   /** The version of the retained messages at SUBACK. Set only while some are yet to be sent. */
   readonly retainedVersion?: number | undefined;
   /**
-   * The log's ends at SUBACK, set while retained messages are yet to be sent. The session's earlier messages go
-   * first.
+   * The log end offsets at SUBACK, set while retained messages are yet to be sent. The session's messages before
+   * these offsets are sent first.
    */
   readonly retainedBehind?: BusCursor | undefined;
 }
@@ -68,8 +68,8 @@ export interface StoredWill {
   /** The will message, as encoded by `encodePublication`. */
   readonly publication: Uint8Array;
   /**
-   * The ticket that lets the will be written exactly once. Set once its retained copy is stored, and before its
-   * record is written.
+   * The producer id and sequence with which the will is written exactly once. Set before its record is written,
+   * and for a retained will after it is stored as a retained message.
    */
   ticket?: WriteTicket | undefined;
 }
@@ -79,13 +79,19 @@ export interface SessionState {
   readonly subscriptions: readonly StoredSubscription[];
   /** The removed or weakened subscriptions that still apply to the session's backlog, oldest first. */
   readonly formers?: readonly FormerSubscription[] | undefined;
-  /** For each shared subscription, its `SharedSubscriptions.lossMark` when the session joined. */
+  /**
+   * For each shared subscription, its count of lost messages (`SharedSubscriptions.lossMark`) when the session
+   * joined. A higher count later means that the session may have missed some.
+   */
   readonly lossMarks?: readonly (readonly [text: Subject, mark: number])[] | undefined;
   readonly cursor: BusCursor;
   /** The unacknowledged messages to the client, oldest first. */
   readonly deliveries: readonly StoredDelivery[];
   readonly lastPacketId: number;
-  /** The QoS 2 messages from the client that await PUBREL. One with a ticket may not be in the log. */
+  /**
+   * The packet identifiers of the client's QoS 2 messages that await PUBREL. One that is paired with a producer id
+   * and sequence (`WriteTicket`) may not be in the log yet.
+   */
   readonly received: readonly (number | readonly [packetId: number, WriteTicket])[];
 }
 
@@ -110,8 +116,8 @@ export const emptyState: SessionState = {
 };
 
 /**
- * The number of buckets of session keys. A write covers one bucket, so few buckets make large batches. Their
- * letters hash to consecutive shards.
+ * The number of buckets into which session keys are hashed. A write covers one bucket, so few buckets make large
+ * batches. The buckets' key prefixes hash to consecutive partitions of the table.
  */
 const bucketCount = 4;
 const formatVersion = 0;
@@ -119,13 +125,13 @@ const headBytes = 5;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The catalog key of a session. It includes the user, since each has client ids of its own. */
+/** Returns the key under which a session is stored. It includes the user, since each has client ids of its own. */
 export function sessionKey(user: string, clientId: string): string {
   const name = user + catalogKeySeparator + clientId;
   return String.fromCharCode(0x61 + (hashOf(name) % bucketCount)) + catalogKeySeparator + name;
 }
 
-/** The upper 16 bits of FNV-1a. */
+/** Hashes text to 16 bits: the upper half of its FNV-1a hash. */
 export function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
@@ -150,8 +156,8 @@ type FormerRow = readonly [text: Subject, flags: number, identifier: number, sta
 
 interface SessionJson extends Omit<StoredSession, "subscriptions" | "formers" | "will"> {
   /**
-   * The session's former subscriptions. They have their own cursors, since a node of 0.3.0 rewrites `starts` and
-   * copies this field.
+   * The session's removed or weakened subscriptions that still apply to its backlog. They have their own list of
+   * cursors, since a node of 0.3.0 rewrites `starts` and copies this field.
    */
   readonly former?: { readonly rows: readonly FormerRow[]; readonly cursors: readonly BusCursor[] } | undefined;
   readonly subscriptions: readonly SubscriptionRow[];
@@ -207,7 +213,8 @@ export function encodeSession({ subscriptions, formers = [], will, ...rest }: St
 }
 
 /**
- * Decodes a stored session. One whose node has failed counts as disconnected from when the catalog released it.
+ * Decodes a stored session. One whose node has failed counts as disconnected from the time at which that node lost
+ * its ownership.
  * @throws {ClusterError} UNSUPPORTED_VERSION
  */
 export function decodeSession({ value, releasedAtMs }: CatalogEntry): StoredSession {
@@ -239,8 +246,8 @@ export function decodeSession({ value, releasedAtMs }: CatalogEntry): StoredSess
 }
 
 /**
- * The Unix time at which an interval after the disconnect ends. An interval of 0 is over whatever other nodes'
- * clocks say.
+ * Returns the Unix time that lies `intervalMs` after a session's disconnect. An interval of 0 gives 0, so that it
+ * is over whatever other nodes' clocks say.
  */
 function timeAfter({ disconnectedAtMs }: StoredSession, intervalMs: number): number {
   return intervalMs === 0 ? 0 : (disconnectedAtMs ?? Number.POSITIVE_INFINITY) + intervalMs;
@@ -259,7 +266,7 @@ export function willDueAtMs(session: StoredSession): number {
   return will === undefined ? Number.POSITIVE_INFINITY : timeAfter(session, Math.min(will.delayMs, expiryMs));
 }
 
-/** The subscriptions whose messages wait in the log while the client is away. */
+/** Returns a session's subscriptions whose messages are kept for it while the client is offline. */
 export function queueingSubscriptions({
   subscriptions,
   formers = [],

@@ -8,12 +8,16 @@ import type { SessionState } from "./stored-session.ts";
 /** The offset that marks a partition in which a session does not hold back retention. */
 const unheld = Number.MAX_SAFE_INTEGER;
 
-/** A lower bound of the unread offsets of many sessions. They share one, since a cursor for each would be large. */
+/**
+ * A lower bound of the unread offsets of many offline sessions, by topic and partition. They share one, since a
+ * cursor for each would be large.
+ */
 export type UnreadFloor = Map<string, readonly number[]>;
 
 /**
- * A session's stored cursor in its topics. A cursor that has reached one of the session's own messages holds
- * nothing in that partition: retention ends the session there, whatever memory the node has.
+ * Returns the offsets from which retention must keep records for an offline session, which are those of its stored
+ * cursor. Nothing is kept in a partition where the cursor has reached one of the session's own messages: retention
+ * may end the session there, whatever memory the node has.
  */
 export function unreadOffsets(
   { topicOf }: Gateway,

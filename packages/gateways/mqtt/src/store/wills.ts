@@ -14,8 +14,8 @@ import type { SessionStore } from "./session-store.ts";
 import { clientIdOfKey, expiresAtMs, hashOf, type StoredSession, willDueAtMs } from "./stored-session.ts";
 
 /**
- * The delay between the nodes' turns at a due will or expired session. Every node handles every session, in an
- * order that depends on its key.
+ * The delay between different nodes' attempts to handle a due will or an expired session. Every node would handle
+ * every session, in an order that depends on its key, so the first normally does it alone.
  */
 const staggerMs = 1_000;
 const retryMs = 2_000;
@@ -36,10 +36,13 @@ const rejectionCodes: readonly ErrorCode[] = [
   "POLICY_VIOLATION",
 ];
 
-/** A claim holder that ignores eviction, because it releases its claim as soon as it can anyway. */
+/**
+ * The `ClaimHolder` for publishing a will or expiring a session. It ignores requests to give the session up,
+ * because it releases the session as soon as it can anyway.
+ */
 const brief: ClaimHolder = { evict() {} };
 
-/** Acts for a session without a connection, with its user's current permissions. */
+/** Returns a caller that acts for a session without a connection, with its user's current permissions. */
 export function offlineCaller(gateway: Gateway, principal: Principal, clientId: string): BusCaller {
   const session = {
     principal,
@@ -60,11 +63,14 @@ export class Wills {
   readonly #due = new Set<string>();
   /** One lasting iterator over the due sessions. A new iterator for each key would first skip the deleted ones. */
   readonly #dueKeys = this.#due.values();
-  /** The due sessions for which other nodes had an earlier turn. Those nodes may just be busy, so these come last. */
+  /**
+   * The sessions with a due will or expiry that another node should have handled first. That node may just be
+   * busy, so these come last.
+   */
   readonly #overdue = new Set<string>();
   /**
-   * The overdue sessions as a stack. This node works from the end, since the busy node works from the start. It
-   * may have keys that are no longer overdue.
+   * The keys of `#overdue` as a stack. This node works from the end, since the busy node that should have handled
+   * them works from the start. It may have keys that are no longer overdue.
    */
   readonly #overdueStack: string[] = [];
   #running = 0;
@@ -92,8 +98,9 @@ export class Wills {
   }
 
   /**
-   * Publishes the session's will, or drops one that can never be published. The will gets a stored ticket, so
-   * a write that arrives after another node has taken the session over is a duplicate, and has no effect.
+   * Publishes the session's will, or drops one that can never be published. The will's producer id and sequence
+   * are stored first, so a write that arrives after another node has taken the session over is a duplicate, and
+   * has no effect.
    * @returns the failure, if a later attempt may succeed.
    */
   async publish(claim: SessionClaim, session: StoredSession): Promise<ClusterError | undefined> {

@@ -13,8 +13,8 @@ import type { View } from "./view.ts";
 import { forgottenView, ViewNames } from "./view-names.ts";
 
 /**
- * Asks which members a queue group has for a range of offsets in one partition, and proposes this node's view of
- * them.
+ * A request for the agreed members of a queue group over a range of offsets in one partition. It proposes the
+ * members that this node knows.
  */
 export interface Question {
   readonly queue: string;
@@ -27,8 +27,8 @@ export interface Question {
 }
 
 /**
- * The membership views of a queue group that all nodes have agreed on. Each holds from its offset until the next,
- * and is undefined if it cannot be known.
+ * The members of a queue group that all nodes have agreed on, by range of offsets. Each `view` applies from its
+ * offset until the next, and is undefined if the members cannot be known.
  */
 export type AgreedViews = readonly { readonly from: number; readonly view: View | undefined }[];
 
@@ -45,13 +45,13 @@ export class Arbiter {
   readonly #names: ViewNames;
   readonly #serving: Disposable;
   #waitMsMax: number;
-  /** The monotonic time since which no call to the arbiters has succeeded. */
+  /** The monotonic time since which no call to the nodes that decide queue group membership has succeeded. */
   #failingSinceMs: number | undefined;
   #failedMs = Number.NEGATIVE_INFINITY;
 
   /**
    * Creates this node's part in agreeing on queue group members.
-   * @param waitMsMax how long to wait for an arbiter to respond or be fenced.
+   * @param waitMsMax how long to wait for a deciding node (an arbiter) to respond or be fenced.
    */
   constructor(gateway: Gateway, waitMsMax: number) {
     this.#gateway = gateway;
@@ -86,8 +86,8 @@ export class Arbiter {
   }
 
   /**
-   * Shortens the wait for arbiters because the node is stopping, perhaps with all others, which no controller
-   * would then fence.
+   * Shortens the wait for the nodes that decide queue group membership, because this node is stopping. They may
+   * all be stopping too, and no controller would then fence them.
    */
   hurry(): void {
     this.#waitMsMax = arbiterCallMs;
@@ -99,8 +99,9 @@ export class Arbiter {
   }
 
   /**
-   * Passes proposals through the arbiters, with retries. It waits for a silent arbiter until that is fenced: if
-   * each node skipped one, none might be common to all.
+   * Sends proposed queue group memberships through each deciding node (arbiter) in order, with retries, and
+   * returns the agreed ones. It waits for a silent arbiter until that is fenced: if each node skipped one, none
+   * might be common to all.
    */
   async #agree(proposals: readonly Proposal[]): Promise<readonly Proposal[] | undefined> {
     const { clock, logger } = this.#gateway.ports;
@@ -140,8 +141,8 @@ export class Arbiter {
   }
 
   /**
-   * Sends proposals to one arbiter.
-   * @returns its rulings, or undefined if the node does not serve NATS.
+   * Sends proposed queue group memberships to one deciding node.
+   * @returns its decisions, or undefined if the node does not serve NATS.
    */
   async #call(nodeId: NodeId, proposals: readonly Proposal[], isFirst: boolean): Promise<Ruling[] | undefined> {
     const rulings: Ruling[] = [];
@@ -167,12 +168,15 @@ export class Arbiter {
   }
 }
 
-/** Extends the proposal for an arbiter that has missed earlier rulings, so that it learns them from the others. */
+/**
+ * Extends a proposed queue group membership back to the offset that a deciding node has asked for (`ruling`). That
+ * node has missed earlier decisions, and learns them from the others this way.
+ */
 function startingAt(proposal: Proposal, ruling: Ruling): Proposal {
   return typeof ruling === "number" ? { ...proposal, epochs: [{ ...proposal.epochs[0]!, from: ruling }] } : proposal;
 }
 
-/** Maps the first proposals, until the results have `arbiterCallBytes`. */
+/** Maps the leading proposals, and stops once the results fill one call between nodes (`arbiterCallBytes`). */
 function fillCall<Result extends Ruling>(proposals: readonly Proposal[], map: (one: Proposal) => Result): Result[] {
   const results: Result[] = [];
   for (let bytes = 0; bytes < arbiterCallBytes && results.length < proposals.length; ) {

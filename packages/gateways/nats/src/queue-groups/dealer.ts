@@ -7,12 +7,15 @@ import { groupBacklogBytesMax, groupBacklogMax } from "../limits.ts";
 import type { AgreedViews, Question } from "./arbiter.ts";
 import type { View } from "./view.ts";
 
-/** A queue group, or a connection whose other messages must not overtake those of its groups. */
+/**
+ * A receiver of messages that wait until the nodes agree on queue group members. It is a queue group, or a
+ * connection whose other messages must not overtake those of its groups.
+ */
 export interface Recipient<Match> {
   /** The queue group's name. Undefined if the recipient is a connection. */
   readonly queue?: string;
   /**
-   * Receives a message in its turn.
+   * Receives a message once all earlier ones have been passed on.
    * @param view for a queue group, its agreed members; undefined if they cannot be known.
    */
   deal(message: BusMessage, matches: readonly Match[], view: View | undefined): void;
@@ -23,7 +26,7 @@ export interface Recipient<Match> {
 export interface DealerOptions {
   readonly logger: Logger;
   viewOf(queue: string): View;
-  /** Gets the agreed membership of queue groups from the arbiters. Never rejects. */
+  /** Gets the membership of queue groups that all nodes agree on. Never rejects. */
   ask(questions: readonly Question[]): Promise<readonly AgreedViews[]>;
 }
 
@@ -51,7 +54,7 @@ interface Batch {
 
 export class Dealer {
   readonly #options: DealerOptions;
-  /** The batch that is being filled. */
+  /** The batch that collects new messages, for which the queue groups' members will be agreed in one request. */
   #next: Batch | undefined;
   #last: Promise<void> | undefined;
 
@@ -59,7 +62,10 @@ export class Dealer {
     this.#options = options;
   }
 
-  /** Resolves once the messages so far have been passed to their recipients. Undefined if they have. */
+  /**
+   * Resolves once the messages that were queued so far have been passed to their queue groups or connections.
+   * Undefined if they have.
+   */
   get dealt(): Promise<void> | undefined {
     return this.#last;
   }

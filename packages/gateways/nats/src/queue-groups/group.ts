@@ -23,7 +23,7 @@ import type { Arbiter } from "./arbiter.ts";
 import type { Dealer, Recipient } from "./dealer.ts";
 import { NodeChooser, type View, viewOf } from "./view.ts";
 
-/** A subscription with a queue name. */
+/** A member of a NATS queue group: a subscription with a queue name. */
 export interface Member {
   readonly queue: string | undefined;
   readonly subject: Subject;
@@ -65,12 +65,15 @@ interface Branch {
    * have stopped listening.
    */
   readonly leaving: Set<Member>;
-  /** Members that have begun to join and not finished leaving. */
+  /** The number of the queue group's members with this subject that have begun to join and not finished leaving. */
   users: number;
-  /** How often a member has been chosen, for taking turns. */
+  /** A counter of the deliveries to these members, by which the next member is chosen round-robin. */
   turn: number;
   handle: BusSubscription;
-  /** Resolves once no record before the branch's start can be given to it. */
+  /**
+   * Resolves once the nodes have fixed the group's membership for all records before this subject's start offsets,
+   * so that its members cannot be chosen for those.
+   */
   started: Promise<unknown> | undefined;
 }
 
@@ -89,7 +92,7 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
   #chooser = noMembers;
   #offerTurn = 0;
   #poll: Timer | undefined;
-  /** Messages to offer to other nodes. */
+  /** The messages that no member on this node could take, and that wait to be offered to other nodes' members. */
   readonly #untaken: { readonly message: BusMessage; readonly branches: readonly Branch[] }[] = [];
   #untakenBytes = 0;
   #offered: Promise<void> | undefined;
@@ -128,7 +131,10 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     this.#resumeSoon();
   }
 
-  /** The first step of leaving: the member now gets only what no active member takes. */
+  /**
+   * Begins a member's departure from the queue group. From now on it gets only the messages that no active member
+   * takes.
+   */
   beginLeave(member: Member): void {
     const branch = this.#branches.get(member.subject)!;
     branch.active.splice(branch.active.indexOf(member), 1);
@@ -136,13 +142,19 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     this.#resumeSoon();
   }
 
-  /** The second step of leaving: removes the member from the group's view, which all nodes use to choose members. */
+  /**
+   * Removes a departing member from the membership by which all nodes choose who gets a message. Call it after
+   * `beginLeave`.
+   */
   withdraw({ subject }: Member): void {
     this.#host.interest.remove(subject);
     this.#host.interest.remove(memberKey(this.queue, subject));
   }
 
-  /** The last step of leaving, once every record that was given to this node because of the member is delivered. */
+  /**
+   * Completes a member's departure from the queue group. Call it after `withdraw`, once every record that was
+   * assigned to this node because of the member is delivered.
+   */
   finishLeave(member: Member): void {
     const branch = this.#branches.get(member.subject)!;
     branch.leaving.delete(member);
@@ -188,7 +200,10 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     this.#offered = offered;
   }
 
-  /** Gives another node's message to a member. */
+  /**
+   * Delivers a message that another node could not deliver to one of this node's members. Returns whether a member
+   * took it.
+   */
   takeOffered(message: BusMessage): boolean {
     const matching = [...this.#branches.values()].filter(({ filter }) =>
       matchesFilter(filter, message.subject, separator),
@@ -196,7 +211,10 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     return matching.length > 0 && this.#give(message, matching);
   }
 
-  /** Reads on, unless the backlog is full or every member is behind. */
+  /**
+   * Resumes reading the queue group's messages, unless too many are waiting or every member is slow or over its
+   * quota.
+   */
   resume(): void {
     if (this.#isFull) return;
     if (!this.#areAllBehind()) return this.#reader.resume();
@@ -232,7 +250,10 @@ export class QueueGroup implements BusSubscriber<Branch>, Recipient<Branch> {
     });
   }
 
-  /** Gives a message to the next member in turn. One that is behind gets it only if no other can. */
+  /**
+   * Delivers a message to the next member in round-robin order. A member that is slow or over its quota gets it
+   * only if no other can.
+   */
   #give(message: BusMessage, branches: readonly Branch[]): boolean {
     const members = branches.length === 1 ? branches[0]!.active : branches.flatMap(({ active }) => active);
     const first = branches[0]!;

@@ -21,7 +21,7 @@ interface Offer {
 }
 
 const offerService = "nats.offer";
-/** The heap of a group with its reader, beyond what its members count. */
+/** The estimated heap of a queue group with its log reader, apart from its members. */
 const groupBytes = 1_500;
 const noQuota: RateQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
 

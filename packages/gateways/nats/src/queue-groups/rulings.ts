@@ -4,30 +4,36 @@ import type { Allowance } from "@varve/runtime";
 import { arbiterMemoryMsMax, arbiterMemoryMsMin, groupHistoryBytesMax } from "../limits.ts";
 import { forgottenView, type ViewName } from "./view-names.ts";
 
-/** A queue group's membership view, which holds from an offset until the next epoch. */
+/** The members of a queue group from the offset `from` until the next change. */
 export interface Epoch {
   readonly from: number;
   readonly view: ViewName;
 }
 
-/** A queue group's membership views for a range of offsets, as a node proposes them or an arbiter has decided them. */
+/**
+ * The members of a queue group over a range of offsets in one partition, as a node proposes them or a deciding
+ * node (arbiter) has fixed them.
+ */
 export interface Proposal {
   /** Identifies the queue group and the partition. */
   readonly key: string;
-  /** The views in the order of their offsets; never empty. The range starts with the first. */
+  /**
+   * The queue group's successive memberships, in the order of their offsets; never empty. The range starts with
+   * the first.
+   */
   readonly epochs: readonly Epoch[];
   /** The end of the range of offsets, exclusive. */
   readonly to: number;
 }
 
 /**
- * An arbiter's response to a proposal: the decided views, or a number that asks for a proposal starting at that
- * offset.
+ * A deciding node's response to a proposed queue group membership: either the decided membership, or an offset
+ * from which it wants a new proposal because it has missed earlier decisions.
  */
 export type Ruling = Proposal | number;
 
 interface History {
-  /** The decided views of a queue group in one partition, which cover every offset below `next`. */
+  /** The decided memberships of a queue group in one partition, which cover every offset below `next`. */
   readonly epochs: Epoch[];
   next: number;
   bytes: number;
@@ -38,7 +44,7 @@ const epochOverheadBytes = 64;
 const forgottenPerStepMax = 20_000;
 
 export class Rulings {
-  /** The decided views for each queue group and partition, with the least recently used first. */
+  /** The decided memberships for each queue group and partition, with the least recently used first. */
   readonly #histories = new Map<string, History>();
   readonly #bytes: Allowance;
 
@@ -47,9 +53,9 @@ export class Rulings {
   }
 
   /**
-   * Decides a proposal, in which earlier decisions override the proposed views.
-   * @param isFirst whether no other arbiter has ruled on it. Only then does its view also fill the offsets below
-   * it that have none, and the ruling includes those.
+   * Decides a queue group's membership for a proposed range of offsets. Earlier decisions override the proposal.
+   * @param isFirst whether no other node has decided on it yet. Only then does the proposal also fill the
+   * undecided offsets below its range, and the result includes those.
    */
   rule(proposal: Proposal, isFirst: boolean, nowMs: number): Ruling {
     const { key, to } = proposal;
@@ -65,12 +71,18 @@ export class Rulings {
     return { key, epochs: [{ from, view: epochs[first]!.view }, ...later], to };
   }
 
-  /** The heap of the histories beyond their allowance, which are too recent to forget. */
+  /**
+   * The bytes by which the remembered membership decisions exceed their memory limit, because they are too recent
+   * to forget.
+   */
   get excessBytes(): number {
     return Math.max(0, this.#bytes.held - this.#bytes.max);
   }
 
-  /** Forgets at most `forgottenPerStepMax` idle histories. */
+  /**
+   * Forgets the membership decisions of idle queue groups, for at most `forgottenPerStepMax` group partitions per
+   * call.
+   */
   forgetIdle(nowMs: number): void {
     let count = 0;
     for (const [oldest, { usedMs, bytes }] of this.#histories) {
@@ -110,7 +122,7 @@ export class Rulings {
   }
 }
 
-/** Estimates a ruling's size in memory, which is at least half of its size as JSON. */
+/** Estimates the memory of a decision on queue group membership, which is at least half of its size as JSON. */
 export function rulingBytes(ruling: Ruling): number {
   if (typeof ruling === "number") return epochOverheadBytes;
   return ruling.epochs.reduce((bytes, { view }) => bytes + bytesOf(view), ruling.key.length);

@@ -9,12 +9,12 @@ import { callNode, serveJson } from "./calls.ts";
 import type { View } from "./view.ts";
 
 /**
- * How a membership view is sent between nodes: a short one as it is, a long one as a space and a digest. No view
- * starts with a space.
+ * A queue group's membership (`View`) as it is sent between nodes: a short one as its text, and a long one as a
+ * space and a digest. No membership text starts with a space.
  */
 export type ViewName = string;
 
-/** Stands for a view that an arbiter no longer remembers. */
+/** The placeholder for a queue group membership that the deciding node no longer remembers. */
 export const forgottenView: ViewName = " ";
 
 interface PartRequest {
@@ -27,8 +27,8 @@ const partService = "nats.view";
 export class ViewNames {
   readonly #gateway: Gateway;
   /**
-   * The texts of long views by name and queue, so that a colliding digest cannot affect another group. The least
-   * recently used is first.
+   * The texts of long queue group memberships, by digest and group name, so that a colliding digest cannot affect
+   * another group. The least recently used is first.
    */
   readonly #long = new Map<string, View>();
   readonly #serving: Disposable;
@@ -51,7 +51,10 @@ export class ViewNames {
     return name;
   }
 
-  /** Resolves a view's name to its text. Undefined if no live node has it. Never rejects. */
+  /**
+   * Returns the text of a queue group's membership, given the text or digest that was sent between nodes.
+   * Undefined if no live node has it. Never rejects.
+   */
   async viewOf(queue: string, name: ViewName): Promise<View | undefined> {
     if (!name.startsWith(" ")) return name;
     if (name === forgottenView) return undefined;
@@ -94,7 +97,10 @@ export class ViewNames {
   }
 }
 
-/** Digests a view as its length, FNV-1a, and a second 32-bit hash with another multiplier. */
+/**
+ * Computes the digest of a queue group's membership text: its length, FNV-1a, and a second 32-bit hash with
+ * another multiplier.
+ */
 function digestOf(view: View): string {
   let one = 0x811c9dc5;
   let other = 0;

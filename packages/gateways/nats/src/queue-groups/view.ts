@@ -20,8 +20,8 @@ interface Share {
 const spread = 0x9e3779b9;
 
 /**
- * Builds this node's view of a queue group's members. It leaves out a fenced node at once, which the interest
- * table forgets only at its next heartbeat.
+ * Builds the text of a queue group's membership as this node knows it. It leaves out a fenced node at once,
+ * although the table of all nodes' subscriptions forgets that node only at its next heartbeat.
  */
 export function viewOf(gateway: Gateway, interest: InterestTable, queue: string): View {
   const live = new Set([gateway.nodeId, ...gateway.links.liveNodes()]);

@@ -84,7 +84,10 @@ export class Decoder extends ByteReader {
     return this.#code(1);
   }
 
-  /** Passes over one value by its size alone. @returns where its content starts, after any size field. */
+  /**
+   * Skips one value by its size, without decoding it.
+   * @returns where its content starts, after any size field.
+   */
   skip(depth = 0): number {
     this.#countValue();
     const format = this.uint8();
@@ -96,7 +99,10 @@ export class Decoder extends ByteReader {
     return this.advance(format < 0xa0 ? fixedWidths[(format >> 4) - 4]! : this.#size(format));
   }
 
-  /** The encoded items of a valid list or map, or none for another value. */
+  /**
+   * Reads a list or map, which must be valid, and returns its items still encoded. Returns no items for any other
+   * value.
+   */
   encodedItems(): Uint8Array[] {
     const format = this.uint8();
     if (format < 0xc0 || format >= 0xe0) return [];

@@ -7,7 +7,10 @@ import { amqpErrorOf, hasKind } from "../errors.ts";
 import { hexOf } from "../mapping/incoming.ts";
 import type { Peer, StopCause } from "../peer.ts";
 
-/** The capability that makes a dynamic source with settled messages an address for RabbitMQ's direct reply-to. */
+/**
+ * The capability with which a client asks for RabbitMQ's direct reply-to. It applies to a dynamic source whose
+ * messages are sent settled.
+ */
 export const directReplyCapability = "rabbitmq:volatile-queue";
 const knownCapabilities = ["queue", "topic", "temporary-queue", "temporary-topic", "shared", "global"];
 
@@ -56,8 +59,8 @@ export function mayCreate(peer: Peer, address: string, queue: string): boolean {
 }
 
 /**
- * Throws unless a link's target queue exists or `creates` has it created. Another connection's temporary queue is
- * a valid target too.
+ * Throws unless a link's target queue exists. With `creates`, a missing queue is created instead. Another
+ * connection's temporary queue is a valid target too.
  */
 export async function requireQueue(host: HostSession, queue: string, creates: boolean): Promise<void> {
   try {

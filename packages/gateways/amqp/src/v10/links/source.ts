@@ -41,7 +41,7 @@ export interface OpenSource {
 interface Filters {
   selector?: { readonly key: string; readonly text: string };
   noLocalKey?: string;
-  /** The link's remaining filters, each with its key. */
+  /** The link's filters that no other field of this object covers, each with its key. */
   others?: [string, Value][];
   stream?: StreamFilters;
 }

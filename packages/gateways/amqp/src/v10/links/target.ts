@@ -42,7 +42,7 @@ interface Route {
   readonly address: string;
 }
 
-/** The most queues that an anonymous link remembers having created or found. */
+/** The most queues that a link without a target address (an anonymous relay) remembers to exist. */
 const knownQueuesMax = 256;
 
 export class PublishTarget implements Target {
