@@ -24,7 +24,7 @@ interface Resource {
 }
 
 const common = { get: "describe", getIamPolicy: "describe", setIamPolicy: "alter", delete: "delete" } as const;
-/** What each of Google's permissions needs in Varve. */
+/** Maps each of Google's IAM permissions to the kind of access that Varve's ACLs must allow for it. */
 const permissions: ReadonlyMap<string, NamedAccess> = new Map(
   Object.entries({
     topics: { ...common, update: "alter", publish: "write", attachSubscription: "read" },

@@ -17,7 +17,7 @@ import { encode } from "./wire/encode.ts";
 
 export type { PushPorts };
 
-/** What the calls of one connection share. */
+/** The state that the gRPC calls of one connection share. */
 interface ConnectionState {
   readonly labels: { clientId: string; subscriptions: number };
   share: MemoryShare | undefined;
@@ -72,7 +72,10 @@ class PubSubProtocol implements GrpcProtocol {
     return this.#services.close(graceMs);
   }
 
-  /** Holds the request in the node's pool while it runs, and counts the response until the client has read it. */
+  /**
+   * Serves a unary gRPC call. The request counts against the node's memory while it runs, and the response until
+   * the client has read it.
+   */
   #unaryCall(
     stream: IncomingStream,
     context: ServedContext,

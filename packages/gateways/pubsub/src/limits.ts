@@ -17,7 +17,7 @@ export const filterBytesMax = 256;
 
 export const schemaBytesMax = 307_200;
 export const schemaRevisionsMax: number = catalogEntityLimits.pubsubSchemaRevisions;
-/** The most bytes of all a schema's revisions, which are stored as one value of the catalog. */
+/** The most bytes of all a schema's revisions, which are stored as one value in the cluster's key-value store. */
 export const schemaTotalBytesMax: number = catalogEntityLimits.pubsubSchemaBytes;
 /** The most bindings of an IAM policy, and the most members of a binding. */
 export const policyEntriesMax = 1_500;
@@ -44,7 +44,10 @@ export const backoffMsMax = 600_000;
 export const deliveryAttemptsDefault = 5;
 export const deliveryAttemptsMax = 100;
 export const snapshotLifetimeMs = 604_800_000;
-/** A snapshot records this many acked messages behind unacked ones. A seek delivers any others again. */
+/**
+ * The most individually acked messages, beyond a partition's first unacked one, that a snapshot records. A seek to
+ * the snapshot delivers any others again.
+ */
 export const snapshotAcksMax = 10_000;
 
 /** The most elements of any repeated field, such as ack ids. */
@@ -61,7 +64,7 @@ export const messagesPerKeyMax = 100;
 export const orderedAckWaitMs = 3_000;
 /** The cap on a client's `max_outstanding_messages`, since the node tracks each message. */
 export const outstandingMessagesMax = 100_000;
-/** A stream gets no more messages while this much waits for its client. */
+/** The unsent bytes at which a StreamingPull call gets no more messages until its client has read some. */
 export const streamUnsentBytesMax = 1_048_576;
 
 /** The most push requests in flight per subscription and node. */

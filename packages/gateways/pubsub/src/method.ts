@@ -22,7 +22,7 @@ export function method<Request extends Schema, Response extends Schema>(
   return { label, request, response, handle: handle as UnaryMethod["handle"] };
 }
 
-/** A method whose response is empty. */
+/** Defines a unary gRPC method whose response is empty. */
 export function command<Request extends Schema>(
   request: Request,
   handle: (services: Services, call: Call, request: Decoded<Request>) => Promise<void>,

@@ -143,7 +143,7 @@ function inProject(request: ListRequest, collection: Collection): ListRequest & 
   return { ...request, prefix: collectionPrefix(request.parent, collection) };
 }
 
-/** A topic's subscriptions or snapshots, which may be in any project. */
+/** Lists one page of the names of a topic's subscriptions or snapshots, which may be in any project. */
 async function readersOf<Attributes extends TopicLink & { readonly isDetached?: boolean }>(
   { topics }: Services,
   registry: NamedRegistry<Attributes>,

@@ -36,13 +36,19 @@ export function parseName(name: string, collection: Collection): ResourceName {
   return { project, id };
 }
 
-/** The name of a subscription's or a snapshot's group. No id starts with `-`, so the two kinds differ. */
+/**
+ * Returns the name of the share group behind a subscription or a snapshot. No id starts with `-`, so the two kinds
+ * differ.
+ */
 export function groupNameOf(name: string, collection: "subscriptions" | "snapshots"): string {
   const { project, id } = parseName(name, collection);
   return collection === "snapshots" ? `${project}.-snapshot.${id}` : `${project}.${id}`;
 }
 
-/** What the names in a project's collection start with. */
+/**
+ * Returns the prefix that the names of a project's topics, subscriptions or other resources (`collection`) have in
+ * common.
+ */
 export function collectionPrefix(project: string, collection: Collection): string {
   if (!projectPattern.test(project))
     throw invalidArgument(`${quoted(project)} is not a name of the form projects/PROJECT`);

@@ -21,11 +21,14 @@ export interface Client {
   /** Whether the client may be sent batches, and its library acknowledges single messages of one by default. */
   readonly acksBatchIndexes: boolean;
   reply<Name extends CommandName>(name: Name, command: Command<Name>): void;
-  /** Sends whole frames. Leased bytes are borrowed. */
+  /** Sends whole frames to the client. If `frames` is a pooled buffer, the caller keeps ownership of it. */
   send(frames: Uint8Array): void;
   /** Writes the queued frames now instead of at the end of the turn. */
   flush(): void;
-  /** Adds to the memory of the client's unfinished commands, or subtracts from it. Too much pauses the connection. */
+  /**
+   * Adds to the memory that is counted for the client's unfinished commands, or with negative `bytes` subtracts
+   * from it. Too much pauses the connection.
+   */
   account(bytes: number): void;
 }
 

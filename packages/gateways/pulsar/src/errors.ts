@@ -6,7 +6,7 @@ export const serverErrors = {
   AuthenticationError: 3,
   AuthorizationError: 4,
   ConsumerBusy: 5,
-  /** The client looks the topic up again, and retries. */
+  /** The Pulsar error code after which a client looks the topic up again, and retries. */
   ServiceNotReady: 6,
   ChecksumError: 9,
   TopicNotFound: 11,

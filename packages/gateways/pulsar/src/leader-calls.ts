@@ -42,7 +42,10 @@ export function partitionsOf({ partition, partitionCount }: Place): number[] {
   return partition === undefined ? Array.from({ length: partitionCount }, (_, index) => index) : [partition];
 }
 
-/** Applies an action to the place's partitions. @throws {ClusterError} a retriable one while a leader is missing. */
+/**
+ * Has the leaders of a topic's partitions, or of the one partition that `place` names, carry out an admin action.
+ * @throws {ClusterError} a retriable one while a leader is missing.
+ */
 export async function callLeaders(
   { gateway, broker }: PulsarNode,
   whole: Place,

@@ -79,7 +79,7 @@ export class LedPartition {
     return recordsEnd ?? offset;
   }
 
-  /** The first offset at or after a time, or the end. */
+  /** Returns the offset of the first record at or after a time, or the end offset if there is none. */
   async offsetAtTime(timestampMs: number, signal: AbortSignal): Promise<number> {
     // The end comes first, so that it is not beyond a record that arrives between the two calls.
     const end = await this.end(signal);

@@ -31,8 +31,8 @@ export const pulsarRequestMsMax = 20_000;
 /** A connection is paused while its unacknowledged sends take more than this many bytes. */
 export const pulsarSendBytesMax = 8_388_608;
 /**
- * The most bytes of unacknowledged sends on a node, beyond which it closes producers. It has a reserve; see
- * `poolReserveShare`.
+ * The most bytes of unacknowledged sends on a node, beyond which it closes producers. Users that hold little of it
+ * may go further; see `poolReserveShare`.
  */
 export const pulsarNodeSendBytesMax = 268_435_456;
 /**
@@ -54,7 +54,7 @@ export const pulsarSchemaVersionsMax: number = catalogEntityLimits.pulsarSchemaV
 export const pulsarSchemaBytesMax = 262_144;
 /** The most bytes of all schema versions of a topic, as stored. */
 export const pulsarTopicSchemasBytesMax: number = catalogEntityLimits.pulsarTopicSchemasBytes;
-/** A connection gets a ping this often, and is closed after two intervals without input. */
+/** How often a connection is sent a ping. It is closed after two such intervals without input. */
 export const pulsarKeepAliveMs = 30_000;
 /** The largest body of a request to the admin API. */
 export const pulsarAdminBodyBytesMax = 1_048_576;

@@ -8,7 +8,10 @@ import type { Place } from "./topics.ts";
 
 export interface Owner {
   readonly address: string;
-  /** The client is to keep using the address that it was configured with. */
+  /**
+   * Whether the client must keep using the service URL that it was configured with, instead of connecting to this
+   * node's address.
+   */
   readonly usesServiceUrl: boolean;
 }
 

@@ -100,7 +100,11 @@ export class Schemas {
     await this.#findOrCheck(place, this.#storedFormOf(schema), await this.#versions(place, signal), false);
   }
 
-  /** @returns the schema's version, or undefined for a compatible new one. @throws {PulsarError} IncompatibleSchema */
+  /**
+   * Finds a schema among the topic's versions, or else checks that it is compatible with them.
+   * @returns the schema's version, or undefined for a compatible new one.
+   * @throws {PulsarError} IncompatibleSchema
+   */
   async #findOrCheck(
     { config }: Place,
     schema: StoredSchema,
@@ -182,7 +186,10 @@ function encodeVersion(version: number): Uint8Array {
   return bytes;
 }
 
-/** Finds a schema among a topic's versions. Only the latest is parsed, to find one that differs in spelling. */
+/**
+ * Finds a schema among a topic's versions by its text. Only the latest version is also parsed, to match an equal
+ * schema that is written differently.
+ */
 function indexOf(schema: StoredSchema, versions: readonly StoredSchema[]): number {
   const index = versions.findIndex(({ type, definition }) => type === schema.type && definition === schema.definition);
   const latest = versions.at(-1);

@@ -7,7 +7,7 @@ import { isShareable, ownerOf, type TopicName } from "./topic-names.ts";
 
 export class SharedTopics {
   readonly #logger: Logger;
-  /** For each Varve topic, the namespaces of the Pulsar names that have reached it. */
+  /** For each Varve topic, the namespaces of the Pulsar topic names that have been mapped to it. */
   readonly #seen = new Map<string, { readonly topicId: TopicId; readonly namespaces: Set<string> }>();
 
   constructor(logger: Logger) {

@@ -18,7 +18,7 @@ export interface TopicName {
   readonly fullName: string;
   /** The tenant and namespace, as in `public/default`. */
   readonly namespace: string;
-  /** The name as the gateway core maps and authorizes it. */
+  /** The Pulsar name in the form from which the Varve topic's name and ACL resource are derived. */
   readonly clientName: ClientName;
   /** Whether the Varve topic has another name than the plain one that the Pulsar name would normally get. */
   readonly isRenamed: boolean;
@@ -30,7 +30,10 @@ export interface TopicCatalog {
   topicNames(): Iterable<string>;
 }
 
-/** @returns the topic that has the name, or else the one to create for it. @throws {PulsarError} */
+/**
+ * Maps a Pulsar topic name to the Varve topic that has it, or else to the one to create for it.
+ * @throws {PulsarError}
+ */
 export function resolveTopicName(text: string, catalog: TopicCatalog): TopicName {
   if (text.startsWith(`non-${scheme}`)) throw notAllowed("Varve has no non-persistent topics; use persistent://");
   if (text.length > pulsarTopicNameLengthMax) throw invalid(`has over ${pulsarTopicNameLengthMax} characters`);
@@ -71,7 +74,10 @@ function topicFor(fullName: string, name: ClientName, catalog: TopicCatalog): st
   return isFree ? plain : hashed;
 }
 
-/** The only Pulsar name of the topic, if it has one. */
+/**
+ * Returns the one Pulsar name that a Varve topic is reserved for, from its setting `pulsar.topic.name`. Undefined
+ * if it has none.
+ */
 export function ownerOf(known: KnownTopic | undefined): string | undefined {
   const name = known?.config["pulsar.topic.name"];
   return name ? fullPulsarName(name) : undefined;
@@ -88,7 +94,10 @@ export function isShareable({ topic, isRenamed }: TopicName): boolean {
   return isRenamed || /.\..+\../.test(topic);
 }
 
-/** @returns the full name under which the namespace's patterns find the topic, if they do. */
+/**
+ * Returns the full Pulsar name under which a Varve topic is listed in a namespace, as for pattern subscriptions.
+ * Undefined if it is not listed there.
+ */
 export function listedName(topic: string, known: KnownTopic, namespace: string): string | undefined {
   const start = `${scheme}${namespace}/`;
   const owner = ownerOf(known);

@@ -39,7 +39,7 @@ type NewConfig = NewTopic["config"];
 /** The settings that a namespace gives to a new topic. */
 export type NamespaceConfig = (namespace: string, signal: AbortSignal) => Promise<NewConfig>;
 
-/** A producer waits this long for the controller to record its namespace. */
+/** How long opening a producer waits for the controller to store the producer's namespace in the topic's settings. */
 const namespaceWaitMs = 1_000;
 
 /**
@@ -154,7 +154,10 @@ export class Topics {
     }
   }
 
-  /** Keeps the patterns of other namespaces from finding a topic that the gateway has not created for one name. */
+  /**
+   * Stores the Pulsar namespace in the settings of a topic that several Pulsar names could map to, unless one is
+   * stored. Pattern subscriptions of other namespaces then no longer find the topic.
+   */
   async recordNamespace(place: Place): Promise<void> {
     const { topic, namespace, config } = place;
     if (!isShareable(place) || ownerOf(place) !== undefined || config["pulsar.namespace"] !== "") return;
@@ -175,7 +178,10 @@ export class Topics {
     await Promise.race([record(), sleep(ports.clock, namespaceWaitMs, node.signal)]);
   }
 
-  /** The topics that the caller may describe. A partitioned one is listed as its partitions. */
+  /**
+   * Lists the full names of a namespace's topics that the caller may describe. A partitioned one is listed as its
+   * partitions.
+   */
   list(caller: BusCaller, namespace: string): string[] {
     return this.described(caller, namespace).flatMap(({ name, known: { partitionCount: length } }) =>
       length === 1 ? name : Array.from({ length }, (_, partition) => `${name}-partition-${partition}`),

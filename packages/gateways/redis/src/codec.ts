@@ -29,7 +29,7 @@ export interface Command {
   bytes(index: number): Uint8Array;
 }
 
-/** One connection's parser, and the command that it parsed last. */
+/** Parses one connection's RESP commands. It also serves as the `Command` that it parsed last. */
 export class CommandParser implements Command {
   length = 0;
   /** The size of the parsed command, or the least size of an incomplete one. */

@@ -18,7 +18,7 @@ export class EarlySubscriptions {
   }
 
   /**
-   * Makes publishers wait for the subscriptions in these steps.
+   * Makes publishers wait for the subscriptions that these pipelined commands (`steps`) add.
    * @returns a function to call once those have started or failed.
    */
   add(steps: readonly Step[]): () => void {
@@ -31,7 +31,10 @@ export class EarlySubscriptions {
     return filters.length === 0 ? () => {} : this.#starting.add(filters);
   }
 
-  /** Adds the subscriptions in input that waits behind another command, if it starts with a whole command. */
+  /**
+   * Looks ahead in input that waits behind another command, and makes publishers wait for the subscriptions that
+   * it will add. `input` must start at a command.
+   */
   peek(input: Uint8Array): void {
     if (this.#unread.length >= subscriptionRunMax) return;
     const bytes = input.subarray(0, runBytesMax);
@@ -52,7 +55,10 @@ export class EarlySubscriptions {
   }
 }
 
-/** Runs an action on commands that were read ahead, and ignores errors. An invalid command fails in its own turn. */
+/**
+ * Runs an action on commands that were read ahead, and ignores errors. An invalid command's error is reported
+ * later, when the command is handled.
+ */
 function ignoringErrors(action: () => void): void {
   try {
     action();

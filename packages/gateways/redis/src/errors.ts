@@ -42,7 +42,7 @@ export function subscribedError(name: string): ReplyError {
   );
 }
 
-/** The reply for a failure of the cluster, or a denial. */
+/** Returns the text of the error reply for a failure of the cluster, or for a denial. */
 export function failureText(failure: Failure & { readonly isUnknown?: boolean }): string {
   if (failure.code === "TOPIC_AUTHORIZATION_FAILED")
     return `NOPERM this user has no permissions to access one of the channels used as arguments: ${failure.message}`;

@@ -13,5 +13,8 @@ export const clientLabelBytesMax = 1_024;
 
 /** The most bytes of commands between MULTI and EXEC, including an overhead for each. */
 export const transactionBytesMax = 16_777_216;
-/** The most bytes of the open transactions of all a node's connections. It has a reserve; see `poolReserveShare`. */
+/**
+ * The most bytes of the open transactions of all a node's connections. Users that hold little of it may go beyond
+ * the limit; see `poolReserveShare`.
+ */
 export const nodeTransactionBytesMax = 67_108_864;

@@ -23,7 +23,7 @@ export type Kind = "" | "p" | "s";
 export interface Subscription extends CountedSubscription {
   readonly kind: Kind;
   readonly name: Subject;
-  /** The cached start of this subscription's messages in RESP2 and RESP3, once it has had one. */
+  /** The encoded start of this subscription's messages, in RESP2 and in RESP3. It is cached at the first message. */
   heads: readonly [Uint8Array, Uint8Array] | undefined;
 }
 
@@ -102,7 +102,10 @@ function headsOf(count: number, ...words: readonly string[]): readonly [Uint8Arr
 const channelHeads = headsOf(3, "message");
 const shardHeads = headsOf(3, "smessage");
 
-/** The start of a message for this subscription. `encodeTail` follows it. */
+/**
+ * Returns the encoded start of a message for this subscription, up to the channel. The result of `encodeTail`
+ * follows it.
+ */
 export function headOf(subscription: Subscription, version: RespVersion): Uint8Array {
   subscription.heads ??=
     subscription.kind === "p"

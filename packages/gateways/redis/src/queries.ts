@@ -14,7 +14,7 @@ import type { RedisNode } from "./node.ts";
 const redisVersion = "7.2.0";
 export const ok: Reply = { status: "OK" };
 
-/** What a client has told the node about itself. */
+/** The details that a client has told the node about itself, such as its name. */
 export interface ClientState {
   readonly connection: Connection;
   version: RespVersion;
@@ -22,7 +22,7 @@ export interface ClientState {
   libraryVersion: string;
 }
 
-/** An argument that is a keyword, in lower case. */
+/** Reads a command's argument as a keyword, in lower case. */
 export function keyword(command: Command, index: number): string {
   return command.size(index) > 128 ? "(too long)" : command.text(index).toLowerCase();
 }

@@ -24,7 +24,7 @@ export class Subscriber implements BusSubscriber<Subscription> {
   readonly #client: ClientState;
   readonly #sequence: CommandSequence<Publication>;
   readonly #set: SubscriptionSet<Subscription>;
-  /** The connection's confirmed subscriptions, by their key in the interest table. */
+  /** The connection's confirmed subscriptions, by the key under which all nodes count them (`interestKey`). */
   readonly #subscriptions = new Map<string, Subscription>();
   #shardCount = 0;
 

@@ -39,7 +39,10 @@ export interface Call {
   readonly node: SqsNode;
   readonly caller: BusCaller;
   readonly input: Input;
-  /** The scheme and host that the client used. SDKs may follow a queue's URL, so it has these. */
+  /**
+   * The scheme and host that the client used. Queue URLs in responses start with it, since SDKs may send requests
+   * to them.
+   */
   readonly origin: string;
   /** Whether the client used TLS, to this node or to a trusted proxy. */
   readonly isSecure: boolean;

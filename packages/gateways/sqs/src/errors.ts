@@ -118,13 +118,16 @@ const snsTypes: { readonly [Type in SqsErrorType]?: SqsErrorType } = {
 
 export const noSuchTopic = (): SqsError => new SqsError("NotFound", "the topic does not exist");
 
-/** SNS's form of an error from the code that it shares with SQS. Its code on the wire is its `type`. */
+/**
+ * Converts an error from the code that SNS shares with SQS to SNS's form, in which the code on the wire is the
+ * error's `type`.
+ */
 export function snsErrorOf(error: SqsError): SqsError {
   if (error.type === "QueueDoesNotExist") return noSuchTopic();
   return new SqsError(snsTypes[error.type] ?? error.type, error.message);
 }
 
-/** Returns the failure of one entry of a batch as a value. */
+/** Runs `work` for one entry of a batch, and returns its result, or its error instead of throwing. */
 export function orError<Value>(work: () => Value): Value | SqsError {
   try {
     return work();

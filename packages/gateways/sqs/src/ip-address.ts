@@ -7,7 +7,7 @@ interface IpAddress {
 
 const lengthMax = 39;
 
-/** @returns a test for the addresses in a CIDR range, or for a single address. Undefined if `range` is neither. */
+/** Builds a test for the IP addresses in a CIDR range, or for a single address. Undefined if `range` is neither. */
 export function compileRange(range: string): ((text: string) => boolean) | undefined {
   const [, address = "", length] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(range) ?? [];
   const network = parseAddress(address);

@@ -42,11 +42,14 @@ export const sqsAttributePrefixesMax = 100;
 export const sqsRecordBytesMax = 1_310_720;
 export const sqsQueuesMax = 80_000;
 /**
- * The most deduplication ids within their five minutes, in each shard of the catalog. Receive attempts have the
- * same limit.
+ * The most deduplication ids that are remembered, for five minutes each, in one partition of the cluster's
+ * key-value store. Receive attempt ids have the same limit.
  */
 export const sqsDeduplicationIdsMax = 250_000;
-/** A response waits this long for a catalog write that only saves work on a retry. */
+/**
+ * How long a response waits for an optional write to the cluster's key-value store, one that only saves work on a
+ * retry.
+ */
 export const sqsOptionalWriteMsMax = 1_000;
 /** The most subscriptions of one SNS topic. */
 export const snsSubscriptionsMax: number = catalogEntityLimits.snsSubscriptionsPerTopic;
@@ -56,11 +59,11 @@ export const snsParallelDeliveriesMax = 10;
 export const snsMessageAttributesMax = 100;
 /** The deepest nesting of an SNS filter policy, and of the arrays in a message that it is matched against. */
 export const snsFilterDepthMax = 32;
-/** How long a topic's log keeps what was published. */
+/** How long the Varve topic behind an SNS topic keeps published messages. */
 export const snsRetentionMs = 3_600_000;
 /**
- * The retention of an SNS topic's log while copies wait: four days. The odd millisecond tells it from an
- * operator's choice.
+ * The retention of the Varve topic behind an SNS topic while some of its messages await delivery to a queue: four
+ * days. The odd millisecond tells it from an operator's choice.
  */
 export const snsHeldRetentionMs = 345_600_001;
 /** How long a publish to a FIFO topic goes on requesting the locks of its message groups. */
@@ -73,14 +76,20 @@ export const snsLockCallsMax = 400;
  */
 export const snsDeliveryWaitMsMax = 3_000;
 /**
- * The most SNS copies that may wait for their queues in the whole cluster. They leave space in the outbox, even if
- * all are in one shard.
+ * The most SNS messages, counted once per subscription, that may await delivery to their queues in the whole
+ * cluster. They fit into the table that tracks them (the outbox), even if all are in one of its partitions.
  */
 export const snsBacklogMax = 300_000;
-/** The most waiting publishes and recent FIFO groups in each shard of the SNS outbox. */
+/**
+ * The most entries in each partition of the SNS outbox, the table of publishes that await delivery to a queue and
+ * of recently used FIFO groups.
+ */
 export const snsOutboxEntriesMax = 1_000_000;
 export const snsOutboxBytesMax = 536_870_912;
-/** How long health reports an undelivered copy or an unapplied deny. */
+/**
+ * How long the cluster's health reports an SNS message that could not be delivered, or a policy's Deny statement
+ * that was not applied.
+ */
 export const sqsFindingMs = 3_600_000;
 /** The most SQS and SNS health findings that a node remembers. */
 export const sqsFindingsMax = 1_000;

@@ -2,7 +2,7 @@
 
 export interface AckId {
   readonly receipt: string;
-  /** The stream that counts the message as outstanding. */
+  /** The node and StreamingPull call that count the message as outstanding for flow control. */
   readonly holder?: Holder | undefined;
   /**
    * The message's position and its predecessor's. Set only for a message with an ordering key, in an ordered
@@ -29,7 +29,10 @@ const suffixLayout = /^(?:\.s(\d{1,10})-(\d{1,15}))?(?:\.k(\d{1,9})-(\d{1,15})(?
 /** The last parsed suffix of an ack id, cached because the unordered messages of a stream have the same one. */
 let last: Omit<AckId, "receipt"> & { readonly suffix: string } = { suffix: "", holder: undefined, place: undefined };
 
-/** The part of an ack id that names its stream. It follows the receipt, and precedes `placeSuffix`. */
+/**
+ * Encodes the part of an ack id that names the StreamingPull call which delivered the message. It follows the
+ * receipt, and precedes `placeSuffix`.
+ */
 export function holderSuffix(holder: Holder | undefined): string {
   return holder === undefined ? "" : `.s${holder.nodeId}-${holder.streamId}`;
 }

@@ -14,14 +14,14 @@ import type { KeyPlace } from "./ack-id.ts";
 export type AckTurn = "now" | "wait" | "overtaken";
 
 const pageJobsMax = 10_000;
-/** The largest gap between offsets whose states are looked up together. */
+/** The largest gap between two offsets for which the messages' delivery states are looked up in one request. */
 const gapMax = 1_000;
 /** The most lookups of message states per attempt. Further ones wait for the next attempt. */
 const lookUpsMax = 100;
 
 /**
- * Decides for each ordered ack of one request whether it may be stored. It acts as the node, and so checks no
- * permission.
+ * Decides for each ack of a message with an ordering key whether it may be stored now, given the state of the
+ * key's previous message. It acts as the node, and so checks no permission.
  */
 export async function ackTurns(
   gateway: Gateway,

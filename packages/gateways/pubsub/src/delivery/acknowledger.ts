@@ -16,8 +16,8 @@ import type { StreamDirectory } from "./stream-directory.ts";
 const orderPollMsMin = 5;
 const orderPollMsMax = 500;
 /**
- * The most bytes of error details in a response, since clients limit the size of trailers. Without details they
- * take the status for every ack id.
+ * The most bytes of error details in a response, since clients limit the size of trailers. Without details,
+ * clients apply the call's status to every ack id.
  */
 const detailsBytesMax = 5_000;
 const unordered = new ClusterError(
@@ -102,8 +102,8 @@ export class Acknowledger {
 }
 
 /**
- * Fails a unary call unless every ack id has succeeded. Without exactly-once delivery, a stale one counts as a
- * success.
+ * Throws, to fail a unary call, unless every ack id has succeeded. Without exactly-once delivery, an expired ack
+ * id counts as a success.
  */
 export function requireSettled(
   { attributes }: Subscription,

@@ -42,7 +42,7 @@ export class Outstanding {
     return this.#bytesMax - this.#bytes;
   }
 
-  /** No lease expires before this monotonic time. */
+  /** A lower bound for the monotonic time at which the next outstanding message's ack deadline passes. */
   get nextExpiryMs(): number {
     return this.#nextExpiryMs;
   }
@@ -62,7 +62,7 @@ export class Outstanding {
   }
 
   /**
-   * Changes or ends the leases of messages.
+   * Changes the ack deadlines of outstanding messages, or stops counting them as outstanding.
    * @param lockMs the new deadline, from now. 0 for an ack or a nack.
    */
   update(receipts: readonly string[], lockMs: number): void {
@@ -78,7 +78,7 @@ export class Outstanding {
     if (lockMs > 0) this.#nextExpiryMs = Math.min(this.#nextExpiryMs, untilMs);
   }
 
-  /** Frees the leases that are over. It scans at most once a second. */
+  /** Stops counting the messages whose ack deadlines have passed as outstanding. It checks at most once a second. */
   expire(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#nextExpiryMs) return;

@@ -35,7 +35,10 @@ const orphanWaitMs = 60_000;
 export class Receiver {
   readonly #registries: Registries;
   readonly #caller: BusCaller;
-  /** The mean size of the last messages. It keeps large ones from being taken by the thousand and returned. */
+  /**
+   * The mean size of the last received messages. It limits how many are acquired at once, so that large ones are
+   * not acquired by the thousand and then returned.
+   */
   #meanBytes = 1;
 
   constructor(registries: Registries, caller: BusCaller) {

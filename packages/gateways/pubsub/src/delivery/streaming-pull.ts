@@ -30,7 +30,7 @@ export interface StreamingPullOptions {
 type Request = Decoded<typeof streamingPullRequest>;
 
 const metricLabels = { method: "pull" } as const;
-/** Requests of one stream that are applied at once. */
+/** The most requests of one StreamingPull call that are processed concurrently. */
 const requestsInFlightMax = 4;
 /** How long a client may take to read up to the final status, before it is disconnected. */
 const unreadStatusMs = 1_000;
@@ -49,7 +49,7 @@ export class StreamingPull implements ServedStream, ListedStream {
   #requestsInFlight = 0;
   #isHalfClosed = false;
   #isClosed = false;
-  /** The bytes written since the client fell behind. */
+  /** The bytes written to the stream since the client stopped keeping up with reading. */
   #unsentBytes = 0;
   #blockedMs: number | undefined;
   /** Aborts when the subscription changes or the stream ends. */

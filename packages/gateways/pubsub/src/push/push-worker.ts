@@ -19,7 +19,7 @@ import type { AllowedHosts } from "../resources/allowed-hosts.ts";
 import type { PushSettings, Registries, Subscription } from "../resources/registries.ts";
 import { pushRequest } from "./payload.ts";
 
-/** What a node's workers for push subscriptions share. */
+/** The services and limits that the workers of all push subscriptions on a node share. */
 export interface PushHost {
   readonly registries: Registries;
   readonly allowedHosts: AllowedHosts;
@@ -27,7 +27,7 @@ export interface PushHost {
   readonly post: HttpPost;
   /** Aborts the requests in flight. */
   readonly aborted: AbortSignal;
-  /** Each worker's share of the node's requests. */
+  /** The most push requests that one subscription may have in flight now: its share of the node's limit. */
   readonly windowMax: number;
   readonly bytesInFlight: Allowance;
   count(outcome: "acked" | "failed"): void;
@@ -80,7 +80,10 @@ export class PushWorker {
     this.#stopping.abort(new StatusError("CANCELLED", "the worker has stopped"));
   }
 
-  /** Holds a session of the endpoint's owner, so that its ACLs, its quota and its removal apply. */
+  /**
+   * Pushes messages while logged in as the user who set the endpoint, so that this user's ACLs, quota and removal
+   * apply.
+   */
   async #pushAsOwner(): Promise<void> {
     const { gatekeeper, registries } = this.#host;
     const { owner } = this.#push;

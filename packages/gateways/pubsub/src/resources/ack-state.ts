@@ -5,7 +5,7 @@ import { toOffset } from "@varve/model";
 import { snapshotAcksMax } from "../limits.ts";
 import type { OffsetRange } from "./registries.ts";
 
-/** How far the backlog of one partition is searched for acked messages. */
+/** The most messages of one partition's backlog that are searched for acked ones when a snapshot is created. */
 const listedJobsMax = 100_000;
 const pageJobsMax = 10_000;
 

@@ -21,7 +21,7 @@ export function serveRefreshes({ gateway, topics, schemas }: Registries): Dispos
 
 /**
  * Has the other nodes refresh their cached copy of a changed topic or subscription. Never fails, since the change
- * is already stored; a node that does not respond in time follows by its watch.
+ * is already stored; a node that does not respond in time learns of it a little later anyway.
  */
 export async function refreshCopies({ gateway }: Registries, table: "topics" | "schemas", name: string): Promise<void> {
   const { links, nodeId, ports } = gateway;

@@ -38,11 +38,17 @@ export interface TopicAttributes extends WithPolicy {
   readonly schemaSettings?: SchemaSettings | undefined;
   readonly labels: Labels;
   readonly retentionMs?: number | undefined;
-  /** The longest retention that a subscription has needed. */
+  /**
+   * The longest retention that any of the topic's subscriptions has needed, and so the least that its Varve topic
+   * must have.
+   */
   readonly retentionMsMin: number;
   /** The topic's message storage policy. It is stored and returned, but has no effect. */
   readonly storagePolicy?: { allowedPersistenceRegions: readonly string[]; enforceInTransit: boolean } | undefined;
-  /** 0, or the Unix time at which the topic was created again on the log of a deleted one. */
+  /**
+   * Tells this Pub/Sub topic from a deleted one of the same name whose Varve topic it reuses: the Unix time at
+   * which it was created again, or 0 if it never was.
+   */
   readonly generation: number;
   /** Who deleted the topic. Set while its log is kept for its subscriptions and snapshots. */
   readonly deletedBy?: Principal | undefined;
@@ -53,7 +59,7 @@ export interface TopicAttributes extends WithPolicy {
   readonly isPurging?: boolean | undefined;
 }
 
-/** The topic of a subscription or a snapshot. */
+/** A reference from a subscription or a snapshot to its Pub/Sub topic. */
 export interface TopicLink {
   readonly topicName: string;
   readonly generation: number;
@@ -90,9 +96,9 @@ export interface SnapshotAttributes extends TopicLink, WithPolicy {
   readonly labels: Labels;
   readonly expiresAtMs: number;
   readonly owner: Principal;
-  /** For each partition, the offset below which every message was acked. */
+  /** For each partition, the offset below which every message was acked when the snapshot was created. */
   readonly offsets: readonly number[];
-  /** The acked messages from `offsets` on. */
+  /** The ranges of messages at or after `offsets` that were already acked when the snapshot was created. */
   readonly acked: readonly OffsetRange[];
 }
 

@@ -17,7 +17,7 @@ export type SchemaAccess = "describe" | "alter-configs" | "delete";
 
 const revisionIdBytes = 4;
 
-/** The heap of the compiled revisions on a large node. */
+/** The size limit, in heap bytes, of a large node's cache of compiled schema revisions. */
 const compiledBytesMax = 67_108_864;
 
 export class Schemas {
@@ -216,7 +216,10 @@ function indexOf(revisions: readonly Revision[], id: string): number {
   return index;
 }
 
-/** The revisions within a topic's bounds, the latest first. Empty if a bound was deleted. */
+/**
+ * Returns the schema revisions between a topic's first and last allowed revision, the latest first. Empty if
+ * either of those was deleted.
+ */
 function allowedRevisions(revisions: readonly Revision[], { firstRevisionId, lastRevisionId }: SchemaSettings) {
   const find = (wanted: string, fallback: number) =>
     wanted === "" ? fallback : revisions.findIndex(({ id }) => id === wanted);

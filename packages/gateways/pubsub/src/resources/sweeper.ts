@@ -11,7 +11,10 @@ import type { Snapshots } from "./snapshots.ts";
 import type { Topics } from "./topics.ts";
 
 const sweepMs = 60_000;
-/** A subscription is checked this often in its retention period, but at most once per sweep. */
+/**
+ * How many times per retention period a subscription is checked for expired messages. It is checked at most once
+ * per round of the periodic cleanup.
+ */
 const checksPerRetention = 100;
 const purgeRetryMs = 3_600_000;
 
@@ -56,7 +59,10 @@ export class Sweeper {
     }
   }
 
-  /** Runs `task` at most once in `intervalMs`. After a failure, the next sweep runs it again. */
+  /**
+   * Runs a cleanup `task` for a resource, at most once in `intervalMs`. After a failure, the next round of the
+   * cleanup runs it again.
+   */
   async #check(entry: Named<unknown>, intervalMs: number, task: () => Promise<void>): Promise<void> {
     const { clock, logger } = this.#registries.gateway.ports;
     const nowMs = clock.monotonicMs();
@@ -118,7 +124,10 @@ function mayExpire({ createdAtMs, attributes }: Subscription, nowMs: number): bo
   return nowMs - (attributes.soughtAtMs ?? createdAtMs) >= attributes.retentionMs;
 }
 
-/** The registry's entries by name, kept current until disposed. */
+/**
+ * Returns a map of the registry's topics, subscriptions or snapshots by name, which is kept current until it is
+ * disposed.
+ */
 function copyOf<Attributes>(registry: NamedRegistry<Attributes>): ReadonlyMap<string, Named<Attributes>> & Disposable {
   const entries = new Map<string, Named<Attributes>>();
   const watch = registry.watch((name, entry) => void (entry ? entries.set(name, entry) : entries.delete(name)));

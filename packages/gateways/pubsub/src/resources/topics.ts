@@ -33,7 +33,10 @@ import type { Schemas } from "./schemas.ts";
 
 type TopicMessage = Decoded<typeof messages.topic>;
 
-/** After this long, the node that began to delete a log is taken to have died. */
+/**
+ * How long the deletion of a deleted Pub/Sub topic's Varve topic may take before the node that began it is
+ * presumed dead.
+ */
 const purgeMsMax = 120_000;
 const regionLengthMax = 63;
 const mutableFields = [
@@ -172,8 +175,8 @@ export class Topics {
   }
 
   /**
-   * Recreates a deleted topic on the log that it has left. The new generation keeps its messages from the earlier
-   * subscriptions.
+   * Recreates a deleted Pub/Sub topic on the Varve topic that it has left. It gets a new `generation`, which hides
+   * its messages from the deleted topic's subscriptions.
    */
   async #createAgain({ caller, signal }: Call, deleted: Topic, attributes: TopicAttributes): Promise<Topic> {
     const { principal } = caller.session;

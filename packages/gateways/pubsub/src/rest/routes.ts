@@ -13,7 +13,7 @@ type Route = readonly [method: string, nameField: string, bodyField?: string];
 export interface Found {
   readonly name: string;
   readonly method: UnaryMethod;
-  /** Adds what the path says to the body. */
+  /** Builds the gRPC request by adding the resource name from the URL's path to the JSON body. */
   requestOf(body: object): Record<string, unknown>;
 }
 

@@ -53,7 +53,10 @@ export function encodeReceived(all: readonly ReceivedMessage[], rest: Uint8Array
   return bytes;
 }
 
-/** Encodes each message's attributes, time and ordering key. Neighbouring messages often have the same. */
+/**
+ * Encodes each message's attributes, publish time and ordering key. Consecutive messages often have the same ones,
+ * and then share the encoding.
+ */
 function otherFieldsOf(all: readonly ReceivedMessage[]): Uint8Array[] {
   let fields: Uint8Array = noBytes;
   return all.map(({ message: { attributes, publishTime, orderingKey } }, index) => {

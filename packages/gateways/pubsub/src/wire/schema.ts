@@ -4,7 +4,7 @@ interface Scalars {
   readonly string: string;
   readonly bytes: Uint8Array;
   readonly bool: boolean;
-  /** An int32, an int64 within ±2^53, or an enum. */
+  /** The decoded type of a protobuf int32, int64 within ±2^53, or enum. */
   readonly int: number;
   readonly strings: readonly string[];
   readonly ints: readonly number[];
@@ -12,7 +12,7 @@ interface Scalars {
   readonly map: ReadonlyMap<string, string>;
   /** A `Duration` or a `Timestamp`, in milliseconds. */
   readonly time: number | undefined;
-  /** Whether a message or a string, whose content is of no interest, is present. */
+  /** The decoded type of a message or string field whose content is of no interest: whether it is present. */
   readonly present: boolean;
 }
 

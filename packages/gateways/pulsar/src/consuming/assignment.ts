@@ -18,7 +18,7 @@ export interface Candidate {
 
 const hashRangeSize = 65_536;
 const rangesMax = 1_000;
-/** What Pulsar hashes for a message without a key. */
+/** The bytes that Pulsar hashes in place of the key of a message that has none. */
 const noKey = new TextEncoder().encode("NONE_KEY");
 
 export class Assignment<Consumer extends Candidate> {
@@ -31,7 +31,7 @@ export class Assignment<Consumer extends Candidate> {
   active: Consumer | undefined;
   /** The partition's index, or undefined if the topic is not partitioned. */
   readonly #partition: number | undefined;
-  /** For each hash, the consumer that has unacknowledged messages with it. */
+  /** For each key hash, the consumer that has unacknowledged messages with that hash, and their number. */
   readonly #holders = new Map<number, { readonly consumer: Consumer; count: number }>();
   #turn = 0;
 

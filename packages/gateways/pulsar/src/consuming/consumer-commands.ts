@@ -19,7 +19,7 @@ const [ackBytes, ackedIdBytes] = [512, 64];
 export class ConsumerCommands {
   readonly consumers: Endpoints<Receiver>;
   readonly #context: CommandContext;
-  /** Where readers that have sought start when they subscribe again. */
+  /** The offset of each reader's last seek, by consumer id. The reader starts there when it subscribes again. */
   readonly #sought = new Map<Long, number>();
 
   constructor(context: CommandContext) {
@@ -166,7 +166,7 @@ export class ConsumerCommands {
   }
 }
 
-/** Whether a client takes a topic with several partitions for unpartitioned, and so would never read the added ones. */
+/** Whether a client treats a topic with several partitions as unpartitioned, and so would never read the added ones. */
 export function missesPartitions({ partition }: Place, partitionCount: number): boolean {
   return partition === undefined && partitionCount > 1;
 }

@@ -38,8 +38,8 @@ export interface ConsumerHost {
 }
 
 /**
- * The least grant of permits from which a consumer is sent batches. One without a receiver queue fails on a batch,
- * and grants its permits one at a time.
+ * The fewest permits that a consumer must grant in one FLOW command to be sent batches. A consumer without a
+ * receiver queue fails on a batch, and grants its permits one at a time.
  */
 const batchGrantMin = 10;
 

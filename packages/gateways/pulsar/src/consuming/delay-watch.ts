@@ -14,8 +14,8 @@ const pollMs = 30_000;
 
 export class DelayWatch {
   /**
-   * Whether the watch has ended a message's delay, which the acquire request in flight may have missed. Final once
-   * `stop` has resolved.
+   * Whether a delayed message was made ready early, which the acquire request in flight may have missed. Final
+   * once `stop` has resolved.
    */
   hasPromoted = false;
   readonly #timer: Timer;
@@ -23,8 +23,9 @@ export class DelayWatch {
   #watching: Promise<void> | undefined;
 
   /**
-   * Starts ending the delays of an Exclusive or Failover subscription's messages.
-   * @param from the offset of the first job that the dispatcher has not acquired.
+   * Starts making an Exclusive or Failover subscription's delayed messages ready at once, since those types ignore
+   * delays.
+   * @param from the offset of the first message that the dispatcher has not acquired.
    * @param fail is told of an error.
    */
   constructor(partition: LedPartition, queue: QueuePartition, from: number, fail: (error: unknown) => void) {

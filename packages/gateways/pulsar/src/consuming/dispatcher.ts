@@ -18,7 +18,7 @@ interface WaitingJob extends Job {
   readonly hash: number | undefined;
 }
 
-/** Jobs go back to the queue once no consumer has had credit for this long. */
+/** How long acquired messages wait for any consumer to have permits before they go back to the share group. */
 const idleMs = 2_000;
 
 export class Dispatcher {
@@ -32,7 +32,10 @@ export class Dispatcher {
   readonly #stopping = new AbortController();
   /** The jobs that are locked but not yet delivered. */
   #waiting: WaitingJob[] = [];
-  /** Whether jobs were requeued since the last acquire request began, so that its jobs would overtake them. */
+  /**
+   * Whether messages were requeued since the last acquire request began, so that the messages in its response
+   * would overtake them.
+   */
   #hasReturned = false;
   /** The offsets acknowledged since the last acquire request began, which may still return them. */
   readonly #cancelled = new Set<number>();
@@ -40,8 +43,8 @@ export class Dispatcher {
   /** The offset after the last job that was acquired. */
   #nextOffset = 0;
   /**
-   * The offset from which no consumer has had a message. Only those messages go in batches, so that a late ack has
-   * one meaning.
+   * The offset from which no message has been sent to any consumer. Only such messages are sent in batches, so
+   * that a late ack of a message id cannot be ambiguous.
    */
   #unsentFrom: number;
   #watched: Promise<void> | undefined;
@@ -169,7 +172,10 @@ export class Dispatcher {
     return unacked.delete(offset);
   }
 
-  /** Returns the consumer's messages, and the waiting ones, which would otherwise overtake them. */
+  /**
+   * Requeues the consumer's unacknowledged messages. It also requeues the acquired messages that are not delivered
+   * yet, which would otherwise overtake them.
+   */
   #giveBack(consumer: Consumer | undefined): void {
     this.#isFlowing = false;
     const offsets = this.#waiting.splice(0).map(({ message }) => message.offset);
@@ -284,7 +290,10 @@ export class Dispatcher {
     });
   }
 
-  /** Sends one entry, which starts with the job at `at`. @returns how many jobs it holds; 0 if that job must wait. */
+  /**
+   * Sends a consumer one message or batch, which starts with `jobs[at]`.
+   * @returns how many messages it has sent; 0 if that message must wait.
+   */
   #deliver(jobs: readonly WaitingJob[], at: number): number {
     const { message, redeliveryCount, hash } = jobs[at]!;
     const consumer = this.assignment.choose(message, hash);
@@ -330,7 +339,10 @@ export class Dispatcher {
   }
 }
 
-/** The message at `at`, and those that followed it in its producer's batch, as far as they fit into one frame. */
+/**
+ * Returns the message at `at`, and those that followed it in its producer's batch, as far as they fit into one
+ * frame.
+ */
 function batchAt(jobs: readonly WaitingJob[], at: number, countMax: number): Message[] {
   const messages = [jobs[at]!.message];
   for (let { bytes } = messages[0]!; messages.length < countMax; ) {

@@ -15,7 +15,7 @@ export interface LastMessage {
 
 /**
  * Finds a partition's last message, with the id under which the asking consumer gets it.
- * @param readerStart as in `Receiver`.
+ * @param readerStart the offset at which a reader started, if it receives batches as their producer sent them.
  */
 export async function lastMessageOf(
   partition: LedPartition,

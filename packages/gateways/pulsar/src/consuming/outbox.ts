@@ -12,7 +12,7 @@ import { type Long, Writer } from "../wire/protobuf.ts";
 
 const flushBytes = 131_072;
 const permitsMax = 2 ** 31;
-/** The frame writer that all outboxes share. It is empty between their calls. */
+/** The frame writer that all consumers' `Outbox` objects share. It is empty between their calls. */
 const writer = new Writer(4 * flushBytes);
 
 export class Outbox {
@@ -23,7 +23,7 @@ export class Outbox {
    * asks for all of them again.
    */
   epoch: Long | undefined;
-  /** The most permits that one command has granted. */
+  /** The most permits that the consumer has granted in one FLOW command. */
   largestGrant = 0;
   readonly #partition: LedPartition;
   readonly #quota: RateQuota;

@@ -8,7 +8,7 @@ import { turn } from "@varve/runtime";
 import { type LedPartition, unwrap } from "../led-partition.ts";
 import { type Message, messageOf } from "../mapping/outgoing.ts";
 
-/** The pooled buffers of one acquire response, of which its messages are views. */
+/** The pooled buffers of one acquire response. The response's messages are views of them. */
 export interface TakenBytes {
   readonly chunks: readonly Uint8Array[];
   /**
@@ -31,8 +31,8 @@ export interface Job {
 export type AcknowledgeType = keyof typeof actions | "cancel" | "cancelUpTo";
 
 /**
- * How long a subscription's locks last after this node stops holding them. It can be long, since a successor does
- * not wait for it.
+ * How long a subscription's message locks last after this node stops keeping them alive. It can be long, since a
+ * node that takes the subscription over does not wait for it.
  */
 const lockMs = 600_000;
 
@@ -66,7 +66,7 @@ export class QueuePartition {
   }
 
   /**
-   * Starts a hold, during which the broker keeps this member's locks. It first requeues the member's earlier jobs
+   * Has the broker keep this share group member's locks from expiring. It first requeues the member's earlier jobs
    * without counting their delivery.
    * @throws {ClusterError}
    */
@@ -106,7 +106,11 @@ export class QueuePartition {
     return jobs;
   }
 
-  /** Ends the delays of the first unfinished jobs from an offset on. @returns whether any was before `before`. */
+  /**
+   * Makes delayed messages ready at once, looking at the first unfinished ones from the offset `from` up to
+   * `before`.
+   * @returns whether there were any.
+   */
   async promote(from: number, before: number, signal: AbortSignal): Promise<boolean> {
     const [groupId, { id }] = [this.#terms.groupId, this.#partition];
     const jobs = await this.#queues.peekQueue(

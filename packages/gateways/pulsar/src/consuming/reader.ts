@@ -12,7 +12,10 @@ import { Outbox } from "./outbox.ts";
 import type { Receiver } from "./receiver.ts";
 
 export interface ReaderStart {
-  /** The offset of an entry. The client drops the messages of a batch that precede its start. */
+  /**
+   * The offset of the entry (a message or a whole batch) at which the reader starts. The client drops the messages
+   * of a batch that precede its start.
+   */
   readonly entry: number;
   /** The offset of the first message that is wanted, in case the batch is no longer whole. */
   readonly message: number;
@@ -29,7 +32,7 @@ export interface ReaderOptions {
 }
 
 const readOptions = { maxBytes: 1_048_576, waitMs: 30_000 };
-/** A reader without credit drops what it has read after this long. */
+/** How long a reader without permits keeps the records that it has read ahead. */
 const keepMs = 1_000;
 
 export class Reader implements Receiver {
@@ -39,7 +42,7 @@ export class Reader implements Receiver {
   /** The offsets of the unacknowledged entries, ascending. The oldest are forgotten beyond a limit. */
   #unacked: number[] = [];
   #next: number;
-  /** Aborted to close the reader, or to move it. */
+  /** Aborts the current read of the log, to close the reader or to move it to another offset. */
   #reading = new AbortController();
   #wakeUp: (() => void) | undefined;
 

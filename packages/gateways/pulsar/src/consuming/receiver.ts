@@ -6,7 +6,7 @@ import type { Outbox } from "./outbox.ts";
 
 export interface Receiver extends Endpoint {
   readonly outbox: Outbox;
-  /** Tells the consumer or reader that its credit may have risen. */
+  /** Tells the consumer or reader that it may be able to receive more messages. */
   wake(): void;
   /** Applies an ACK command, and resolves once the acks are durable. */
   acknowledge(command: Command<"ack">): Promise<void>;

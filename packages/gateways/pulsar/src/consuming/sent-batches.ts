@@ -27,7 +27,10 @@ export class SentBatches {
     else if (this.#sizes.size > 0) this.#sizes.delete(entry);
   }
 
-  /** The offsets that these ids acknowledge. @throws {PulsarError} NotAllowedError if they are too many. */
+  /**
+   * Returns the offsets of the messages that these message ids acknowledge.
+   * @throws {PulsarError} NotAllowedError if they are too many.
+   */
   acknowledged(ids: readonly MessageId[]): number[] {
     const offsets: number[] = [];
     const finished: number[] = [];
@@ -55,7 +58,10 @@ export class SentBatches {
     return offsets;
   }
 
-  /** Forgets these entries. @returns the offsets of their messages. */
+  /**
+   * Forgets the sent messages or batches that start at the given offsets.
+   * @returns the offsets of all their messages.
+   */
   take(entries: readonly number[]): number[] {
     return entries.flatMap((entry) => {
       const length = this.#sizes.get(entry) ?? 1;

@@ -23,7 +23,10 @@ export const subscriptionsTable: CatalogTable = {
 };
 
 export interface SubscriptionAttributes {
-  /** The partitions that clients have unsubscribed, which they do one at a time. The group is deleted with the last. */
+  /**
+   * The partitions from which clients have unsubscribed, which they do one at a time. The share group is deleted
+   * once all partitions are listed.
+   */
   readonly unsubscribed: readonly number[];
 }
 

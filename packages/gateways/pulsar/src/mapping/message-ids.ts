@@ -12,9 +12,12 @@ import type { MessageId } from "../wire/metadata.ts";
 export const noMessageId: MessageId = { ledgerId: -1, entryId: -1 };
 
 const firstLedgerMax = 2 ** 31 - 1;
-/** Clients name the end of a topic with a ledger above this. */
+/** The ledger id above which a client's message id stands for the end of the topic. */
 export const ledgerMax: number = 2 ** 32;
-/** All leader epochs up to this one share a topic's first ledger. */
+/**
+ * The highest leader epoch whose messages have the topic's first ledger id. Each later epoch, as after a mirror's
+ * promotion or a restore, has its own ledger id.
+ */
 const firstLedgerEpochMax = successorEpochMin - 1;
 
 interface Ledger {
@@ -28,10 +31,13 @@ type EndOfEpoch = (epoch: number) => ReturnType<LocalBroker["endOfEpoch"]>;
 
 export class MessageIds {
   readonly #firstLedgerId: number;
-  /** The epoch of the last ledger. */
+  /** The leader epoch that the highest valid ledger id stands for. */
   readonly #epochMax: number;
   readonly #endOfEpoch: EndOfEpoch;
-  /** The ledger of the last id, which is usually that of the next one too. */
+  /**
+   * The ledger id and offset range of the last message id that was built. The next one usually falls into the same
+   * range.
+   */
   #recent: Ledger;
 
   constructor(topicId: TopicId, leaderEpoch: number, endOfEpoch: EndOfEpoch) {
@@ -47,14 +53,17 @@ export class MessageIds {
     return { ledgerId: this.#recent.id, entryId: offset };
   }
 
-  /** The offset of the id's entry, or for a lost entry the first lost offset. The id of the topic's end gives Infinity. */
+  /**
+   * Converts a message id to the offset of its entry (a message or batch). For an entry that the log has lost, it
+   * returns the first lost offset. The id of the topic's end gives Infinity.
+   */
   entryOffsetOf({ ledgerId, entryId }: MessageId): number {
     const end = this.#endOf(ledgerId);
     if (end !== undefined) return Math.min(Math.max(0, entryId), end);
     return ledgerId > ledgerMax ? Number.POSITIVE_INFINITY : 0;
   }
 
-  /** The offset of the message that a reader starts at, or that a consumer seeks. */
+  /** Converts the message id that a reader starts at, or that a consumer seeks, to that message's offset. */
   offsetOf(id: MessageId): number {
     const { batchIndex = -1, ackSet = [] } = id;
     const entry = this.entryOffsetOf(id);
@@ -70,7 +79,10 @@ export class MessageIds {
     return ids.filter((id) => this.#isInLog(id) && id.entryId >= 0 && Number.isSafeInteger(id.entryId));
   }
 
-  /** The offsets of the entries that these ids name as a whole. */
+  /**
+   * Returns the offsets of the entries (messages or batches) that these ids name as a whole. Ids that name only
+   * part of a batch are left out.
+   */
   deliveredOffsetsOf(ids: readonly MessageId[]): number[] {
     return this.own(ids).flatMap(({ entryId, ackSet }) => (ackSet === undefined ? entryId : []));
   }
@@ -79,7 +91,7 @@ export class MessageIds {
     return entryId < (this.#endOf(ledgerId) ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** The offset at which a later ledger begins. Undefined for a ledger of another topic. */
+  /** Returns the exclusive end of the offsets that have this ledger id. Undefined for a ledger id of another topic. */
   #endOf(ledgerId: number): number | undefined {
     const epoch = ledgerId - this.#firstLedgerId + firstLedgerEpochMax;
     if (epoch < firstLedgerEpochMax || epoch > this.#epochMax) return undefined;

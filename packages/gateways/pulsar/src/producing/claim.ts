@@ -28,12 +28,15 @@ export interface ClaimRequest {
 
 export class ProducerClaim implements Endpoint {
   readonly request: ClaimRequest;
-  /** Resolves once the producer's claim on the partition is closed, and its last write has ended. */
+  /** Resolves once the producer has given up its access to the partition, and its last write has ended. */
   readonly ended: Promise<void>;
   topicEpoch: number | undefined;
-  /** The producer that writes for this claim. Set once it may send. */
+  /** The object that writes this producer's messages. Set once the producer has been given access to the partition. */
   producer: Producer | undefined;
-  /** The client's pending request, from the response that says to wait until the final one. */
+  /**
+   * The client's PRODUCER request while it waits for exclusive access: from the response that says to wait until
+   * the final one.
+   */
   waitingRequest: { fail(error: PulsarError): void } | undefined;
   /** Whether a producer with ExclusiveWithFencing has displaced this one. */
   isFenced = false;

@@ -25,8 +25,8 @@ export function contenderOf({ request, hasSent }: ProducerClaim): Contender {
 }
 
 /**
- * How unlike two partitions' exclusive producers are: 0 if nothing tells them apart, and Infinity if they are
- * certainly two producers.
+ * Estimates whether exclusive producers on two partitions are the same client-side producer. Returns 0 if nothing
+ * tells them apart, a higher number if it is less likely, and Infinity if they are certainly different.
  */
 export function distance(one: Contender, other: Contender): number {
   if (one.user !== other.user) return Infinity;
@@ -38,14 +38,20 @@ export function distance(one: Contender, other: Contender): number {
   return one.nodeId === other.nodeId && one.address !== other.address ? 1 : 0;
 }
 
-/** The positions of the queue's entries that are most like the contender, in order. */
+/**
+ * Returns the positions, in a partition's line for exclusive access, of the producers that are most likely the
+ * same as `contender`.
+ */
 export function positionsIn(queue: Queue, contender: Contender): number[] {
   const distances = queue.map((entry) => distance(entry, contender));
   const least = Math.min(...distances);
   return least === Infinity ? [] : [...distances.keys()].filter((at) => distances[at] === least);
 }
 
-/** Whether the holders of partition 0 and of another partition could each be waiting for the other's. */
+/**
+ * Whether the exclusive producers of partition 0 (`first`) and of another partition could each be waiting for the
+ * other's partition.
+ */
 export function mayBeDeadlocked(first: Queue, [holder, ...waiters]: Queue): boolean {
   // A client sends only once it has all its partitions.
   if (holder === undefined || holder.hasSent || first[0]?.hasSent) return false;

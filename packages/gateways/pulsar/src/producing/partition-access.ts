@@ -8,21 +8,21 @@ export class PartitionAccess {
   readonly admitted = new Set<ProducerClaim>();
   /**
    * The producers that wait for exclusive access, in order of arrival. On partition 0, it is empty unless some
-   * claim is admitted.
+   * producer has access.
    */
   readonly waiting = new Set<ProducerClaim>();
   /** The producers that are closed, but still writing. */
   readonly #ending = new Set<ProducerClaim>();
   readonly #vacated: () => void;
   /**
-   * Chooses the next exclusive producer of a partition above 0. It is told of each change, and calls `promote`
-   * while there is no holder.
+   * The object that chooses the next exclusive producer, on any partition but 0. It is told of each change, and
+   * calls `promote` while no producer has access.
    */
   succession: { schedule(): void } | undefined;
 
   /**
    * Creates the access control for one partition's producers.
-   * @param vacated called when no claim is left.
+   * @param vacated called when no producer is left.
    */
   constructor(vacated: () => void) {
     this.#vacated = vacated;
@@ -30,7 +30,7 @@ export class PartitionAccess {
 
   /**
    * Registers a producer.
-   * @returns its claim, which is admitted or waiting.
+   * @returns its registration, which either has access to the partition or waits for it.
    * @throws {PulsarError} ProducerBusy, ProducerFenced
    */
   claim(request: ClaimRequest): ProducerClaim {

@@ -52,7 +52,10 @@ const objectBytes = 384;
 const opaqueBytesMax = pulsarMessageBytesMax + 2_048;
 
 const incompleteMax = 100;
-/** Receipts for this many messages are written at once, so the client sends more while the node delivers these. */
+/**
+ * The number of messages from which their receipts are written at once, instead of at the end of the event loop
+ * turn. The client can then send more while the node delivers these.
+ */
 const flushedReceiptsMin = 64;
 
 export class Producer implements Endpoint {
@@ -60,7 +63,10 @@ export class Producer implements Endpoint {
   readonly disconnect: Disconnect;
   readonly #options: ProducerOptions;
   readonly #sequenceIds: SequenceIds;
-  /** By sequence id, the messages with a rejected chunk whose last chunk is yet to come. */
+  /**
+   * The chunked messages that had a chunk rejected and whose last chunk is yet to come, with the error, by
+   * sequence id.
+   */
   readonly #incomplete = new Map<Long, PulsarError>();
   #waiting: Send[] = [];
   #writing: Promise<void> | undefined;

@@ -39,7 +39,7 @@ export class Producers {
   }
 
   /**
-   * Registers a producer's claim on a partition.
+   * Registers a producer's request for access to a partition.
    * @throws {PulsarError} ProducerBusy, ProducerFenced
    */
   claim(request: ClaimRequest): { readonly claim: ProducerClaim; readonly mustWait: boolean } {
@@ -53,7 +53,11 @@ export class Producers {
     return { claim, mustWait: access.waiting.has(claim) };
   }
 
-  /** Gives an admitted claim its producer, or else closes it. @throws {PulsarError} ProducerBusy, ProducerFenced */
+  /**
+   * Creates the `Producer` for a request (`claim`) that has been given access to its partition. If that fails, the
+   * request is closed.
+   * @throws {PulsarError} ProducerBusy, ProducerFenced
+   */
   async start(claim: ProducerClaim, signal: AbortSignal): Promise<Producer> {
     const { mode, partition, topicEpoch } = claim.request;
     const requireOpen = () => {

@@ -16,7 +16,7 @@ export interface Numbered {
 export interface SequenceIdsOptions {
   /** The last stored message of this producer name. */
   readonly last: StoredMetadata | undefined;
-  /** Counts the producer's reconnections. */
+  /** Pulsar's producer epoch, which counts the producer's reconnections. */
   readonly epoch: number;
   /** Whether a skipped sequence id is the application's choice, and no sign of a send that was overtaken. */
   readonly maySkip: boolean;

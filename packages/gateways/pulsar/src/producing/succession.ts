@@ -11,12 +11,18 @@ import type { PartitionAccess } from "./partition-access.ts";
 interface QueueRequest {
   readonly topicId: TopicId;
   readonly topic: string;
-  /** The caller's partition and its queue, if its holder has not sent yet. */
+  /**
+   * The asking partition, with its exclusive producer and those that wait. Set only if that producer has not sent
+   * yet, and so may be deadlocked.
+   */
   readonly idle?: { readonly partition: number; readonly queue: Queue } | undefined;
 }
 
 const service = "pulsar.first-partition";
-/** How long a waiter's request for partition 0 may be under way. After that it counts as wanting only this one. */
+/**
+ * How long a producer that waits for exclusive access to this partition may take to request partition 0 too. After
+ * that it counts as wanting only this partition.
+ */
 const arrivalMsMax = 5_000;
 /**
  * How long a partition is reserved for the producer that has exclusive access to partition 0. Source: the clients'
@@ -37,7 +43,10 @@ export class Succession {
   readonly #partition: LedPartition;
   #timer: Timer | undefined;
   #isAsking = false;
-  /** The time since which the partition has had waiting producers and no holder. Undefined otherwise. */
+  /**
+   * The monotonic time since which producers have been waiting for the partition while none has had access.
+   * Undefined otherwise.
+   */
   #vacantSinceMs: number | undefined;
   #failedAtMs = -Infinity;
 
@@ -47,8 +56,9 @@ export class Succession {
   }
 
   /**
-   * Schedules the choice of the next exclusive producer. Call it after each change of the partition's claims.
-   * @param vacantDelayMs until the next attempt to fill a vacancy.
+   * Schedules the choice of the next exclusive producer. Call it whenever a producer joins or leaves the
+   * partition.
+   * @param vacantDelayMs the delay before the next attempt, if no producer has access now.
    */
   schedule(vacantDelayMs = 0): void {
     const { admitted, waiting } = this.#access;
@@ -121,9 +131,9 @@ export class Succession {
 }
 
 /**
- * Tells the leaders of a topic's other partitions who holds and who waits for partition 0. Warns of a possible
- * deadlock once per holder.
- * @param accessOf partition 0's claims in a leader epoch.
+ * Tells the leaders of a topic's other partitions which producer has exclusive access to partition 0, and which
+ * wait for it. Warns of a possible deadlock once per exclusive producer.
+ * @param accessOf returns partition 0's producers in a leader epoch.
  */
 export function serveFirstPartitions(
   gateway: Gateway,

@@ -91,7 +91,7 @@ const producing = {
       requestId: id(3),
       name: [4, "string"],
       schema: [7, schema],
-      /** Counts the producer's reconnections. */
+      /** The field for Pulsar's producer epoch, which counts the producer's reconnections. */
       epoch: [8, "int"],
       isNamedByUser: [9, "bool"],
       accessMode: [10, "int"],

@@ -58,7 +58,10 @@ export function decodeEntry(rest: Uint8Array, compression: Compression): Entry |
   return { metadata: decode(entryMetadata, rest, at + 4, end), payload: rest.subarray(end) };
 }
 
-/** The end of a structure whose size is at `at`. @throws {FrameError} */
+/**
+ * Returns the end of a structure that is preceded by its size, which is at index `at`.
+ * @throws {FrameError}
+ */
 export function endOfSized(bytes: Uint8Array, at: number, what: string): number {
   const size = bytes.length - at < 4 ? -1 : readInt32(bytes, at);
   if (size < 0 || size > bytes.length - at - 4) throw new FrameError(`the ${what} is truncated`);

@@ -132,7 +132,7 @@ function conditionTest(operator: string, key: string, values: readonly string[])
   };
 }
 
-/** The account, if the pattern covers all of its users or topics. */
+/** Returns the AWS account id in an ARN pattern, if the pattern covers all of that account's users or topics. */
 const wholeAccountOf = (pattern: string): string | undefined => /:(\d{12}):(user\/)?\*$/.exec(pattern)?.[1];
 
 function anyPattern(patterns: readonly string[]): (text: string) => boolean {

@@ -8,7 +8,7 @@ import type { RecentFindings } from "../recent-findings.ts";
 import { compileDenies, type Denies, type PolicyRequest } from "./deny-statements.ts";
 
 const remedy = "correct or remove that statement; to deny a user or an address, use a deny ACL";
-/** The heap of the compiled policies on a large node. */
+/** The size limit, in heap bytes, of a large node's cache of compiled policies. */
 const compiledBytesMax = 33_554_432;
 /**
  * The heap of a compiled policy per character, for a long list of the shortest patterns. A usual policy takes far
@@ -48,7 +48,8 @@ export class Policies {
   }
 
   /**
-   * Whether the resource's policy denies an action. A deny that is not applied is reported in health.
+   * Whether the resource's policy denies an action. A Deny statement that cannot be applied is reported in the
+   * cluster's health.
    * @param action as in `sqs:SendMessage`.
    */
   denies({ user, ...context }: Requester, action: string, resource: Resource): boolean {

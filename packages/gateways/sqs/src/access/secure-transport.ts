@@ -4,7 +4,10 @@ import type { HttpRequest } from "@varve/listener";
 import { splitAddress } from "@varve/runtime";
 import { compileRange } from "../ip-address.ts";
 
-/** @returns a test of whether a request's client used TLS, which only a trusted proxy's header can override. */
+/**
+ * Builds a test of whether a request's client used TLS. Only a trusted proxy's header can override what the
+ * connection shows.
+ */
 export function secureTransportTest(trustedProxies: readonly string[]): (request: HttpRequest) => boolean {
   const ranges = trustedProxies.flatMap((proxy) => compileRange(proxy) ?? []);
   return ({ headers, connection }) => {

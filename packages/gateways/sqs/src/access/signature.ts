@@ -32,7 +32,7 @@ const dateForm = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 const incomplete = (message: string): SqsError => new SqsError("IncompleteSignature", message);
 const mismatch = (message: string): SqsError => new SqsError("SignatureDoesNotMatch", message);
 
-/** The region that the client was configured with, without checking anything. */
+/** Reads the AWS region that the client was configured with from the request's signature, without verifying that. */
 export function regionOf({ headers }: SignedRequest): string {
   return /\/\d{8}\/([\w-]{1,64})\//.exec(headers.get("authorization") ?? "")?.[1] ?? "us-east-1";
 }

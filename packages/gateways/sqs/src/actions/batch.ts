@@ -50,7 +50,7 @@ export function batchOutput(entries: readonly Input[], results: readonly EntryRe
   return { Successful, Failed };
 }
 
-/** The result of an action that is served as a batch of one. */
+/** Returns the output of a single-message action that was served as a batch of one. */
 export function onlyResult([result]: readonly EntryResult[]): Output | undefined {
   if (result instanceof SqsError) throw result;
   return result;

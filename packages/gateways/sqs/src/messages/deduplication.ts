@@ -27,13 +27,13 @@ interface Sent {
   readonly offset?: number;
   /** The record's partition. Absent for partition 0. */
   readonly partition?: number;
-  /** The Unix ms at which the message was sent, if that was before the claim. */
+  /** When the message was sent, in Unix milliseconds, if that was before its deduplication id was registered. */
   readonly sentAtMs?: number | undefined;
 }
 
 export type Claim = Expiring<Sent>;
 
-/** An SQS queue or an SNS topic. */
+/** The SQS queue or SNS topic within which deduplication ids are compared. */
 export interface DeduplicationScope {
   readonly id: string;
   /** Whether each message group has deduplication ids of its own. */
@@ -54,9 +54,10 @@ export class Deduplication {
   }
 
   /**
-   * Claims the deduplication id of each FIFO message.
-   * @returns a claim for each. Duplicates within the batch share one object.
-   * @throws {SqsError | ClusterError} if any claim fails, so that no later message of its group overtakes it.
+   * Registers the deduplication id of each FIFO message, or finds its earlier registration.
+   * @returns the stored registration (claim) for each. Duplicates within the batch share one object.
+   * @throws {SqsError | ClusterError} if any registration fails, so that no later message of its group overtakes
+   * it.
    */
   claim(
     { id, isPerGroup }: DeduplicationScope,
@@ -81,7 +82,10 @@ export class Deduplication {
     );
   }
 
-  /** Adds the position of a message's stored record to the claim on its deduplication id, ready for `confirm`. */
+  /**
+   * Adds the position of a message's stored record to the registration of its deduplication id (`claim`), ready
+   * for `confirm`.
+   */
   withPosition(claim: Claim, { partition, offset }: RecordPosition): Claim {
     const position = partition > 0 && this.#storesPurges ? { partition, offset } : { offset };
     return { ...claim, value: { ...claim.value, ...position } };

@@ -35,7 +35,7 @@ export class ExpiringTable<Value> {
     return toBase64(this.#ports.hashing.hash("sha256", utf8(parts.join(" "))).subarray(0, keyBytes));
   }
 
-  /** Whether an entry is unexpired. The catalog deletes it only a little after it has expired. */
+  /** Whether an entry is unexpired. The key-value store deletes an entry only a little after it has expired. */
   isLive({ expiresAtMs }: Expiring<Value>): boolean {
     return this.#ports.clock.wallMs() < expiresAtMs;
   }

@@ -7,7 +7,10 @@ import { sqsBatchEntriesMax } from "../limits.ts";
 import type { Queue } from "../queues/definition.ts";
 import { hexOf } from "../wire/bytes.ts";
 
-/** The least lock while a FIFO receive chooses among its jobs. The rest can be returned only while they are locked. */
+/**
+ * The shortest lock with which a FIFO receive acquires messages. It then chooses among them, and can return the
+ * rest only while they are still locked.
+ */
 const choosingMs = 1_000;
 
 export async function receiveByGroup(

@@ -9,7 +9,7 @@ import type { Input } from "../wire/input.ts";
 
 export interface MessageAttribute {
   readonly name: string;
-  /** String, Number or Binary, optionally followed by a dot and a label. */
+  /** The attribute's data type: String, Number or Binary, optionally followed by a dot and a label. */
   readonly type: string;
   /** The attribute's value, which is UTF-8 unless the type is binary. */
   readonly value: Uint8Array;
@@ -72,7 +72,7 @@ export function attributeBytes(attributes: readonly MessageAttribute[]): number 
   return attributes.reduce((sum, { name, type, value }) => sum + utf8(name + type).length + value.length, 0);
 }
 
-/** The MD5 that SDKs verify; undefined without attributes. */
+/** Computes the MD5 of a message's attributes, which SDKs verify. Undefined without attributes. */
 export function attributesDigest(hashing: Hashing, attributes: readonly MessageAttribute[]): string | undefined {
   if (attributes.length === 0) return undefined;
   // Three lengths and a byte for the kind of value.

@@ -11,7 +11,10 @@ import { attributeBytes, type MessageAttribute, parseMessageAttributes } from ".
 export interface NewMessage {
   /** A MessageId that every attempt to write this message shares, so that the queue skips the repeats. */
   readonly fixedId?: string | undefined;
-  /** For an SNS copy that has waited, the Unix ms of its publish. Its deduplication interval starts then. */
+  /**
+   * When an SNS message whose delivery to this queue was delayed had been published, in Unix milliseconds. Its
+   * deduplication interval starts then.
+   */
   readonly sentAtMs?: number | undefined;
   /** The SenderId, if it is not the user who writes the message. */
   readonly sender?: string | undefined;
@@ -70,7 +73,10 @@ export function tokenOf(input: Input, name: string): string | undefined {
   throw invalidValue(`${name} must have 1 to 128 ASCII letters, digits and punctuation marks`);
 }
 
-/** The system attribute for a request's X-Amzn-Trace-Id. A header that is unfit for one is no error. */
+/**
+ * Converts a request's X-Amzn-Trace-Id header to the system attribute AWSTraceHeader. A header that is not valid
+ * as an attribute is ignored.
+ */
 export function traceOfHeader(header: string | undefined): MessageAttribute | undefined {
   if (header === undefined || header.length > traceBytesMax || !/^[ -~]+$/.test(header)) return undefined;
   return { name: traceName, type: "String", value: utf8(header) };

@@ -23,7 +23,10 @@ export const sqsHeaders = {
   typePrefix: "varve.via.sqs.type.",
 } as const;
 
-/** Marks a body that is the base64 of a value which SQS cannot carry. */
+/**
+ * The message attribute that marks a body as base64-encoded, because the record's value is not text that SQS can
+ * carry.
+ */
 export const base64Flag: MessageAttribute = { name: "varve.encoding", type: "String", value: utf8("base64") };
 
 const groupPrefix = "sqs.";
@@ -69,7 +72,7 @@ export class StoredMessage {
     return this.#token(sqsHeaders.id) ?? this.positionId("message");
   }
 
-  /** A UUID that is the same whenever this record is read. */
+  /** Derives a UUID from the record's position and `purpose`, so that it is the same whenever this record is read. */
   positionId(purpose: string): string {
     const { partition, offset } = this.#record;
     return uuidOf(this.#hashing.hash("sha256", utf8(`${purpose} ${this.#queue.topicId} ${partition} ${offset}`)));

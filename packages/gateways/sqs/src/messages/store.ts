@@ -19,7 +19,10 @@ export interface Stored {
 /** A message that this call has written. */
 export interface Appended extends Stored {
   readonly position: RecordPosition;
-  /** In a FIFO queue or topic, the claim on the deduplication id that is yet to be confirmed. */
+  /**
+   * In a FIFO queue or topic, the stored registration of the message's deduplication id, which has yet to be
+   * confirmed as written.
+   */
   readonly claim?: Claim;
 }
 
@@ -27,9 +30,12 @@ export interface Destination<Message> {
   readonly log: TopicRef;
   /** The partition for all messages. By default their groups choose. */
   readonly partition?: number | undefined;
-  /** Where deduplication ids apply. Set only for a FIFO queue or topic. */
+  /** The queue or topic within which deduplication ids are compared. Set only if it is FIFO. */
   readonly scope: DeduplicationScope | undefined;
-  /** Gets the messages that were written. If it throws, a repeat of them does not count as a duplicate. */
+  /**
+   * Called with the messages that were written, to pass them on. If it throws, a repeat of them does not count as
+   * a duplicate.
+   */
   readonly forward?: (written: readonly (Message & Appended)[]) => Promise<void>;
 }
 

@@ -33,7 +33,10 @@ export interface MoveHistory {
   readonly tasks: readonly MoveTask[];
 }
 
-/** Moves some messages, at most `limit`. @returns how many, or undefined if none is left. */
+/**
+ * Runs one step of a message move task, which moves at most `limit` messages.
+ * @returns how many it has moved, or undefined if none is left.
+ */
 export type MoveStep = (limit: number, signal: AbortSignal) => Promise<number | undefined>;
 
 export const movesTable: CatalogTable = {

@@ -11,7 +11,11 @@ import { isFifoName } from "./names.ts";
 
 const reject = (cause: string): SqsError => invalidValue(`invalid value for the parameter RedrivePolicy: ${cause}`);
 
-/** @returns the topic of the queue that the given policy names, if there is a policy. @throws {SqsError} */
+/**
+ * Returns the Varve topic of the dead-letter queue that the given `RedrivePolicy` names, or undefined without a
+ * policy.
+ * @throws {SqsError}
+ */
 export async function deadLetterTopicOf(
   call: Call,
   source: string,
@@ -31,7 +35,10 @@ export async function deadLetterTopicOf(
   return target.topic;
 }
 
-/** The queue, its dead-letter queue, and so on, until the chain is too long. */
+/**
+ * Lists a queue, its dead-letter queue, that queue's dead-letter queue and so on. It stops once the chain is
+ * longer than allowed.
+ */
 async function chainFrom({ node, signal }: Call, first: string): Promise<string[]> {
   const chain: string[] = [];
   for (let name: string | undefined = first; name !== undefined && chain.length <= deadLetterHopsMax; ) {
@@ -42,7 +49,10 @@ async function chainFrom({ node, signal }: Call, first: string): Promise<string[
   return chain;
 }
 
-/** The length of the longest chain that ends in the queue. A new queue has none, which spares it the listing. */
+/**
+ * Returns the length of the longest chain of dead-letter queues that ends in this queue. For a new queue it is 0,
+ * without listing the other queues.
+ */
 async function hopsInto(call: Call, name: string): Promise<number> {
   if ((await call.node.queues.get(name, call.signal)) === undefined) return 0;
   const policies: (readonly [source: string, target: string])[] = [];

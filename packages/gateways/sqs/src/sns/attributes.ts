@@ -145,7 +145,7 @@ export function deadLetterQueueOf({ RedrivePolicy: text }: Attributes): string |
   return nameOfArn(arn, "deadLetterTargetArn of RedrivePolicy");
 }
 
-/** Whether a repeated creation asks for something else than what exists. */
+/** Whether a repeated CreateTopic or Subscribe asks for attributes that differ from the existing ones. */
 export const differs = (current: Attributes, given: Attributes): boolean =>
   Object.entries(given).some(([name, value]) => value !== (current[name] ?? ""));
 

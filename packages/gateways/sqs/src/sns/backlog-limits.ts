@@ -12,12 +12,15 @@ import { inParallel } from "./in-parallel.ts";
 import { type Outbox, type Pending, waitedMs } from "./outbox.ts";
 import { redeliver } from "./redelivery.ts";
 
-/** Looks up an entry's subscription. Resolves with undefined if it was deleted. */
+/**
+ * Looks up the subscription for which undelivered SNS messages (`entry`) are waiting. Resolves with undefined if
+ * it was deleted.
+ */
 type DeliveryOf = (entry: Pending) => Promise<Delivery | undefined>;
 
 /**
- * The fraction of an SNS topic's retention within which an undelivered copy is dead-lettered, while its original
- * can still be read.
+ * The fraction of an SNS topic's retention after which a message that is still undelivered to a queue is
+ * dead-lettered, while its record can still be read.
  */
 const retentionShare = 0.75;
 
@@ -36,7 +39,7 @@ export class BacklogLimits {
   readonly #outbox: Outbox;
   readonly #deliveryOf: DeliveryOf;
   readonly #signal: AbortSignal;
-  /** How many copies waited for each subscription at the last `trim`. */
+  /** How many undelivered messages each subscription had at the last `trim`. */
   #holders: readonly Holder[] = [];
   #copies = 0;
 
@@ -47,14 +50,15 @@ export class BacklogLimits {
     this.#signal = signal;
   }
 
-  /** Reports the use of the limit on waiting copies, as the last `trim` has counted it. */
+  /** Reports the use of the limit on undelivered SNS messages, as the last `trim` has counted it. */
   limitUse(): LimitUse {
     return { place: "the cluster", used: this.#copies, max: snsBacklogMax, holders: () => this.#holders };
   }
 
   /**
-   * Dead-letters the copies whose originals will soon be deleted. A copy that no dead-letter queue takes goes on waiting.
-   * @param firsts the first entry of every subscription that has any.
+   * Dead-letters the undelivered SNS messages whose records retention will soon delete. A message that no
+   * dead-letter queue takes goes on waiting.
+   * @param firsts the oldest undelivered publish of every subscription that has any.
    */
   async deadLetterExpiring(firsts: readonly Pending[]): Promise<void> {
     const isExpiring = (entry: Pending) => {
@@ -77,8 +81,9 @@ export class BacklogLimits {
   }
 
   /**
-   * Removes the newest entries of the subscriptions that exceed their share of a crowded outbox.
-   * @param firsts the first entry of every subscription that has any.
+   * Enforces the cluster's limit on undelivered SNS messages, by removing the newest ones of the subscriptions
+   * that exceed their share.
+   * @param firsts the oldest undelivered publish of every subscription that has any.
    */
   async trim(firsts: readonly Pending[]): Promise<void> {
     const sizes = new Map<Pending, number>();
@@ -121,7 +126,7 @@ export class BacklogLimits {
     }
   }
 
-  /** Yields the whole backlog of the entry's subscription. */
+  /** Yields, in pages, all undelivered publishes of the subscription that `entry` belongs to. */
   async *#pagesOf(entry: Pending): AsyncGenerator<readonly Pending[]> {
     for (let after: string | undefined; ; ) {
       const { items, more } = await this.#outbox.backlogOf(entry, this.#signal, after);
@@ -132,7 +137,10 @@ export class BacklogLimits {
   }
 }
 
-/** Moves entries to the dead-letter queue. @returns false if there is none, or it has not taken them all. */
+/**
+ * Moves a subscription's undelivered SNS messages to its dead-letter queue.
+ * @returns false if there is none, or it has not taken them all.
+ */
 async function deadLetter(
   delivery: Delivery,
   entries: readonly Pending[],

@@ -6,7 +6,11 @@ export interface Backlog {
   readonly copies: number;
 }
 
-/** @returns how many copies each backlog keeps. The largest owners give way, with their largest backlogs first. */
+/**
+ * Divides the limit on undelivered SNS messages among the subscriptions. The users with the most give way first,
+ * starting with their largest backlogs.
+ * @returns how many messages each backlog keeps.
+ */
 export function backlogShares(backlogs: readonly Backlog[], copiesMax: number): number[] {
   const sizesByOwner = new Map<string, number[]>();
   for (const { owner, copies } of backlogs) {

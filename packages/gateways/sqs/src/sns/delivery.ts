@@ -29,22 +29,31 @@ interface Rejection {
   readonly detail?: string;
 }
 
-/** One subscription, and the terms on which a node writes its copies. */
+/** The context for writing SNS messages to one subscription's queue. */
 export interface Delivery {
   readonly node: SqsNode;
   readonly topic: Topic;
   readonly subscription: Row<Subscription>;
   readonly signal: AbortSignal;
-  /** The session whose publish is in progress. Undefined for copies that have waited in the outbox. */
+  /**
+   * The session whose publish is in progress. Undefined for a later retry of messages that could not be delivered
+   * at once.
+   */
   readonly publisher: Call["caller"]["session"] | undefined;
-  /** Why the copies can wait no longer for their queue, if so. They then go straight to the dead-letter queue. */
+  /**
+   * Why the messages can wait no longer for the subscribed queue, if so. They then go straight to the dead-letter
+   * queue.
+   */
   readonly abandonedFor?: Reason;
 }
 
 interface Sender extends Writer {
   readonly requester: Requester;
   readonly hasWaited: boolean;
-  /** Whether the queue may be newer than the messages, and their subscription has ended. */
+  /**
+   * Whether a queue with the subscribed name must not get these messages, because it may have been created after
+   * they were published, and their subscription has ended.
+   */
   isUnrelated(queue: Queue): Promise<boolean>;
 }
 
@@ -52,8 +61,9 @@ interface Sender extends Writer {
 const clockSkewMs = 60_000;
 
 /**
- * Writes copies of SNS messages to a subscribed queue, and resolves once each is stored or reported. Safe to
- * repeat, also on several nodes at once. With the outbox, it can take as long as the queue is unavailable.
+ * Writes copies of SNS messages to a subscribed queue, and resolves once each is stored or reported as
+ * undeliverable. Safe to repeat, also on several nodes at once. In a cluster that stores undelivered messages for
+ * retries, it can take as long as the queue is unavailable.
  * @throws {SqsError | ClusterError} if a write fails.
  */
 export async function deliver(delivery: Delivery, messages: readonly Published[]): Promise<void> {
@@ -99,7 +109,7 @@ export async function deliver(delivery: Delivery, messages: readonly Published[]
     report(delivery, dropped.some(({ copy }) => copy === rejection.copy) ? "dropped" : "dead-lettered", rejection);
 }
 
-/** Reports one copy that the subscribed queue will never get. */
+/** Reports an SNS message that the subscribed queue will never get. */
 export function report(
   { node, topic, subscription: { key, value } }: Delivery,
   outcome: Undelivered["outcome"],
@@ -111,9 +121,9 @@ export function report(
 }
 
 /**
- * The quota that a subscription's copies are charged to. A user's copies for itself delay its next publish. Other
- * copies count against no quota: the publisher's would let a subscriber slow it down, and the subscriber's would
- * leave confirmed messages waiting until they expire.
+ * Returns the quota to which the messages written to a subscription's queue are charged. If the publisher owns the
+ * subscription, they delay its next publish. Other messages count against no quota: the publisher's would let a
+ * subscriber slow it down, and the subscriber's would leave confirmed messages waiting until they expire.
  */
 function quotaOf({ subscription, publisher }: Delivery): RateQuota {
   if (publisher?.principal.user !== subscription.value.owner.user) return unlimited;
@@ -135,8 +145,8 @@ function copyOf({ node, topic, publisher, subscription: { key, value } }: Delive
 }
 
 /**
- * Sends copies to a queue by name.
- * @returns those that a repeat would not deliver either, in order.
+ * Sends copies of SNS messages to the queue with this name.
+ * @returns those that were rejected for good, in order.
  */
 async function send(sender: Sender, name: string, copies: readonly Copy[]): Promise<Rejection[]> {
   const { node, signal } = sender;

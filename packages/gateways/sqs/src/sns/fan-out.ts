@@ -13,7 +13,7 @@ import { type GroupHead, type Pending, pendingOf, waitedMs } from "./outbox.ts";
 import { redeliver } from "./redelivery.ts";
 import type { Subscription, Topic } from "./topics.ts";
 
-/** One subscription's part of a publish. */
+/** The messages of one SNS publish that go to one subscription. */
 interface Share {
   readonly delivery: Delivery;
   readonly messages: readonly Logged[];
@@ -23,16 +23,16 @@ interface Share {
 const sharedBacklogMsMax = 60_000;
 
 /**
- * Delivers published messages to their subscriptions below the outbox's feature level. An unavailable queue fails
- * the publish, and the client repeats it.
+ * Delivers published SNS messages to their subscriptions, in a cluster whose feature level is too low to store
+ * undelivered messages for retries. An unavailable queue fails the publish, and the client repeats it.
  */
 export async function fanOutWithoutOutbox(call: Call, topic: Topic, logged: readonly Logged[]): Promise<void> {
   await inParallel(await sharesOf(call, topic, logged), ({ delivery, messages }) => deliver(delivery, messages));
 }
 
 /**
- * Delivers a standard topic's messages to its subscriptions. Only the copies that are late go to the outbox, to be
- * retried.
+ * Delivers a standard topic's messages to its subscriptions. Only the deliveries that do not finish in time are
+ * stored for a later retry (in the outbox).
  */
 export async function fanOut(call: Call, topic: Topic, logged: readonly Logged[]): Promise<void> {
   const { outbox, stalls } = call.node;
@@ -51,9 +51,10 @@ export async function fanOut(call: Call, topic: Topic, logged: readonly Logged[]
 }
 
 /**
- * Delivers a FIFO topic's messages. All copies first go to the outbox in one write, so that every queue gets the
- * messages or none does.
- * @param heads the heads of the messages' groups, as they were before the messages got their sequence numbers.
+ * Delivers a FIFO topic's messages. All pending deliveries are first stored in one write (to the outbox), so that
+ * every queue gets the messages or none does.
+ * @param heads the last publish of each of the messages' groups, as read before the messages got their sequence
+ * numbers.
  */
 export async function fanOutInOrder(
   call: Call,

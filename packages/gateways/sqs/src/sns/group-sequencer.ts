@@ -12,7 +12,10 @@ import { noSuchTopic, SqsError } from "../errors.ts";
 import { snsLockCallsMax, snsLockWaitMsMax, snsTopicsMax } from "../limits.ts";
 import { hexOf, textOf, utf8 } from "../wire/bytes.ts";
 
-/** One leader epoch of a topic's first partition. */
+/**
+ * One leader epoch of an SNS FIFO topic's first partition, whose leader grants the locks of the topic's message
+ * groups.
+ */
 interface Term {
   readonly topicId: TopicRef["topicId"];
   readonly epoch: number;
@@ -23,7 +26,7 @@ type Request =
   | { readonly kind: "grant"; readonly term: Term; readonly ticket: string }
   | { readonly kind: "drain"; readonly term: Term };
 
-/** A publish of this node that has requested its locks. */
+/** A FIFO publish of this node that has requested the locks of its message groups. */
 interface Attempt<Result> {
   readonly term: Term;
   readonly publish: () => Promise<Result>;
@@ -35,8 +38,8 @@ const service = "sns.group-locks";
 const backoffMs = 50;
 const recheckMs = 200;
 /**
- * How long a new leader waits for earlier publishes to end. A node that hangs is fenced long after it has lost its
- * leaderships.
+ * How long a new leader waits for publishes under earlier leaders to end, before it grants message group locks. A
+ * node that hangs is fenced long after it has lost its leaderships.
  */
 const drainMsMax = 5_000;
 
@@ -68,7 +71,10 @@ export class GroupSequencer {
     });
   }
 
-  /** Calls `publish` once, while it holds the groups' locks. @throws {SqsError} if it gets no locks in time. */
+  /**
+   * Calls `publish` once, while this node holds the cluster-wide locks of the FIFO message groups.
+   * @throws {SqsError} if it gets no locks in time.
+   */
   run<Result>(
     { topic, topicId }: TopicRef,
     groups: readonly string[],
@@ -154,7 +160,7 @@ export class GroupSequencer {
   }
 
   /**
-   * Sends a request to one node's sequencer.
+   * Sends a request about message group locks to one node.
    * @returns whether the node has the service.
    * @throws {ClusterError} also once `isWanted` turns false.
    */

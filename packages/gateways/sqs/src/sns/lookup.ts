@@ -13,7 +13,10 @@ import type { Subscription, Topic } from "./topics.ts";
 export const topicNameOf = ({ input }: Call, parameter = "TopicArn"): string =>
   topicNameOfArn(input.requiredText(parameter), parameter);
 
-/** The topic of a `Publish`, which has two parameters for it. @throws {SqsError} */
+/**
+ * Reads the topic's name from a `Publish` request, which may give it in either of two parameters.
+ * @throws {SqsError}
+ */
 export const publishedTopicNameOf = (call: Call): string =>
   topicNameOf(call, !call.input.text("TopicArn") && call.input.text("TargetArn") ? "TargetArn" : "TopicArn");
 

@@ -67,7 +67,10 @@ export function parseNotification(
   return { ...content, sender: caller.session.principal.user, text, subject, publishedMs, origin, region };
 }
 
-/** The body that a queue gets unless its subscription asks for raw delivery. */
+/**
+ * Builds the JSON envelope of an SNS notification, which is the body that a queue gets unless its subscription
+ * asks for raw delivery.
+ */
 export function envelopeOf(topic: Topic, subscriptionKey: string, message: Published): string {
   const { origin, region } = message;
   const attributes = message.attributes.map(({ name, type, value }) => [
@@ -93,7 +96,10 @@ export function envelopeOf(topic: Topic, subscriptionKey: string, message: Publi
   });
 }
 
-/** What a filter policy of the scope is matched against. Undefined for a body that is no JSON object. */
+/**
+ * Returns the object that a filter policy is matched against: the parsed body with `isBody`, and otherwise the
+ * message's attributes. Undefined for a body that is no JSON object.
+ */
 export function documentOf({ text, attributes }: Notification, isBody: boolean): object | undefined {
   if (isBody) {
     const body = parseJson(text);

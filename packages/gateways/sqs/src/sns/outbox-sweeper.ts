@@ -16,7 +16,10 @@ import { holdRetention } from "./retention-hold.ts";
 
 const service = "sns.outbox-sweeper";
 const sweepMs = 2_000;
-/** Health reports a subscription whose first copy has waited this long. */
+/**
+ * How long a subscription's oldest undelivered SNS message may wait before the cluster's health reports the
+ * subscription.
+ */
 const delayedMs = 10_000;
 const backoffMsMax = 30_000;
 const workersMax = 64;
@@ -27,15 +30,21 @@ export class OutboxSweeper {
   readonly #logger: ThrottledLogger;
   readonly #serving: Disposable;
   readonly #closing = new AbortController();
-  /** Each subscription's first entry at the last sweep. */
+  /** Each subscription's oldest undelivered publish, as of the last periodic search for undelivered SNS messages. */
   #firsts: readonly Pending[] = [];
-  /** Whether this node ran the last sweep, so that `#firsts` is complete. */
+  /** Whether this node ran the last periodic search for undelivered SNS messages, so that `#firsts` is complete. */
   #isSweeper = false;
-  /** The subscriptions that wait for a worker, in turn, each with one of its entries. */
+  /**
+   * The subscriptions that wait for their deliveries to be retried, in order, each with one of its undelivered
+   * publishes.
+   */
   readonly #due = new Map<string, Pending>();
-  /** The subscriptions that have a worker. */
+  /** The subscriptions whose deliveries are being retried now. */
   readonly #running = new Set<string>();
-  /** The subscriptions whose workers are overdue. They count against no limit, so that they hold up no other. */
+  /**
+   * The subscriptions whose retries are taking too long. They no longer count against the limit on concurrent
+   * retries, so that they hold up no other.
+   */
   readonly #overdue = new Set<string>();
 
   constructor(context: ProtocolContext, node: SqsNode) {
@@ -64,8 +73,8 @@ export class OutboxSweeper {
   }
 
   /**
-   * Runs work periodically, and ignores its failures: health reports an unavailable catalog, and on a standby it
-   * is expected.
+   * Runs work periodically, and ignores its failures. The cluster's health already reports an unavailable
+   * key-value store, and on a standby cluster that is expected.
    */
   async #repeat(intervalMs: number, work: () => Promise<void>): Promise<void> {
     const { signal } = this.#closing;
@@ -146,8 +155,8 @@ export class OutboxSweeper {
   }
 
   /**
-   * Looks up where an outbox entry is to be delivered.
-   * @returns undefined if its subscription or topic was deleted.
+   * Looks up the topic and subscription of an undelivered publish.
+   * @returns undefined if either was deleted.
    */
   async #deliveryOf({ subscription: key }: Pending): Promise<Delivery | undefined> {
     const node = this.#node;

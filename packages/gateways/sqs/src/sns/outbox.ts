@@ -12,7 +12,10 @@ import { sequenceNumberOf } from "../messages/records.ts";
 import { textOf, utf8 } from "../wire/bytes.ts";
 import type { Topic } from "./topics.ts";
 
-/** A message in its topic's log. */
+/**
+ * A published SNS message that awaits delivery to a queue: its metadata, and the position of its record in the
+ * topic's log.
+ */
 export interface Original {
   readonly messageId: string;
   readonly groupId: string | undefined;
@@ -24,14 +27,14 @@ export interface Original {
   readonly offset: number;
 }
 
-/** The messages of one publish that one subscription is owed. */
+/** The messages of one SNS publish that have yet to be delivered to one subscription's queue. */
 export interface Pending {
   readonly key: string;
   /** The subscription's key. */
   readonly subscription: string;
   /** The SNS topic's Varve topic. */
   readonly log: string;
-  /** The scheme and host that the publisher used, which envelopes show, as they do its region. */
+  /** The scheme and host that the publisher used. The notification's JSON envelope shows them, and also `region`. */
   readonly origin: string;
   readonly region: string;
   readonly originals: readonly Original[];
@@ -46,7 +49,7 @@ interface Source extends Omit<Original, "partition" | "offset">, Pick<Pending, "
 export interface GroupHead {
   readonly key: string;
   readonly groupId: string;
-  /** The catalog version of the group's head, or 0 if the group has no recent publish. */
+  /** The stored version of the FIFO group's last publish, or 0 if the group has no recent publish. */
   readonly version: number;
   readonly claims: readonly Claim[];
 }
@@ -63,14 +66,17 @@ const originLengthMax = 267;
 
 const parse = <Value>({ value }: CatalogEntry): Value => JSON.parse(textOf(value) ?? "") as Value;
 const decode = (entry: CatalogEntry): Pending => ({ ...parse<Pending>(entry), key: entry.key });
-/** The start of a key, which one subscription's entries or one topic's heads share. */
+/**
+ * Returns the key prefix that one subscription's undelivered publishes share, or the last publishes of one topic's
+ * FIFO groups.
+ */
 const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("\0") + 1);
 
-/** The time since the entry's publish. */
+/** Returns the milliseconds since an undelivered publish was made. */
 export const waitedMs = ({ originals }: Pending, clock: Clock): number => clock.wallMs() - originals[0]!.publishedMs;
 
 /**
- * Builds the outbox entry for the messages that one subscription is owed.
+ * Builds the stored record of the SNS messages that have yet to be delivered to one subscription.
  * @param messages at least one.
  */
 export function pendingOf(topic: Topic, subscription: string, messages: readonly Source[]): Pending {
@@ -137,8 +143,8 @@ export class Outbox {
   }
 
   /**
-   * Deletes entries from the outbox.
-   * @param entries at most one page of a backlog.
+   * Deletes the stored records of undelivered publishes.
+   * @param entries at most one page from `backlogOf`.
    */
   async remove(entries: readonly Pending[], signal: AbortSignal): Promise<void> {
     await this.#catalog.write(
@@ -148,7 +154,10 @@ export class Outbox {
     );
   }
 
-  /** A linearizable page of the entries that have this entry's subscription, in the order of their offsets. */
+  /**
+   * Reads one page of the undelivered publishes of the given entry's subscription, in the order of their offsets.
+   * The read is linearizable.
+   */
   async backlogOf({ key }: Pending, signal: AbortSignal, after?: string): Promise<Listing<Pending>> {
     const { entries, more } = await this.#catalog.list(
       table,
@@ -158,7 +167,7 @@ export class Outbox {
     return { items: entries.map(decode), more };
   }
 
-  /** The first entry of each subscription that has any. */
+  /** Reads the oldest undelivered publish of each subscription that has any. */
   async firstEntries(signal: AbortSignal): Promise<Pending[]> {
     const firsts = new Map<string, Pending>();
     for (let after: string | undefined; ; ) {

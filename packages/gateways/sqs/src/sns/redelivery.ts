@@ -20,7 +20,8 @@ const stepBytes = 1_048_576;
 const gapMax = 100;
 
 /**
- * Delivers and removes the entries in order.
+ * Retries the delivery of one subscription's undelivered SNS publishes (`entries`) in order, and removes them once
+ * delivered.
  * @param onRemoved is told how many entries each step has removed.
  * @throws {SqsError | ClusterError} as `deliver`.
  */

@@ -7,15 +7,15 @@ import { snsHeldRetentionMs, snsRetentionMs } from "../limits.ts";
 import { type Pending, waitedMs } from "./outbox.ts";
 
 /**
- * How long a copy waits before its topic's retention is extended. Most wait only for a leader's election, which
- * should change no setting.
+ * How long an SNS message awaits delivery to a queue before its topic's retention is extended. Most wait only for
+ * a leader's election, which should change no setting.
  */
 const holdAfterMs = 60_000;
 
 /**
- * Extends the retention of topics with waiting copies, and restores it afterwards. A retention that an operator
- * has chosen stays as it is.
- * @param firsts the first entry of every subscription that has any.
+ * Extends the retention of SNS topics whose messages await delivery to a queue, and restores it afterwards. A
+ * retention that an operator has chosen stays as it is.
+ * @param firsts the oldest undelivered publish of every subscription that has any.
  */
 export async function holdRetention(
   { gateway, broker }: ProtocolContext,

@@ -121,7 +121,10 @@ async function findSubscription(call: Call, access: NamedAccess): Promise<Row<Su
   return row?.value.topicEntryId === topic?.id ? row : undefined;
 }
 
-/** Checks the subscription, and that the caller may send to its queues. */
+/**
+ * Validates a subscription, checks that the caller may send to its queues, and returns it with the caller as its
+ * owner.
+ */
 async function ownedByCaller(call: Call, subscription: Omit<Subscription, "owner">): Promise<Subscription> {
   const queue = nameOfArn(subscription.endpoint, "Endpoint");
   checkSubscription(queue, subscription.attributes);

@@ -19,7 +19,10 @@ export interface TopicDefinition {
 export type Topic = Named<TopicDefinition>;
 
 export interface Subscription {
-  /** The id of the topic's entry. A row with another belongs to a deleted namesake. */
+  /**
+   * The id of the SNS topic that was subscribed to. If the topic of that name now has another id, the subscription
+   * belongs to a deleted topic.
+   */
   readonly topicEntryId: string;
   /** The queue's ARN, as the subscriber gave it. */
   readonly endpoint: string;

@@ -4,7 +4,7 @@ import type { Gateway } from "@varve/gateway";
 import { ThrottledLogger } from "@varve/runtime";
 import type { RecentFindings } from "../recent-findings.ts";
 
-/** Why a queue did not take a copy, and would not take a repeat either. */
+/** Why a subscribed queue has rejected an SNS message for good. */
 export type Reason =
   | "deleted"
   | "unreadable"
@@ -23,7 +23,10 @@ export interface Undelivered {
   /** The subscribed queue's ARN. */
   readonly endpoint: string;
   readonly reason: Reason;
-  /** A broker's error. It is only logged, since readers of the finding may have no right on the queue. */
+  /**
+   * A broker's error. It is only logged, and not shown in the cluster's health, whose readers may have no
+   * permission on the queue.
+   */
   readonly detail: string | undefined;
   readonly outcome: "dropped" | "dead-lettered";
 }
@@ -41,7 +44,10 @@ const texts: Readonly<Record<Reason, readonly [cause: string, remedy: string]>> 
 };
 const logIntervalMs = 10_000;
 
-/** @returns a function that logs one copy, adds it to health, and counts it if it was dropped. */
+/**
+ * Builds the function that reports an SNS message which a queue did not get. It logs the message, adds a health
+ * finding, and counts the message if it was dropped.
+ */
 export function undeliveredReporter(ports: Gateway["ports"], findings: RecentFindings): (copy: Undelivered) => void {
   const skipped = ports.metrics.counter({
     name: "varve_sqs_skipped_deliveries_total",

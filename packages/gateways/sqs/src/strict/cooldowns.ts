@@ -10,8 +10,8 @@ import type { SqsPorts } from "../ports.ts";
 export type Cooldown = readonly ["purge", queueId: string] | readonly ["delete", queueName: string];
 
 /**
- * Tracks the waits that AWS enforces after some actions. Below feature level 6 it stores nothing, and no cooldown
- * is active.
+ * Tracks the waiting periods that AWS enforces after some actions, such as between two purges of a queue. Below
+ * feature level 6 it stores nothing, and no cooldown is active.
  */
 export class Cooldowns {
   readonly #node: Gateway["node"];

@@ -8,7 +8,10 @@ import type { Queue } from "../queues/definition.ts";
 /** How long a message is kept invisible while it is being deleted, which covers a failover. */
 const deletingMs = 60_000;
 
-/** @returns the receipts whose messages are visible again. That of a deleted message is not among them. */
+/**
+ * Returns those of the receipt handles whose messages are visible again, because their visibility timeout has
+ * passed. That of a deleted message is not among them.
+ */
 export async function expiredReceipts({ node, caller }: Call, queue: Queue, receipts: string[]): Promise<string[]> {
   const select = async (some: string[], settlement: Settlement, wanted: "done" | "stale") => {
     const results = some.length === 0 ? [] : await node.queues.settle(caller, queue, some, settlement);

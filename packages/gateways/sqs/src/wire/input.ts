@@ -53,7 +53,7 @@ export class Input {
     return new Map(this.#entries(name).map(([key, value]) => [key, new Input(value, name)]));
   }
 
-  /** The members that no method was asked for. */
+  /** Returns the names of the request's parameters that have not been read. */
   unreadNames(): string[] {
     const members = this.#members;
     return Object.keys(members).filter((name) => !this.#readNames.includes(name) && (members[name] ?? "") !== "");
