@@ -16,7 +16,7 @@ export interface GrpcGateway {
   drain(graceMs: number): Promise<void>;
 }
 
-/** How long a drain lets a client read up to the status, before it disconnects that client. */
+/** How long a client gets at shutdown to read up to its stream's final status, before it is disconnected. */
 const unreadStatusMs = 1_000;
 
 export type CreateGrpcGateway = (gateway: Gateway) => GrpcGateway;

@@ -69,7 +69,10 @@ export class Connections {
     );
   }
 
-  /** Puts the limits and the handshake before the server's own connection handler. */
+  /**
+   * Intercepts the server's new connections, so that the connection limits and the TLS handshake apply before its
+   * own handler sees them.
+   */
   attach(server: Server): HttpSockets {
     const { tls } = this.#options;
     const sockets = interceptHttpSockets(server);
@@ -97,8 +100,8 @@ export class Connections {
   }
 
   /**
-   * Returns the gate that holds a connection's login state. A forwarded request gets one of its own, which ends
-   * with it, because the proxy's next request may be another client's.
+   * Returns the object that holds a connection's login state. A request forwarded by a proxy gets one of its own,
+   * which ends with it, because the proxy's next request may be another client's.
    * @throws {HttpError} if the socket has closed.
    */
   gateOf(response: ServerResponse, source: RequestSource): Gate<unknown> {
@@ -112,7 +115,8 @@ export class Connections {
   }
 
   /**
-   * Gives up a socket whose new owner counts, authenticates and drains it. Only `destroyAll` still applies.
+   * Stops managing a socket that has been upgraded to another protocol, whose gateway then counts, authenticates
+   * and drains it. Only `destroyAll` still applies to it.
    * @throws {HttpError} if the socket has closed, or earlier requests are still writing to it.
    */
   handOver(socket: Socket, source: RequestSource): ClientConnection {

@@ -37,15 +37,15 @@ declare module "fastify" {
     caller: Caller;
     source: RequestSource;
     /**
-     * Whose share of the node's pools the request uses: the caller's `holder`, or on a public route the client's
-     * address.
+     * The user or address to which the request's use of node-wide limits is charged: the caller's `holder`, or on
+     * a public route the client's address.
      */
     holder: string;
   }
   interface FastifyContextConfig {
     /** Whether the route is served without a login, and without `request.caller`. */
     isPublic?: boolean;
-    /** Whether the route accepts a stream ticket in the query as its login. */
+    /** Whether the route accepts a stream ticket (a short-lived secret in the URL's query) as its login. */
     takesTicket?: boolean;
     /** Whether the route's body holds a password or token, which no error may quote. */
     hasSecret?: boolean;

@@ -7,14 +7,17 @@ export function listQuery(rowsMax: number) {
   return object({}, listFields(rowsMax));
 }
 
-/** The schema field that gives the age of a list row's measured figures. */
+/** The schema of the field that tells how old a list row's measured lag or depth is. */
 export const figureAge = {
   figuresAgeMs: integer("Present if the figures could not be measured in time, and are this old."),
 };
 
 export const lastKnown = boolean("A row that is not measured in time keeps its last figures.", { default: false });
 
-/** The query fields of a list that can also be sorted by its figures. */
+/**
+ * Builds the schemas of the query fields for a list that can also be sorted by measured values, such as lag or
+ * depth.
+ */
 export function orderedListFields(rowsMax: number, orders: readonly string[]) {
   return {
     ...listFields(rowsMax),

@@ -23,7 +23,10 @@ type ObjectOf<Required, Optional> = Merged<
 >;
 type Scalar<Value, K> = Schema<K extends { readonly enum: readonly (infer Member)[] } ? Member : Value> & NoInfer<K>;
 
-/** An object that may have other fields. Those given are required, except those in `optional`. */
+/**
+ * Builds the JSON schema of an object that may have further fields. The given fields are required, except those in
+ * `optional`.
+ */
 export function openObject<Required extends Properties, Optional extends Properties = None>(
   required: Required,
   optional?: Optional,
@@ -32,7 +35,7 @@ export function openObject<Required extends Properties, Optional extends Propert
   return { type: "object", properties: { ...required, ...optional }, ...(names.length > 0 && { required: names }) };
 }
 
-/** An object without other fields. */
+/** Builds the JSON schema of an object that may have only the given fields. */
 export const object: typeof openObject = (required, optional) => ({
   ...openObject(required, optional),
   additionalProperties: false,
@@ -56,7 +59,10 @@ export function nullable<Value>(schema: Schema<Value>): Schema<Value | null> {
   return { ...schema, type: [schema.type, "null"] };
 }
 
-/** Text, or the given object. Unlike with `anyOf`, an error names the object's bad field. */
+/**
+ * Builds a JSON schema that accepts text, or the given object. Unlike with `anyOf`, a validation error names the
+ * object's bad field.
+ */
 export function textOr<Value>(schema: Schema<Value>): Schema<Value | string> {
   return { ...schema, type: ["string", schema.type] };
 }

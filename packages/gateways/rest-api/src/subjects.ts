@@ -4,7 +4,7 @@ import { subjectProtocolNames } from "@varve/model";
 import type { Field, LogRecord } from "./records.ts";
 import { integer, type Static, text } from "./schema.ts";
 
-/** The most characters in a subject tail's filter. */
+/** The most characters in the subject filter of `GET /v1/subjects/stream`. */
 export const tailFilterLengthMax = 1_024;
 
 export type TailProtocol = Static<typeof tailFields.protocol>;
@@ -26,7 +26,7 @@ export const tailOptions = {
   }),
 };
 
-/** One message of a subject tail, as the data of an unnamed server-sent event. */
+/** One message from `GET /v1/subjects/stream`, as the data of an unnamed server-sent event. */
 export interface TailMessage {
   readonly subject: NonNullable<Field>;
   readonly record: LogRecord;

@@ -246,7 +246,10 @@ export class CallerApi implements SchemaImportApi {
     return subject.startsWith(":.:") ? this.#read(signal, (index) => index.unqualified(subject)) : subject;
   }
 
-  /** The text of a schema that this caller has read; for Protobuf, as a base64 descriptor. */
+  /**
+   * Returns the text of a schema that this caller has already read. A Protobuf schema is returned as a base64
+   * descriptor.
+   */
   serialize(schema: ResolvedSchema, signal: AbortSignal): Promise<string> {
     const { queue } = this.#registry;
     const compute = (): string => {

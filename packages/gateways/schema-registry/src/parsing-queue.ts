@@ -17,7 +17,8 @@ export class ParsingQueue {
   }
 
   /**
-   * Runs an operation that loads and parses schemas. Callers take turns at the limited slots.
+   * Runs an operation that loads and parses schemas. Only a few run at once, and the waiting users are served
+   * round-robin.
    * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if the caller has too many in progress.
    */
   async admit<Result>(holder: string, operation: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
@@ -35,7 +36,10 @@ export class ParsingQueue {
     }
   }
 
-  /** Runs one synchronous step. The next one waits for as long as this one took. */
+  /**
+   * Runs one synchronous computation on schemas. The next one waits for as long as this one took, which leaves the
+   * event loop time for other work.
+   */
   step<Result>(compute: () => Result, signal: AbortSignal): Promise<Result> {
     let tookMs = 0;
     const result = this.#rested.then(() => {

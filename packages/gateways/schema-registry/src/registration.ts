@@ -15,16 +15,22 @@ export interface Registered {
   readonly isNew: boolean;
 }
 
-/** Slow work that must be done outside the write, before a registration can be decided again. */
+/**
+ * Slow work, such as a compatibility check, that a schema's registration needs first. It is done outside the
+ * write, and the registration is then tried again.
+ */
 export type Prerequisite =
   | { readonly kind: "validate" }
   | { readonly kind: "compare"; readonly level: CompatibilityLevel; readonly versions: readonly VersionEntry[] }
-  /** As in Confluent's registry, a schema without metadata and rules takes those of the latest version. */
+  /**
+   * The schema must first take the metadata and rules of the subject's latest version (`from`), because it has
+   * none. Confluent's registry does the same.
+   */
   | { readonly kind: "inherit"; readonly from: SchemaEntry };
 
 /**
- * What has been established about a schema that is being registered. Ids never change their meaning, so all of it
- * stays true.
+ * The results of the checks made so far on a schema that is being registered. Ids never change their meaning, so
+ * the results stay valid across retries.
  */
 export interface Progress {
   isValidated: boolean;
@@ -37,7 +43,10 @@ export function comparisonKey(level: CompatibilityLevel, { id }: VersionEntry): 
   return `${level} ${id}`;
 }
 
-/** The subject's highest version of the schema. A candidate without metadata and rules matches any. */
+/**
+ * Finds the subject's highest version that has this schema. A candidate without metadata and rules matches a
+ * version with any.
+ */
 export function findVersion(
   index: RegistryIndex,
   subject: string,

@@ -33,7 +33,7 @@ export class Registry {
 
 const registries = new WeakMap<ProtocolContext["gateway"], Registry>();
 
-/** The node's registry. It does nothing until its first operation. */
+/** Returns the node's single schema registry. It does nothing until its first operation. */
 export function registryOf({ gateway, catalog }: ProtocolContext): Registry {
   const { clock, entropy, hashing } = gateway.ports;
   invariant(hashing !== undefined, "the schema registry needs the hashing port");

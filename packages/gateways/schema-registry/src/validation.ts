@@ -25,7 +25,8 @@ export function checkVersionNumber(version: number | "latest" | undefined): void
 
 /**
  * Resolves a schema's references to schema ids.
- * @throws {SchemaError} "invalidSchema" for a version that does not exist. A soft-deleted one does.
+ * @throws {SchemaError} "invalidSchema" for a version that does not exist. A soft-deleted version counts as
+ * existing.
  */
 export function pinReferences(
   index: RegistryIndex,

@@ -9,7 +9,10 @@ import { browserLoginMs, browserLoginsMax, browserLoginsPerUserMax } from "../li
 
 interface Login {
   readonly user: string;
-  /** The person behind a shared user. Each has a separate limit on logins, so that one cannot end the others'. */
+  /**
+   * The person behind the login, if several people share its user. Each person has a separate limit on logins, so
+   * that one cannot end the others'.
+   */
   readonly person: string | undefined;
   /** When the login expires, in Unix milliseconds. */
   readonly expiresMs: number;

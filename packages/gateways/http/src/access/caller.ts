@@ -24,7 +24,10 @@ export class Caller {
   readonly token: () => string;
   /** False once the user's password has changed since the request began. */
   readonly isPasswordCurrent: () => boolean;
-  /** This node's view of the ACLs. The brokers check every call of `client` themselves. */
+  /**
+   * The caller's permissions, according to this node's copy of the ACLs. Calls made through `client` need no check
+   * here, since the brokers check them.
+   */
   readonly permissions: Permissions;
   /**
    * The produce quota for records that the node writes as itself on the caller's behalf. The brokers charge the

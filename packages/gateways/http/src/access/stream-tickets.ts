@@ -9,7 +9,7 @@ import { HttpError } from "../problem.ts";
 import type { Caller, CallerLogin } from "./caller.ts";
 
 export interface Ticket {
-  /** The session token of the ticket's user, which never leaves this process. */
+  /** The session token of the user to whom the stream ticket was issued. It never leaves this process. */
   readonly token: string;
   /** The browser login that asked for the ticket. Its end also ends the ticket's streams. */
   readonly login: CallerLogin | undefined;
@@ -22,7 +22,10 @@ export interface Ticket {
 export class StreamTickets {
   readonly #clock: Clock;
   readonly #entropy: Entropy;
-  /** The issued tickets by their secret, oldest first. */
+  /**
+   * The issued stream tickets (short-lived secrets that log a stream in through its URL), by their secret, oldest
+   * first.
+   */
   readonly #tickets = new Map<string, Ticket>();
   readonly #pool = new FairPool("stream tickets", streamTicketsMax);
 

@@ -14,8 +14,9 @@ interface Job {
 }
 
 /**
- * Responds with as many of the first jobs as the caller's share of the memory allows.
- * @param countMin fails instead of sending fewer.
+ * Responds with a list of jobs, shortened to as many of the first as the caller's share of the HTTP memory budget
+ * allows.
+ * @param countMin the fewest jobs to send. The call fails instead of sending fewer.
  * @param members JSON members that precede `jobs` in the response.
  * @returns how many it sent.
  * @throws {ClusterError} if it sent none.

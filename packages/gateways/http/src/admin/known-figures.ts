@@ -8,7 +8,7 @@ import { measureEach } from "./listing.ts";
 
 interface Known<Figures> {
   readonly figures: Figures;
-  /** The monotonic time at which the figures were measured. */
+  /** The monotonic time at which the group's lag or depth was measured. */
   readonly atMs: number;
 }
 
@@ -16,8 +16,8 @@ export class KnownFigures<Figures extends object> {
   readonly #measure: (admin: Admin, groupId: string, signal: AbortSignal) => Promise<Figures>;
   readonly #isWhole: (figures: Figures) => boolean;
   /**
-   * The last measured figures, kept per SDK client. A client acts for one principal, so no caller sees what
-   * another was allowed to measure.
+   * The last measured lag or depth of each group, kept per SDK client. A client acts for one principal, so no
+   * caller sees what another was allowed to measure.
    */
   readonly #byClient = new WeakMap<Varve, Map<string, Known<Figures>>>();
 
@@ -34,8 +34,9 @@ export class KnownFigures<Figures extends object> {
   }
 
   /**
-   * Measures groups, and returns their figures by id. Leaves out those without figures.
-   * @param lastKnown whether earlier figures may stand in for a failed measurement.
+   * Measures the lag or depth of groups, and returns the results by group id. Leaves out the groups without a
+   * result.
+   * @param lastKnown whether an earlier result may stand in for a failed measurement.
    */
   async of(
     caller: Caller,

@@ -3,7 +3,7 @@
 
 /** The most groups, queues or transactions in one page of a list. */
 export const listRowsMax = 200;
-/** A list stops measuring lag or depth after this long. */
+/** How long a request for a list spends measuring lag or depth before it gives up on the remaining rows. */
 export const listMeasureMs = 2_000;
 /** The greatest age of the earlier figures that a list shows when it could not measure lag or depth in time. */
 export const knownFiguresMsMax = 300_000;
@@ -18,11 +18,14 @@ export const chosenLettersMax = 1_000;
 export const redriveJobsMax = 100_000;
 
 /**
- * The most diffs that run at a time on a node. Redrives have the same limit. Each has a reserve; see
- * `poolReserveShare`.
+ * The most requests that compare two topics (diffs) that run at a time on a node. Redrives of dead letters have
+ * the same limit. Users with none running may go beyond it; see `poolReserveShare`.
  */
 export const longRequestsMax = 2;
-/** A diff or redrive fails after this long, before the connection would count as idle. */
+/**
+ * The time limit of a request that compares topics or redrives dead letters. It ends before the connection would
+ * count as idle.
+ */
 export const longRequestMs = 50_000;
 
 /** The most replays that run at a time on a node. */
@@ -30,5 +33,5 @@ export const runningReplaysMax = 4;
 export const runningReplaysPerUserMax = 2;
 /** The most ended replays that a node remembers. Beyond that, it forgets the oldest of the user who has most. */
 export const endedReplaysMax = 100;
-/** A replay is stopped after this long. */
+/** The longest that a replay may run before it is stopped. */
 export const replayMsMax = 86_400_000;

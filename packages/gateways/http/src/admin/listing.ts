@@ -23,9 +23,10 @@ export function pageOf<Row>(
 }
 
 /**
- * Builds a page of groups or queues with their figures. Figures change between requests, so in any order but that
- * of ascending ids the next page continues at a row number.
- * @param rank undefined for the order of ids. Rows that it gives no figure come last.
+ * Builds a page of groups or queues with their measured lag or depth. Measurements change between requests, so in
+ * any order but that of ascending ids the next page continues at a row number.
+ * @param rank gives the number to sort a row by, or is undefined for the order of ids. Rows without a number come
+ * last.
  * @throws {ClusterError} INVALID_REQUEST
  */
 export async function measuredPageOf<Listed extends { readonly groupId: string }, Row>(

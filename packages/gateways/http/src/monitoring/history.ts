@@ -18,15 +18,15 @@ interface Series extends Pick<Backlog, "groupId" | "topicName"> {
   /** For a queue, ring buffers of its deliveries per second. */
   readonly rates: Readonly<Record<DeliveryRate, Float32Array>> | undefined;
   /**
-   * The number of the first sample that had this backlog. `last` is that of the last, and `lastNonZero` of the
-   * last with a figure other than 0.
+   * The number of the first sample that had this backlog. `last` is that of the last sample with it, and
+   * `lastNonZero` that of the last with a value other than 0.
    */
   readonly first: number;
   last: number;
   lastNonZero: number;
 }
 
-/** A topic that is missing from a group's backlog for this many samples is no longer part of it. */
+/** For how many samples a topic may be missing from a group's backlog before it no longer counts as part of it. */
 const missingSamplesMax = 30;
 
 export class History {

@@ -5,7 +5,10 @@ import { type Page, pageRecordsMax, type ReadRange } from "@varve/gateway";
 
 export type ReadNextPage = (range: ReadRange, limit: number) => Promise<Page>;
 
-/** Yields the pages of a range, oldest first. A backward range stands for its newest `limit` records. */
+/**
+ * Yields the pages of records in a range, oldest first. If the range is read backward, only its newest `limit`
+ * records are yielded.
+ */
 export async function* exportPages(
   given: ReadRange,
   limit: number,

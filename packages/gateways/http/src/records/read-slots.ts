@@ -10,17 +10,20 @@ import { HttpError } from "../problem.ts";
 type Reader = Pick<Caller, "holder" | "signal" | "fetchQuota">;
 
 /**
- * Limits how many pages of records are read at a time. A read that waits for its user's quota keeps its slot, so a
- * user with no read in progress may take a spare one.
+ * Limits how many pages of records are read at a time. A read that waits for its user's quota still counts, so a
+ * few extra reads are allowed for users who have none in progress.
  */
 export class ReadSlots {
   #running = 0;
   readonly #runningByHolder = new Map<string, number>();
-  /** The reads that wait for a slot, oldest first, each with the user or address that it belongs to. */
+  /** The reads that wait to start, oldest first, each with the user or address that it belongs to. */
   readonly #waiting = new Map<() => void, string>();
   readonly #waitingPool = new FairPool("waiting reads", waitingReadsMax);
 
-  /** Runs `read` in its turn, and fails if the wait and the read take too long together. */
+  /**
+   * Runs `read` once the limit on concurrent reads allows it. Fails if the wait and the read together take too
+   * long.
+   */
   async run<Result>(reader: Reader, read: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const { holder, signal } = reader;
     let hasWaited = false;

@@ -53,7 +53,10 @@ export class ReplayRuns {
     });
   }
 
-  /** The user's runs, newest first. A new user with the name of a removed one has none. */
+  /**
+   * Returns the user's running and remembered replays, newest first. A new user with the name of a removed one has
+   * none.
+   */
   of({ user, userId }: Principal): readonly Run[] {
     return [...this.#runs]
       .filter(({ owner, plan }) => plan !== undefined && owner.user === user && owner.userId === userId)

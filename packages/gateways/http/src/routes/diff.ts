@@ -8,8 +8,8 @@ import type { App, AppContext } from "../context.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 
 /**
- * The records that a diff compares per window. It is lower than the CLI's lookahead, since each window is
- * classified in one step of the broker's event loop.
+ * The most records that a comparison of two topics holds and matches at a time. It is lower than the CLI's
+ * lookahead, since they are classified in one step of the broker's event loop.
  */
 const windowRecords = 5_000;
 

@@ -21,8 +21,8 @@ export function historyRoutes(app: App, context: AppContext): void {
   void keepSampling(history, context.options.monitoring, clock, context.draining);
 
   /**
-   * Gives monotonic samples wall-clock times. They count back from now, so they stay in order when the wall clock
-   * is set.
+   * Converts the samples' monotonic times to wall-clock times. They count back from now, so they stay in order
+   * when the wall clock is set.
    */
   function dated<Sample extends { readonly atMs: number }, Row>(samples: readonly Sample[], row: (of: Sample) => Row) {
     const [nowMs, monotonicMs] = [Math.floor(clock.wallMs()), clock.monotonicMs()];

@@ -28,7 +28,7 @@ const closeCodes = {
   tryAgainLater: 1013,
   loginEnded: 4401,
 } as const;
-/** An incomplete message counts against the memory budget from this size on. */
+/** The size from which an incomplete WebSocket message counts against the memory budget. */
 const largeMessageBytes = 65_536;
 /** The size of the header and mask of a client's ping or pong. */
 const controlFrameBytes = 6;
@@ -172,7 +172,10 @@ export class SocketSession implements OutletTransport {
     }
   }
 
-  /** Stops reading while the socket holds too much, and completes a pending close. */
+  /**
+   * Pauses reading the WebSocket while it has too many unacknowledged produce messages or unsent bytes, and
+   * completes a pending close.
+   */
   #regulate(): void {
     const socket = this.#socket;
     if (socket.readyState !== socket.OPEN) return;

@@ -65,7 +65,10 @@ export class SocketSubscriptions {
     entry.subscription.start(this.#sinkOf(entry, message));
   }
 
-  /** Adds credit to a subscription. An unknown id is ignored, because the subscription may have just ended. */
+  /**
+   * Lets a subscription send `credit` more records. An unknown id is ignored, because the subscription may have
+   * just ended.
+   */
   grant(id: MessageId, credit: number): void {
     const entry = this.#entries.get(id);
     if (entry === undefined) return;

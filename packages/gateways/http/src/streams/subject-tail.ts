@@ -38,11 +38,14 @@ const schema = {
   }),
 };
 
-/** The period to which a tail's `sample` limit applies, and after which skipped messages are reported. */
+/**
+ * The period to which the `sample` limit of a live subject stream applies, and after which skipped messages are
+ * reported.
+ */
 const periodMs = 1_000;
 /** The number of idle periods after which a stream gets a comment, so that proxies keep it open. */
 const idlePeriodsMax = 15;
-/** The estimated memory of a subject tail, apart from its filter. */
+/** The estimated memory of one live subject stream, apart from its filter. */
 const tailBytes = 4_096;
 
 export function subjectTailRoute(app: App, context: StreamsContext): void {
@@ -157,7 +160,7 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
   }
 
   /**
-   * Stops the tail.
+   * Stops streaming messages to the client.
    * @returns false if it had stopped before.
    */
   #stop(): boolean {

@@ -5,7 +5,7 @@ import { type ProtocolDescriptor, protocols } from "@varve/model";
 
 export const socketPath = "/v1/socket";
 
-/** The protocol that is served over WebSocket at this request target. */
+/** Returns the protocol that is served over WebSocket at this URL, if any. */
 export function protocolAt(url: string | undefined): ProtocolDescriptor | undefined {
   const path = url?.split("?")[0];
   return Object.values(protocols).find(({ webSocket }) => webSocket !== undefined && webSocket.path === path);

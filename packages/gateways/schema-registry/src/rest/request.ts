@@ -36,7 +36,7 @@ export class RestRequest {
     return this.text(name)?.toLowerCase() === "true";
   }
 
-  /** Applies `offset` and `limit`. A negative limit is none. */
+  /** Selects the items that the query parameters `offset` and `limit` ask for. A negative limit means no limit. */
   page<Item>(items: readonly Item[]): Item[] {
     const [offset, limit] = [Number(this.text("offset") ?? 0), Number(this.text("limit") ?? -1)];
     if (!Number.isInteger(offset) || offset < 0 || !Number.isInteger(limit))
@@ -56,7 +56,10 @@ export class RestRequest {
     return value > 0 ? value : undefined;
   }
 
-  /** The parameters, and the fields beside a schema, that are set but have no effect. Call it after the route. */
+  /**
+   * Lists the query parameters, and the body's fields beside a schema, that are set but have no effect. Call it
+   * after the route's handler has run.
+   */
   ignored(): (readonly [kind: string, name: string])[] {
     const isApplied = (name: string, value: string) =>
       parameters.has(name) || /^(false)?$/i.test(value) || (name === "format" && value === "serialized");

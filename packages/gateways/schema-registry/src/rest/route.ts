@@ -8,7 +8,7 @@ export interface Call {
   readonly request: RestRequest;
   readonly signal: AbortSignal;
   readonly featureLevel: number;
-  /** Logs each of these settings once, and names them in a `Warning` header. */
+  /** Reports settings of the request that have no effect: logs each once, and names them in a `Warning` header. */
   warn(ignored: readonly string[]): void;
 }
 

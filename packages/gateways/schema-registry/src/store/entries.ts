@@ -9,11 +9,14 @@ export const schemasTable: CatalogTable = {
   bytesMax: 268_435_456,
 };
 
-/** Every node that serves the registry keeps the entries with this prefix in memory. */
+/** The key prefix of the registry's stored entries that every node which serves the registry keeps in memory. */
 export const indexPrefix = "i/";
 export const headKey = "i/head";
 
-/** The entry that every write replaces, so that its catalog version is the version of the whole registry. */
+/**
+ * The stored entry that every write to the registry replaces, so that its version is the version of the whole
+ * registry.
+ */
 export interface HeadEntry {
   readonly kind: "head";
   readonly highestId: number;
@@ -36,14 +39,23 @@ export interface SchemaEntry {
   /** A hash of the schema's metadata and rules; empty if there are none. */
   readonly contractFingerprint: string;
   readonly references: readonly PinnedReference[];
-  /** Whether no version has this id any more, and its text is gone. The entry stays until `ErasedIds` packs it. */
+  /**
+   * Whether the schema was permanently deleted: no version has its id any more, and its text is gone. The entry
+   * stays until `ErasedIds` merges it into a compact page of deleted ids.
+   */
   readonly isRemoved: boolean;
 }
 
-/** The ids of erased schemas, with the start of their fingerprints. From feature level 8. */
+/**
+ * A stored page of the ids of permanently deleted schemas, each with the start of its fingerprints. It keeps an
+ * import from giving such an id to another schema. From feature level 8.
+ */
 export interface ErasedPageEntry {
   readonly kind: "erased";
-  /** The page's key. A later page with the same slot replaces it. */
+  /**
+   * The page's position in a fixed ring of pages, which is also its key. A later page at the same position
+   * replaces it.
+   */
   readonly slot: number;
   /** The number of pages of erased schema ids that were written before this one. */
   readonly sequence: number;
@@ -108,8 +120,9 @@ export function put(entry: IndexEntry): CatalogChange {
 }
 
 /**
- * Records that ids were skipped for the catalog's `promotedEpoch`. The mark is a removed schema with a negative id,
- * which every release keeps and never serves. An older node would drop a field of the head at its next write.
+ * Builds the write that records that a range of schema ids was skipped after a mirror's promotion or a restore
+ * (`promotedEpoch`). It is stored as a removed schema with a negative id, which every release keeps and never
+ * serves. An older node would drop a new field of `HeadEntry` at its next write.
  */
 export function putSkipMark(promotedEpoch: number): CatalogChange {
   const empty = { format: "AVRO", fingerprint: "", contractFingerprint: "", references: [] } as const;

@@ -6,13 +6,13 @@ import { type ErasedPageEntry, put, remove, type SchemaEntry } from "./entries.t
 
 type Fingerprints = Pick<SchemaEntry, "fingerprint" | "contractFingerprint">;
 
-/** How many characters of each fingerprint's base64 a page keeps, which makes 72 bits. */
+/** How many base64 characters of a deleted schema's fingerprint are remembered, which makes 72 bits. */
 const digestCharacters = 12;
 
 export class ErasedIds {
-  /** The removed entries that are not packed yet, by id. */
+  /** The entries of permanently deleted schemas that have not been merged into a page of ids yet, by id. */
   readonly #unpacked = new Map<number, SchemaEntry>();
-  /** The stored pages of erased schema ids, by slot. */
+  /** The stored pages of permanently deleted schemas' ids, by their position in the ring of pages. */
   readonly #pages = new Map<number, ErasedPageEntry>();
   #newest: ErasedPageEntry | undefined;
 
@@ -39,7 +39,10 @@ export class ErasedIds {
     return id <= (this.#newest?.forgottenId ?? 0);
   }
 
-  /** @returns the changes that replace one page's worth of removed entries with a page; none unless `canPack`. */
+  /**
+   * Returns the changes that replace one page's worth of permanently deleted schemas' entries with a compact page
+   * of their ids. Empty if there are too few (see `canPack`).
+   */
   pack(): CatalogChange[] {
     if (!this.canPack) return [];
     const packed: SchemaEntry[] = [];

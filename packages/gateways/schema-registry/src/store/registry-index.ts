@@ -31,10 +31,13 @@ class Multimap<Key, Value> {
 }
 
 export class RegistryIndex {
-  /** The catalog version of the head entry; 0 before the first write. */
+  /** The version of the whole registry, which is that of the stored `HeadEntry`; 0 before the first write. */
   revision = 0;
   highestId = 0;
-  /** The catalog's `promotedEpoch` when ids were last skipped. See `putSkipMark`. */
+  /**
+   * The `promotedEpoch` of the last mirror promotion or restore after which a range of schema ids was skipped. See
+   * `putSkipMark`.
+   */
   skippedEpoch = 0;
   /** Who set the global mode IMPORT, if that is stored. */
   importer: Importer | undefined;
@@ -54,8 +57,8 @@ export class RegistryIndex {
 
   /**
    * Whether the global mode IMPORT was inherited by a restored or promoted cluster, and so no longer counts: the
-   * mirror that would end it is gone. The store skips ids before it sets that mode, so the mode is inherited if
-   * the skip is still due.
+   * mirror that would end it is gone. Such a cluster skips a range of schema ids before it sets that mode itself,
+   * so the mode is inherited if that skip has not happened yet.
    */
   get hasLapsedImport(): boolean {
     if (this.#settings.get("")?.mode !== "IMPORT" || this.importer === "operator") return false;
@@ -63,7 +66,7 @@ export class RegistryIndex {
   }
 
   /**
-   * Applies a catalog update to the index.
+   * Applies one change of the registry's stored table to this in-memory index.
    * @returns the entry that it has put, if any.
    */
   apply({ key, entry: stored }: CatalogUpdate): IndexEntry | undefined {
@@ -156,7 +159,7 @@ export class RegistryIndex {
     };
   }
 
-  /** The subject's own value, or else the global one. */
+  /** Returns a setting's value for a subject: the subject's own, or else the global one. */
   settingOf<Key extends keyof RegistrySettings>(subject: string | undefined, key: Key): RegistrySettings[Key] {
     return this.#settings.get(subject ?? "")?.[key] ?? this.#settings.get("")?.[key];
   }

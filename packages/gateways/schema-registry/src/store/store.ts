@@ -24,7 +24,7 @@ const packRetryMs = 10_000;
 
 export interface Decision<Result> {
   readonly result: Result;
-  /** The catalog changes to commit. Empty if nothing needs to be written. */
+  /** The changes to write to the registry's table. Empty if nothing needs to be written. */
   readonly changes: readonly CatalogChange[];
   /** A schema id that the changes use, or that is reserved. */
   readonly id?: number | undefined;
@@ -67,7 +67,10 @@ export class Store {
     this.#backoff = new Backoff(ports.entropy, 1, 16, { min: 0, spread: 1 });
   }
 
-  /** @returns an index with every write that had committed before the call. It changes at any `await`. */
+  /**
+   * Returns the registry's in-memory index, with every write that had committed before the call. The index may
+   * change at any `await`.
+   */
   async read(signal: AbortSignal): Promise<RegistryIndex> {
     const head = await this.#options.catalog.get(schemasTable, headKey, signal);
     if (head === undefined) return new RegistryIndex(this.#options.catalog);
@@ -148,8 +151,8 @@ export class Store {
   }
 
   /**
-   * Creates the receiver of catalog updates. It builds each snapshot separately, so that readers never see half of
-   * one.
+   * Creates the object that applies the stored table's changes to the in-memory index. It builds each snapshot
+   * separately, so that readers never see half of one.
    */
   #newCopy(): TableCopy {
     let index = new RegistryIndex(this.#options.catalog);
@@ -177,8 +180,8 @@ export class Store {
 }
 
 /**
- * The last schema id to skip before one is issued. A promoted or restored cluster may have records whose schemas
- * it lacks.
+ * Returns the last schema id to skip after a mirror's promotion or a restore, before a new id is issued. Such a
+ * cluster may have records whose schemas it lacks, and must not reuse their ids.
  */
 function lastSkippedId({ highestId, skippedEpoch }: RegistryIndex, promotedEpoch: number): number {
   // The previous cluster's own skip may be among the lost writes. Each promotion or restore raises the epoch by at
@@ -187,8 +190,8 @@ function lastSkippedId({ highestId, skippedEpoch }: RegistryIndex, promotedEpoch
 }
 
 /**
- * Returns the changes that end an inherited IMPORT mode. They must commit with the skip of ids, after which the
- * stored mode would count again.
+ * Returns the changes that end an IMPORT mode which a promoted or restored cluster has inherited. They must commit
+ * together with that cluster's skip of schema ids, after which the stored mode would count again.
  */
 function endLapsedImport(index: RegistryIndex): CatalogChange[] {
   return index.hasLapsedImport

@@ -17,7 +17,7 @@ export class ApiError extends Error {
 
 /** Whether the last request got a response. */
 export const isReachable = new Store(true);
-/** Set when the node responds with 401. */
+/** Whether the user must log in again. Set when the node responds with 401. */
 export const needsLogin = new Store(false);
 
 /** The timeout of a request that changes something. It exceeds the gateway's longest operation, a diff. */

@@ -15,7 +15,7 @@ export interface Tail {
   state: "connecting" | "open" | "ended";
   /** The number of offsets that the node left out of the stream. */
   skipped: number;
-  /** Whether records have been dropped to make space. */
+  /** Whether older records have been dropped from the live tail to make space for new ones. */
   isTrimmed: boolean;
   problem?: Problem | undefined;
 }

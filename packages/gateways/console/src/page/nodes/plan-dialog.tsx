@@ -14,7 +14,7 @@ import { parseThrottle, ThrottleField } from "./balance-progress.tsx";
 interface PlanProps {
   /** The broker to decommission. */
   readonly leaving?: number;
-  /** Whether the nodes have racks or hosts. */
+  /** Whether the nodes have racks or hosts configured, over which a plan spreads each partition's replicas. */
   readonly hasDomains?: boolean | undefined;
   readonly running: BalanceStatus | null | undefined;
   onClose(): void;

@@ -16,7 +16,10 @@ import { useRate } from "./rate.ts";
 type Worker = Queue["members"][number];
 type SharePartition = Queue["partitions"][number];
 
-/** The time over which the chart averages its rates. It is shorter than for the figures, so the chart reacts faster. */
+/**
+ * The time over which the chart averages its rates. It is shorter than for the rates shown as numbers, so the
+ * chart reacts faster.
+ */
 const chartSpanMs = 10_000;
 
 export function QueueStatus({ queue }: { queue: Queue }) {

@@ -5,7 +5,7 @@ import { redirect } from "./router.ts";
 
 interface PendingLogin {
   readonly verifier: string;
-  /** The fragment of the screen to open after the login. */
+  /** The URL fragment of the screen to open after the login. */
   readonly link: string;
 }
 
@@ -36,7 +36,7 @@ export async function startOidcLogin(): Promise<void> {
   location.assign(url);
 }
 
-/** Trades the provider's response for the login cookie, and removes it from the address bar. */
+/** Exchanges the OIDC provider's response for the login cookie, and removes that response from the address bar. */
 export async function finishOidcLogin(): Promise<void> {
   const query = location.search;
   const pending = JSON.parse(sessionStorage.getItem(pendingKey) ?? "null") as PendingLogin | null;

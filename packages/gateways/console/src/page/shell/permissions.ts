@@ -17,8 +17,8 @@ type Permission = readonly [
 ];
 
 /**
- * What a control requires of the user: one permission, or any of `anyOf`, of which a denial names the first. With
- * `isStrict` it applies in permissive mode too.
+ * What a control requires of the user: one permission, or any one of `anyOf`. A denial names the first of those.
+ * With `isStrict`, the requirement applies even if access control is in permissive mode.
  */
 export type Need = Permission | { readonly anyOf: readonly Permission[]; readonly isStrict?: boolean };
 

@@ -155,7 +155,10 @@ export const sectionNeeds: readonly Need[] = sections.flatMap(({ needs = [], sta
   startsWith === undefined ? needs : [...needs, startsWith],
 );
 
-/** The first section that has something for this user. `sectionNeeds` must be loaded. */
+/**
+ * Returns the path of the first console section that has something to show to this user. The permissions in
+ * `sectionNeeds` must be loaded.
+ */
 export function startPath(): string {
   return sections.find(({ startsWith }) => startsWith !== undefined && !denialOf([startsWith]))?.path ?? "topics";
 }

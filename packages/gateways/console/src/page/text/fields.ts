@@ -37,7 +37,7 @@ export function integerOf(field: NonNullable<Field>): string | undefined {
 
 const previewLength = 240;
 
-/** The start of a field, for a table cell. */
+/** Returns the start of a record's key or value as text, for a table cell. */
 export function preview(field: NonNullable<Field>): string {
   if (typeof field !== "string") return hex(bytesOf({ b64: field.b64.slice(0, previewLength / 2) }));
   return isBinary(field) ? hex(bytesOf(field.slice(0, previewLength / 3))) : visible(field.slice(0, previewLength));

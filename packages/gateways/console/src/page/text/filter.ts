@@ -9,7 +9,10 @@ const celSigns = new RegExp(
   String.raw`(?:^|[\s(!&|])${variable}\s*(?:\.[a-zA-Z?]|\[|[=!]=|[<>%]|\sin\s|[-+*/].*(?:[=!]=|[<>]=?\s))|(?:\w\(|[=!]=|[<>]=?\s|\sin\s)\s*${variable}`,
 );
 
-/** The text to search for, without enclosing quotes. Undefined for CEL, and if nothing was typed. */
+/**
+ * Returns the plain text that a typed record filter searches for, without enclosing quotes. Undefined if the
+ * filter is CEL, or nothing was typed.
+ */
 export function plainTextOf(typed: string): string | undefined {
   const quoted = /^"([^"]+)"$/.exec(typed)?.[1];
   return quoted ?? (typed === "" || celSigns.test(typed) ? undefined : typed);

@@ -22,7 +22,7 @@ export function memberNames(members: readonly Member[]): ReadonlyMap<string, str
   );
 }
 
-/** Copies of the members, with their names as `clientId`. */
+/** Returns copies of a group's members, with their display names as `clientId`. */
 export function withNames<Row extends Member>(members: readonly Row[]): readonly Row[] {
   const names = memberNames(members);
   return members.map((member) => ({ ...member, clientId: names.get(member.memberId)! }));

@@ -10,7 +10,7 @@ interface ChartProps {
   readonly labels: readonly string[];
   /** The current value of each line, or null if unknown. */
   readonly values: readonly (number | null)[];
-  /** A sample is taken whenever this changes. */
+  /** A value whose change makes the chart add `values` as a new sample. */
   readonly sampleKey: unknown;
   readonly format: (value: number) => string;
   /** The colour of each line. By default "good", "info" and "warn". */

@@ -112,7 +112,7 @@ export function Badge({ tone, children }: { tone: Tone; children: ComponentChild
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
-/** Marks a row whose figures the node could not measure in time. */
+/** Marks a list row whose lag or depth the node could not measure in time. */
 export function FiguresAge({ row: { figuresAgeMs } }: { row: { readonly figuresAgeMs?: number | undefined } }) {
   return figuresAgeMs === undefined ? null : <Badge tone="plain">as of {relative(-figuresAgeMs)}</Badge>;
 }

@@ -49,7 +49,7 @@ export function RelativeTime({ ms }: { ms: number }) {
   );
 }
 
-/** Names the zone, and switches between local time and UTC. */
+/** A control that shows the chosen time zone, and switches between local time and UTC. */
 export function ZoneSwitch() {
   const wasUtc = useStore(isUtc);
   const toggle = () => {
