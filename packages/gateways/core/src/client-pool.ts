@@ -1,5 +1,5 @@
-// Keeps one SDK client per principal, while it is leased and for a while after. These serve the
-// requests on which the brokers' guards decide.
+// Keeps one SDK client per principal, while it is leased and for a while after. These clients serve the requests
+// whose ACLs and quotas the brokers check.
 
 import type { Varve } from "@varve/client";
 import type { Clock, Timer } from "@varve/runtime";

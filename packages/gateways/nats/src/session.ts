@@ -303,7 +303,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     const run = this.#run;
     if (run === undefined) return;
     this.#run = undefined;
-    // What arrives meanwhile forms the next run.
+    // Operations that arrive meanwhile form the next batch.
     this.#connection.readAhead(runBytesMax);
     const started = this.#node.starting.add(Array.from(run.starting, ({ filter }) => filter));
     this.#sequence.exclusive(async () => {

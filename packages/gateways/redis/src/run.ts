@@ -66,7 +66,7 @@ export class Run {
     if (this.#size >= subscriptionRunMax || (isMixed && (this.#hasWildcard || this.#bytes > runBytesMax))) return false;
     this.steps.push(step);
     this.#size += 1 + names.length;
-    // A larger run takes no further command.
+    // A larger batch takes no further command.
     if (this.#size < subscriptionRunMax) for (const name of names) this.#actionOf.set(name, action);
     return true;
   }

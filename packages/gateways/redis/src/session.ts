@@ -328,7 +328,7 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.#run = undefined;
     this.#subscriber ??= new Subscriber(this.#node, this, this.#sequence);
     const subscriber = this.#subscriber;
-    // What arrives meanwhile forms the next run.
+    // Commands that arrive meanwhile form the next batch.
     this.connection.readAhead(runBytesMax);
     this.#isPreparing = true;
     const started = this.#early.add(steps);

@@ -1,4 +1,4 @@
-// Finishes a connection's frames in their order, so that a receipt covers every earlier frame.
+// Finishes the work of a connection's frames (steps) in their order, so that a receipt covers every earlier frame.
 
 import type { Connection } from "@varve/listener";
 import { stompStepBytesMax } from "./limits.ts";

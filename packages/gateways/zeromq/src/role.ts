@@ -1,4 +1,4 @@
-// What a connection does after its handshake, by the client's socket type.
+// A role is what a connection does after its handshake, which depends on the client's socket type.
 
 import type { BusCaller, Gateway } from "@varve/gateway";
 import type { CloseLabel, Connection } from "@varve/listener";

@@ -1,5 +1,5 @@
-// Keeps a track that is behind out of added partitions until it has read the older ones. Adding
-// partitions moves subjects, so an old partition may hold a subject's earlier records.
+// Keeps a lagging subscriber out of added partitions until it has read the older ones. Adding partitions moves
+// subjects, so an old partition may hold a subject's earlier records.
 
 import type { Clock, Timer } from "@varve/runtime";
 import type { Track } from "./track.ts";

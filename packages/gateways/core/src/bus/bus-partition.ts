@@ -1,5 +1,6 @@
-// Offers one partition's records to tracks. The live scan serves all that keep up. A track that has
-// fallen behind starts a scan of its own, and a scan that reaches the next one merges with it.
+// Delivers one partition's records to subscribers. Those at the same offset form a group (a scan), and the live
+// scan serves all that keep up. A subscriber that has fallen behind starts a scan of its own, and a scan that
+// reaches the next one merges with it.
 
 import type { TopicId } from "@varve/client";
 import { failureOf, type ProtocolName } from "@varve/model";
@@ -106,7 +107,7 @@ export class BusPartition implements Waiter {
     if (!scan?.members.delete(track)) return;
     scan.matcher.leave(track);
     if (scan.members.size > 0) return;
-    // Its turn drops it.
+    // The scan is empty now, and is removed when it next runs.
     this.#lagging.needsTurn(scan);
     this.resume();
   }

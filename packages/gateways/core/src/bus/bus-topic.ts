@@ -1,4 +1,5 @@
-// One topic of the subject bus: keeps its feed open through deletion, growth and failures, and places tracks in it.
+// One topic of the subject bus. Keeps reading it through deletion, added partitions and failures, and gives new
+// subscribers their start offsets.
 
 import type { TopicId } from "@varve/client";
 import { failureOf } from "@varve/model";

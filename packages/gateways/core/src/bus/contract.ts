@@ -1,4 +1,4 @@
-// The subject bus as a protocol sees it.
+// The types through which a protocol uses the subject bus, which delivers records to subscribers by their subject.
 
 import type { ConsumerRecord, TopicId } from "@varve/client";
 import type { ProtocolName, Subject } from "@varve/model";

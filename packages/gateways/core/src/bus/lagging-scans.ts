@@ -1,4 +1,5 @@
-// The scans behind a partition's live one: their merging, and their turns to run and to read.
+// Manages the groups of a partition's lagging subscribers (scans): merges them, and decides which runs or reads
+// next.
 
 import { countWhile } from "@varve/model";
 import { Matcher, type Scan, type Track } from "./track.ts";
@@ -104,7 +105,7 @@ export class LaggingScans {
     }
     ending.members.clear();
     if (absorbs) return this.retire(scan);
-    // What it waits for may have been read for the scan that has reached it.
+    // The records that the surviving scan waits for may already have been read for the scan that merged into it.
     if (surviving !== this.#live) this.needsTurn(surviving);
     return true;
   }

@@ -1,4 +1,5 @@
-// One reader's subscriptions and positions in one topic, and the index that finds them by subject.
+// A track is one reader's subscriptions and positions in one topic. This file also has the index that finds
+// subscriptions by subject.
 
 import type { TopicId } from "@varve/client";
 import { type ProtocolName, protocols, type Subject } from "@varve/model";

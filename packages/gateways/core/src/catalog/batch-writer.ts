@@ -1,4 +1,5 @@
-// Joins small writes to a catalog shard by group commit: one batch in flight, and the next one filling.
+// Joins small writes to one partition of the catalog (the cluster's key-value store) by group commit: one batch is
+// in flight, and the next one is filling.
 
 import { type Clock, turn } from "@varve/runtime";
 

@@ -1,4 +1,5 @@
-// Follows a catalog table's watch into a copy on this node. The copy keeps its own index and limits.
+// Keeps a copy of a table of the catalog (the cluster's key-value store) up to date on this node. The copy keeps
+// its own index and limits.
 
 import type { CatalogApi, CatalogTable, CatalogUpdate } from "@varve/api";
 import { ClusterError } from "@varve/model";

@@ -1,4 +1,4 @@
-// One connection's subscriptions, on the bus and in an interest table.
+// One connection's subscriptions: their deliveries on this node, and their counts that all nodes share.
 
 import { type Failure, toFailure } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";

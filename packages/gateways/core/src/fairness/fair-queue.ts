@@ -1,4 +1,4 @@
-// A queue whose holders take turns, so that one with many items does not delay the others.
+// A queue that serves users round-robin, so that one with many items does not delay the others.
 
 /**
  * A queue that serves its holders (users or addresses) in turn, and each holder's items in their order of arrival.

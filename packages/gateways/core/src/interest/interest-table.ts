@@ -1,5 +1,5 @@
-// Who subscribes to what on each node, for a protocol that counts or chooses receivers. It is soft state:
-// each node pushes its own part to the others. Design: docs/decisions/0041-subject-bus.md.
+// Counts the subscriptions of every node (their interest), for a protocol that counts or chooses receivers. It is
+// soft state: each node pushes its own part to the others. Design: docs/decisions/0041-subject-bus.md.
 
 import { type NodeId, type ProtocolName, protocols, type Subject, uuidToText } from "@varve/model";
 import { forEachInSlices, type MemoryGate, type StateMemory, type Timer } from "@varve/runtime";

@@ -1,4 +1,4 @@
-// Keeps one peer's copy of this node's interest current, with one call in flight.
+// Keeps one peer's copy of this node's subscription counts current, with one call in flight.
 
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";

@@ -1,4 +1,4 @@
-// A node's interest tables, one per protocol that asks for it.
+// A node's tables of the cluster's subscription counts, one per protocol that asks for it.
 
 import type { ProtocolName } from "@varve/model";
 import { type InterestOptions, InterestTable, type ParseInterest } from "./interest-table.ts";

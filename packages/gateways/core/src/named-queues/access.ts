@@ -1,4 +1,5 @@
-// The permissions that a caller needs for an entry. No broker checks them for the node's client.
+// The permissions that a caller needs for a named queue or topic. The gateway checks them, since the brokers see
+// only the node's client.
 
 import { type AclOperation, type AclResource, ClusterError } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";

@@ -1,4 +1,4 @@
-// Looks up, creates, changes and deletes the entries of one table for callers.
+// Looks up, creates, changes and deletes one registry's named queues or topics (its entries) for callers.
 
 import type { CatalogApi, CatalogQuery, CatalogTable } from "@varve/api";
 import { ClusterError, parseQueueConfig } from "@varve/model";
@@ -221,7 +221,7 @@ export class Entries<Attributes> {
         : this.#placeTopic(caller, name, topic, signal),
       group && this.#placeGroup(name, group, signal),
     ]);
-    // A claim may be that of a concurrent creation of this name.
+    // The topic or group may only look taken because another node is creating this very name.
     if ((await this.#read(name, signal)) !== undefined) return undefined;
     if (place === undefined || (group !== undefined && groupId === undefined))
       throw new ClusterError("POLICY_VIOLATION", "another queue or topic has the Varve name that this one would get");

@@ -40,7 +40,7 @@ export async function createGroup(
   for (let attempt = 1; ; attempt += 1) {
     const found = await groups.describe(spec.groupId, signal);
     if (found?.hasSettings && !found.owner.startsWith(`${host.protocol}:`)) throw foreignGroupError(spec.groupId);
-    // Its workers keep it from being deleted, but it has no jobs that the new entry could inherit.
+    // A group with members cannot be deleted. It can be reset if it has no jobs that the new queue would inherit.
     const isUnread = entry.origin === "created" || found?.partitions.every(({ topicId }) => topicId !== entry.topicId);
     const takeover = found === undefined || (found.hasMembers && isUnread) ? "reset" : "replace";
     try {

@@ -1,4 +1,5 @@
-// One connection's writes: routes them, applies its ACLs, quota and window, and calls back in order.
+// One connection's writes: routes them, applies its ACLs, quota and limit on bytes in flight, and calls back in
+// order.
 
 import {
   ClusterError,
@@ -206,7 +207,7 @@ export class Channel implements PublishChannel, MessageOwner {
     const retentionMs = this.#host.topicOf(topic)?.config["retention.ms"] ?? 0;
     const write = { permissions, clientId, topic, retentionMs, writtenMs: this.#host.clock.wallMs() };
     for (const [name, value] of headers) {
-      // Only the gateway sets those.
+      // Headers with this prefix come from the gateway, never from the client.
       const denial = name.startsWith(protocolHeaderPrefix) ? undefined : checkHeader(write, name, value);
       if (denial !== undefined) return denial;
     }

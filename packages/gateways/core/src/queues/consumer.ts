@@ -1,4 +1,4 @@
-// One connection's share of a queue: its credit, tags, key ACL and fetch quota.
+// One connection's consumer of a queue: its flow control, delivery tags, key ACL and fetch quota.
 
 import { ClusterError, InvariantError } from "@varve/model";
 import type { Timer } from "@varve/runtime";

@@ -1,5 +1,5 @@
-// Turns a demand for jobs into credit at the leaders of a queue. Leaders with a backlog share the demand. Each of
-// the others has standing credit for all of it, so several may respond at once, and the surplus must go back.
+// Requests jobs from the leaders of a queue, as many as are wanted. Leaders with a backlog share the demand. Each
+// of the others gets a long poll for all of it, so several may respond at once, and the surplus must go back.
 
 import type { AcquiredJobs, AcquireRequest, JobSubscription, Outcome } from "@varve/api";
 import { acquireRecordsMax, type ClusterError, errorOf, failureOf, invariant } from "@varve/model";
@@ -221,7 +221,7 @@ export class JobReader implements AttachedReader {
     this.#inFlight += 1;
     try {
       const outcomes: readonly Outcome<AcquiredJobs>[] = await subscription.acquire(request);
-      // The next subscription has returned these jobs, or will.
+      // If the subscription was replaced meanwhile, the new one has requeued these jobs, or will.
       for (let at = 0; at < outcomes.length && link.subscription === subscription; at += 1) {
         const outcome = outcomes[at]!;
         if (outcome.kind === "failed") {

@@ -93,7 +93,7 @@ export class KeyFollower {
 
   readonly #receive = (jobs: readonly ReceivedJob[], _: boolean, requeues: number): void => {
     const { held } = this.#loop;
-    // They would overtake the jobs that went back meanwhile.
+    // These jobs would overtake any that were requeued since the request was sent.
     let isTaking = held.requeues === requeues;
     for (const job of jobs) {
       job.location.consumer = this.#consumer;

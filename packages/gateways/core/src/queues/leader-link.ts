@@ -111,7 +111,8 @@ export class LeaderLink {
     try {
       if (this.leader === undefined) throw this.#noLeader();
       const subscription = this.#owner.subscribe(this.leader, (error) => {
-        // Standing credit may never have had the response that ends an outage.
+        // A long poll on an empty queue may never get a response, so staying subscribed for a while also ends an
+        // outage.
         const hasWorked = this.ready.length > 0 && this.#owner.clock.monotonicMs() - this.#readyMs > backoffMsMax;
         if (this.subscription === subscription && hasWorked) this.failingSinceMs = undefined;
         this.fail(subscription, error);

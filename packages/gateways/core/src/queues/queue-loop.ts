@@ -278,7 +278,7 @@ export class QueueLoop {
   #receive(jobs: readonly ReceivedJob[], isFull: boolean, requeues: number): void {
     const isAhead = this.#ahead.isActive;
     this.#ahead.add(jobs, isFull);
-    // They would overtake the jobs that went back meanwhile.
+    // Prefetched jobs would overtake any that were requeued since the request was sent.
     if (isAhead && this.held.requeues !== requeues) this.#ahead.giveBack();
     this.#dispatch();
   }

@@ -1,5 +1,5 @@
-// Deletes the temporary queues that have no claim. It runs beside their table, where no claim can
-// arrive between its check and its write.
+// Deletes the temporary queues for which no consumer or session is registered. It runs on the broker that stores
+// their table, so no registration can arrive between its check and its write.
 
 import type { CatalogChange, CatalogEntry, CatalogService, CatalogUpdate, HostedTable } from "@varve/api";
 import { failureOf } from "@varve/model";

@@ -1,4 +1,5 @@
-// Names the share group of a temporary queue, and records the claims that keep it. reaper.ts deletes it.
+// Names the share group of a temporary queue, and registers the consumers and sessions that keep it. reaper.ts
+// deletes it.
 
 import { type Catalog, type CatalogChange, temporaryQueuesTable } from "@varve/api";
 import { ClusterError, uuidToText } from "@varve/model";

@@ -1,4 +1,5 @@
-// Limits how much of one caller is queued for a topic in the shared producer, ahead of the others.
+// Limits the bytes that one caller has in the shared producer for a topic, so that it cannot hold up other
+// callers.
 
 /** A produce request waits while its caller has this many bytes in flight for the topic. */
 const windowBytes = 16_777_216;

@@ -1,5 +1,6 @@
-// Keeps a feed to one history of each log. A cluster that returns discards its tail under the feed, whose
-// cached records and subscribers' offsets are then wrong. The SDK notices that only while it is fetching.
+// Detects that a log was truncated while this node was reading it for subscribers. A cluster that returns after a
+// failover discards its logs' tails, and the cached records and subscribers' offsets are then wrong. The SDK
+// notices that only while it is fetching.
 
 import { ClusterError } from "@varve/model";
 import type { EpochPosition, LogEnd, LogEpochs } from "../reading/log-epochs.ts";

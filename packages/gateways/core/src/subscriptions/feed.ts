@@ -1,4 +1,5 @@
-// The one live read of a topic on this node. It advances only while a subscriber waits for records.
+// A feed is the one read of a topic's new records that all subscribers on this node share. It advances only while
+// a subscriber waits for records.
 
 import type { Consumer } from "@varve/client";
 import { ClusterError } from "@varve/model";

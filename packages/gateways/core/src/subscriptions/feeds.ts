@@ -1,4 +1,4 @@
-// The feeds of a node's subscribed topics, and what they share: one client, the caches and the metadata.
+// The shared readers (feeds) of a node's subscribed topics, and their common client, caches and metadata.
 
 import type { TopicId, Varve } from "@varve/client";
 import type { Timer } from "@varve/runtime";

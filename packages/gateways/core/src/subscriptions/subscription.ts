@@ -164,7 +164,8 @@ export class Subscription {
         return this.resume();
       }
     }
-    // A check must count however long it takes, or a slow one would be repeated forever.
+    // A check that cached records still exist must count however long it takes, or a slow one would be repeated
+    // forever.
     if (isChecking) this.#dueMs = dueMs;
     for (const { feed } of tracks.all) {
       if (feed?.failure !== undefined) throw feed.failure;

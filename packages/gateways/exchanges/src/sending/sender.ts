@@ -355,7 +355,7 @@ export class OrderedSender implements Sender {
   #storeAlone(copy: PlacedCopy): Promise<void> {
     return new Promise((resolve, reject) => {
       const entry = new Entry((result) => (result instanceof ExchangeError ? reject(result) : resolve()));
-      // Ahead of the messages that wait for this commit.
+      // The record's result is reported ahead of the messages that wait for this commit.
       entry.next = this.#first;
       this.#first = entry;
       this.#last ??= entry;

@@ -1,4 +1,5 @@
-// The credit of one queue's consumers on this node: who goes first, and whether one is waiting for a message.
+// Tracks how many messages each queue's consumers on this node can receive, to decide which goes first and whether
+// one is waiting for a message.
 
 import type { Queue } from "../topology/contract.ts";
 

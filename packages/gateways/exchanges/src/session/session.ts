@@ -163,7 +163,8 @@ export class Session implements HostSession, Declarer, ConsumerHost {
   consume(name: string, subscriber: Subscriber, options: ConsumerOptions): Promise<Consumer> {
     const { queues, claims, model } = this.#node;
     return this.#run("start the consumer", async (signal) => {
-      // Before the claim, whose end would delete an auto-delete queue.
+      // Validate the selector before the consumer is registered, since unregistering it would delete an
+      // auto-delete queue.
       if (options.selector !== undefined) selectorOf(options.selector);
       const queue = await queues.require(this, name, "read", signal);
       const isStream = queue.rules.stream !== undefined;

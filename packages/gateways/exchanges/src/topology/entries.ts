@@ -247,7 +247,8 @@ export function decodeEntry({ key, value, version, owner }: CatalogEntry): Entry
   };
 }
 
-// A node may hold very many of the next two, and an object literal takes the least memory.
+// A node may hold very many queues and bindings, so their entries are object literals, which take the least
+// memory.
 
 function queueEntryOf(stored: Stored<"queue" | "removed">, value: QueueValue): QueueEntry | RemovedEntry {
   const { virtualHost, name, storage } = value;

@@ -1,4 +1,5 @@
-// Removes the topic and the share group of a deleted lasting queue, for the reaper.
+// Removes the topic and the share group of a deleted queue that had its own topic (a lasting queue), for the
+// background cleanup in reaper.ts.
 //
 // A request from a stalled reaper may arrive after a successor or a user has taken the name. So a topic is
 // deleted by id, a purge ends at an offset, and a group changes only if it still has its `share.owner`. All three

@@ -1,4 +1,5 @@
-// Keeps every node from routing by a copy that lacks a resolved change.
+// Keeps every node from routing by a copy of the declarations that lacks a change which a client was told is
+// complete.
 //
 // A node uses its copy only under a lease: it writes its lease entry, and applies the table up to that
 // write. A change resolves once each earlier lease has ended or its node has applied the change.

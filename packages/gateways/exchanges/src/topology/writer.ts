@@ -1,4 +1,5 @@
-// Decides changes by this node's copy, and stores those that wait together in one compare-and-set.
+// Builds changes of the declarations from this node's copy, and stores concurrent ones together in one
+// compare-and-set.
 
 import {
   type CatalogApi,

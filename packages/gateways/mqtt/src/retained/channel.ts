@@ -1,5 +1,6 @@
-// One connection's writes. A message waits here for its quota, for its retained copy and those before it, for
-// the records of earlier copies, and until the subscriptions that came before it have started.
+// One connection's writes. A message waits here for its quota, until it and earlier messages are stored as
+// retained messages (retained copies), until the records of earlier copies are written, and until the
+// subscriptions that came before it have started.
 
 import type {
   BusCaller,

@@ -1,4 +1,5 @@
-// A node's periodic work for its sessions, on one timer that runs only while it has any.
+// A node's periodic work for its MQTT sessions, such as storing the changed ones. Its one timer runs only while
+// there are sessions.
 
 import type { BusCursor, Gateway } from "@varve/gateway";
 import { failureOf } from "@varve/model";

@@ -220,9 +220,9 @@ export class DeliveryOrder implements BusSubscriber<Subscription> {
     )) {
       const { message } = deliverable;
       while (!this.#maySend(Math.min(message.qos, subscription.qos), signal)) await this.#capacity();
-      // It was removed, or a repeated SUBSCRIBE starts over.
+      // The subscription was removed, or a repeated SUBSCRIBE starts over.
       if (subscription.retained !== "sending") continue;
-      // It is stored together with the delivery.
+      // This position is stored together with the delivery.
       subscription.retainedAfter = message.topic;
       // As in Mosquitto, No Local does not hide a retained message, so that a device can restore its own state.
       const options = combine(message, [subscription], undefined)!;

@@ -1,4 +1,4 @@
-// A session as its parts see it.
+// The interface through which the parts of an MQTT session reach the session and its connection.
 
 import type { BusCaller } from "@varve/gateway";
 import type { CloseLabel, Connection } from "@varve/listener";

@@ -1,4 +1,4 @@
-// One session's places in the groups of its shared subscriptions.
+// One session's memberships in its shared subscriptions.
 
 import { type ClusterError, type Subject, textOfSubject } from "@varve/model";
 import type { Timer } from "@varve/runtime";

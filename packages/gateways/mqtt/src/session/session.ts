@@ -169,7 +169,7 @@ export class Session implements SessionHost, Checkpointed {
     const unsubscribes = packets.filter((packet) => packet.type === "unsubscribe");
     for (const { subscriptions } of subscribes) this.#checkResponse("SUBACK", subscriptions.length);
     for (const { filters } of unsubscribes) this.#checkResponse("UNSUBACK", filters.length);
-    // What arrives meanwhile forms the next run.
+    // Packets that arrive meanwhile form the next batch.
     this.connection.readAhead(runBytesMax);
     this.whileHeld(async (signal) => {
       // Subscribing first leaves no gap when one filter replaces another.

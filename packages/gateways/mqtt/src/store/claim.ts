@@ -1,5 +1,5 @@
-// A node's exclusive hold on one session. Every write is a compare-and-set, so a node that has lost
-// the session changes nothing.
+// A claim is a node's exclusive ownership of one session. Every write is a compare-and-set, so a node that has
+// lost the session changes nothing.
 
 import type { CatalogChange, CatalogEntry, CatalogOwner, CatalogUpdate, CatalogWriteResult } from "@varve/api";
 import { ClusterError } from "@varve/model";

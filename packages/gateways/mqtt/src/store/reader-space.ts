@@ -1,4 +1,4 @@
-// Decides how much memory a node's readers for absent sessions may take.
+// Decides how much memory a node may use for reading the log on behalf of offline sessions.
 
 import type { Clock, StateMemory } from "@varve/runtime";
 

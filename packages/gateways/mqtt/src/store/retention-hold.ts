@@ -1,4 +1,5 @@
-// Stores this node's hold on retention, and removes the holds that other nodes have left behind.
+// Stores the offsets that retention must keep for this node's offline sessions (its hold), and removes the holds
+// that other nodes have left behind.
 
 import {
   type Catalog,

@@ -1,4 +1,4 @@
-// The offsets from which absent sessions have yet to be read for, and which retention must therefore keep.
+// The offsets from which the log has yet to be read for offline sessions, and which retention must therefore keep.
 
 import type { HeldOffsets } from "@varve/api";
 import type { Gateway } from "@varve/gateway";

@@ -166,7 +166,7 @@ export class Wills {
     const store = async (ticket: WriteTicket) => {
       will.ticket = ticket;
       const failure = await claim.save(session).catch(failureOf);
-      // Its own code could pass for a rejection of the will.
+      // The failure's own error code could be mistaken for a permanent rejection of the will.
       if (failure !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", failure.message);
     };
     return withDeadline(gateway.ports.clock, "writing its record", undefined, async (signal) => {

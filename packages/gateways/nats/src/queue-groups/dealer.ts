@@ -1,5 +1,5 @@
-// Holds the messages of all queue groups on this node until their views are agreed, and then passes
-// them on in the order in which they came.
+// Holds the messages of all queue groups on this node until the nodes agree on the groups' members, and then
+// passes them on in the order in which they came.
 
 import { type BusMessage, consumedBytes } from "@varve/gateway";
 import type { Logger } from "@varve/runtime";

@@ -1,5 +1,5 @@
-// One queue group on one node. The node reads for all its members, and takes the records that the
-// agreed view gives to it. A record that none of them can take is offered to the other nodes.
+// One queue group on one node. The node reads for all its members, and takes the records that the agreed
+// membership (view) assigns to it. A record that none of them can take is offered to the other nodes.
 
 import {
   type BusCaller,

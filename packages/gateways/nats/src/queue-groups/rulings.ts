@@ -1,4 +1,5 @@
-// One arbiter's memory of which view of a queue group holds for which offsets. The first one proposed holds.
+// One deciding node's memory of which members a queue group has for which offsets. The first proposal for an
+// offset wins.
 
 import type { Allowance } from "@varve/runtime";
 import { arbiterMemoryMsMax, arbiterMemoryMsMin, groupHistoryBytesMax } from "../limits.ts";

@@ -1,5 +1,5 @@
-// Keeps calls and rulings small whatever a group's size: a long view goes by its digest, and a node
-// that lacks its text fetches that from another.
+// Keeps calls between nodes small whatever a queue group's size: a long membership (view) is sent as its digest,
+// and a node that lacks its text fetches that from another.
 
 import type { Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";

@@ -126,7 +126,7 @@ export function openRegistries({ gateway, catalog }: ProtocolContext): Registrie
   const table = (name: string): CatalogTable => ({
     name: `pubsub.${name}`,
     shardBy: "table",
-    // Each takes two keys.
+    // Each resource takes two keys.
     entriesMax: 2 * resourcesMax,
     bytesMax: 67_108_864,
   });

@@ -1,5 +1,6 @@
-// Ends the delays of an Exclusive or Failover subscription while its dispatcher waits for jobs. The queue yields
-// no delayed job, so the last message of a partition would otherwise wait for a successor.
+// Makes delayed messages ready at once for an Exclusive or Failover subscription, which ignores delays, while its
+// dispatcher waits for jobs. The queue yields no delayed job, so the last message of a partition would otherwise
+// wait for a successor.
 
 import { sleep, type Timer } from "@varve/runtime";
 import type { LedPartition } from "../led-partition.ts";

@@ -17,7 +17,7 @@ import { QueuePartition } from "./queue-partition.ts";
 export const subscriptionsTable: CatalogTable = {
   name: "pulsar-subscriptions",
   shardBy: "table",
-  // Each also claims its group id.
+  // Each subscription takes a second key, which reserves its group id.
   entriesMax: 2 * pulsarSubscriptionsMax,
   bytesMax: 134_217_728,
 };

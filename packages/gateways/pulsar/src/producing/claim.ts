@@ -1,4 +1,5 @@
-// One producer's claim on a partition, from its request to its close. It may have to wait before it can send.
+// A claim is one producer's request for access to a partition, until the producer closes. It may have to wait
+// before it can send.
 
 import type { Client, Disconnect, Endpoint } from "../client.ts";
 import type { PulsarError } from "../errors.ts";

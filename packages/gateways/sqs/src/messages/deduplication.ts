@@ -67,7 +67,7 @@ export class Deduplication {
     const claims = new Map<string, { readonly sentMs: number; readonly claim: Promise<Claim> }>();
     const nowMs = this.#ports.clock.wallMs();
     let purge: Promise<Purge | undefined> | undefined;
-    // Only a duplicate needs it.
+    // Only a duplicate needs the last purge, so it is read on demand.
     const lastPurge = () => (purge ??= this.#storesPurges ? this.#purges.last(id, signal) : Promise.resolve(undefined));
     return Promise.all(
       messages.map((message) => {

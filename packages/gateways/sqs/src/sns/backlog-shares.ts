@@ -1,4 +1,5 @@
-// Decides which waiting copies a crowded outbox drops, so that one subscriber cannot fill it for the others.
+// Decides which undelivered SNS messages are dropped when there are too many, so that one subscriber cannot use up
+// the limit for the others.
 
 export interface Backlog {
   /** The user who owns the subscription. */

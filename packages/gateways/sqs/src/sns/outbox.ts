@@ -1,5 +1,5 @@
-// The catalog table of the copies that subscribed queues have yet to take. Its entries point into the topics' logs.
-// Format: docs/formats/sqs.md.
+// The outbox: the catalog table of SNS messages that subscribed queues have yet to get. Its entries point into the
+// topics' logs. Format: docs/formats/sqs.md.
 
 import type { Catalog, CatalogChange, CatalogEntry, CatalogTable } from "@varve/api";
 import { hasCode, type Listing, type RecordPosition } from "@varve/gateway";

@@ -1,4 +1,4 @@
-// A subscriber's share of the jobs that its node takes from a queue.
+// One subscriber's consumer of a share group, which gets some of the jobs that its node acquires.
 
 import type { ConsumerRecord } from "@varve/client";
 import {
