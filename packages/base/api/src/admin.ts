@@ -181,7 +181,7 @@ export interface TopicSummary {
   readonly topicId: TopicId;
   readonly partitionCount: number;
   readonly replicationFactor: number;
-  /** The pipeline that owns the topic, if it is a changelog or a repartition topic. */
+  /** The stream-processing pipeline that owns the topic, if it is a changelog or a repartition topic. */
   readonly pipeline?: PipelineTopic | undefined;
 }
 
@@ -204,7 +204,7 @@ export interface TopicDescription {
   readonly name: string;
   readonly topicId: TopicId;
   readonly partitions: readonly PartitionDescription[];
-  /** The pipeline that owns the topic, if it is a changelog or a repartition topic. */
+  /** The stream-processing pipeline that owns the topic, if it is a changelog or a repartition topic. */
   readonly pipeline?: PipelineTopic | undefined;
 }
 
@@ -240,7 +240,7 @@ export interface NewTopic {
   readonly config: ReadonlyMap<string, string>;
   /** The replicas of each partition. They replace automatic placement, and the defaults of both counts. */
   readonly assignments?: ReplicaAssignments;
-  /** The user who creates the topic, for the memory budget. The broker that receives the request sets it. */
+  /** The user who creates the topic, to whom its memory is charged. The broker that receives the request sets it. */
   readonly user?: string | undefined;
 }
 

@@ -17,7 +17,10 @@ export interface ExportedTopic {
   readonly replicationFactor: number;
   /** The leader of each partition, by partition number; -1 for one without a leader. */
   readonly leaders: readonly NodeId[];
-  /** The setting `mirror.staged.since`. It is not in `config`, since an earlier release would fail to restore it. */
+  /**
+   * The topic's `mirror.staged.since` setting. It is kept out of `config`, since an earlier release would fail to
+   * restore it.
+   */
   readonly stagedSince?: string | undefined;
 }
 
@@ -67,8 +70,9 @@ export interface BatchQuery {
   /** The most bytes to return. Only the first batch may exceed the limit. */
   readonly bytesMax: number;
   /**
-   * Lets the leader send cached pages of its file without checking them again, as for a fetch. Inside
-   * the broker the result is then `mapped` memory. Earlier releases ignore this.
+   * Lets the leader send cached pages of its file without verifying them again, as for a fetch. Inside the broker
+   * the result is then `mapped` memory (see `ReadMemory`), which can only be passed to a socket. Earlier releases
+   * ignore this.
    */
   readonly mayMap?: boolean | undefined;
 }
@@ -120,8 +124,8 @@ export interface BatchRestore {
    */
   readonly half: number;
   /**
-   * The log end that the partition's previous request returned. The leader then waits only until the log is
-   * committed up to there, unless `startOffset` is set. Earlier releases ignore this.
+   * The log end offset that the previous restore request for this partition returned. The leader then waits only
+   * until the log is committed up to there, unless `startOffset` is set. Earlier releases ignore this.
    */
   readonly previousEndOffset?: Offset | undefined;
 }
@@ -162,15 +166,15 @@ export interface BackupApi extends BackupReports, MetadataRestores {
   describeExtents(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<LogExtent>[]>;
   /**
    * Reads committed batches as they are stored, also of internal topics. The result is empty if the first batch
-   * would extend past `belowOffset`. It may be pooled memory, which a release lets be reused.
+   * would extend past `belowOffset`. The result may come from a buffer pool, to which the caller can release it.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE; CORRUPT_MESSAGE; FENCED_LEADER_EPOCH.
    */
   readBatches(query: BatchQuery, signal: AbortSignal): Promise<Uint8Array>;
   /**
-   * Makes the broker's transaction coordinators decide no commit, until `releaseCommits` or for
-   * `commitHoldMsMax`. Resolves once all earlier commits have their markers.
-   * @param holdId empty, from feature level 7, to hold nothing and only wait for those markers.
-   * @param partitions of the transaction topic.
+   * Stops the broker's transaction coordinators from committing transactions, until `releaseCommits` or for at
+   * most `commitHoldMsMax`. Resolves once all earlier commits have their markers.
+   * @param holdId empty, from feature level 7, to stop nothing and only wait for those markers.
+   * @param partitions the partitions of the transaction topic whose coordinators stop.
    */
   holdCommits(holdId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
   /**

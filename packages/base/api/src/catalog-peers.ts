@@ -1,10 +1,10 @@
-// What a broker asks of the leader of a catalog shard.
+// What a broker asks of the leader of a shard (one partition) of the catalog, the cluster's key-value store.
 
 import type { NodeId, PartitionId } from "@varve/model";
 import type { CatalogChange, CatalogPage, CatalogTable, CatalogUpdate, CatalogWriteResult } from "./catalog.ts";
 
 export interface CatalogSelection {
-  /** The shard, as a partition of the catalog's topic. */
+  /** The partition of the catalog's internal topic (the shard) that stores the selected entries. */
   readonly id: PartitionId;
   readonly table: string;
   readonly prefix: string;
@@ -19,7 +19,7 @@ export interface CatalogRead extends CatalogSelection {
 }
 
 export interface CatalogShardPage extends CatalogPage {
-  /** The version of the last write to the table in this shard; 0 if there is none. */
+  /** The version of the last write to the table in this partition (shard) of the catalog; 0 if there is none. */
   readonly revision: number;
 }
 
@@ -27,8 +27,8 @@ export interface CatalogShardPage extends CatalogPage {
 export interface CatalogAttempt {
   readonly nodeId: NodeId;
   /**
-   * The number of the slot in which the sending broker runs this write. A broker has several slots, and runs one
-   * catalog write at a time in each.
+   * The number of the sending broker's write slot. A broker runs several catalog writes at once, one in each slot,
+   * and the leader detects duplicates per slot.
    */
   readonly slot: number;
   readonly brokerEpoch: number;
@@ -48,12 +48,12 @@ export interface CatalogWrite {
 export interface CatalogPoll extends CatalogSelection {
   /** The revision of the previous response. Undefined starts a watch and returns at once. */
   readonly after: number | undefined;
-  /** Whether the shard's leader may hold the poll for a few seconds if there are no updates. */
+  /** Whether the leader may delay its response for a few seconds if there are no updates (a long poll). */
   readonly mayWait: boolean;
 }
 
 export interface CatalogUpdates {
-  /** The updates of whole writes, oldest first. */
+  /** The changed catalog keys, oldest first. The changes of one write are never split between responses. */
   readonly updates: readonly CatalogUpdate[];
   /**
    * The table's revision up to which the updates are complete. Undefined if the leader does not have those that
@@ -65,8 +65,9 @@ export interface CatalogUpdates {
 export interface CatalogPeerApi {
   readCatalog(read: CatalogRead, signal: AbortSignal): Promise<CatalogShardPage>;
   /**
-   * Applies one attempt at a catalog write, on the shard's leader.
-   * @throws {ClusterError} also OUT_OF_ORDER_SEQUENCE_NUMBER if the slot has seen a later attempt.
+   * Applies one attempt at a catalog write, on the leader of the partition that stores the keys.
+   * @throws {ClusterError} as `CatalogApi.write`, and OUT_OF_ORDER_SEQUENCE_NUMBER if a later attempt with the
+   * same `attempt.slot` has arrived.
    */
   writeCatalog(write: CatalogWrite, signal: AbortSignal): Promise<CatalogWriteResult>;
   pollCatalog(poll: CatalogPoll, signal: AbortSignal): Promise<CatalogUpdates>;

@@ -3,23 +3,23 @@
 import type { NodeId } from "@varve/model";
 
 /**
- * A table in the catalog, the cluster's internal key-value store. A feature declares its table as a constant. A
- * table needs no creation, and its name and `shardBy` are stored forms.
+ * A table in the catalog, the cluster's internal key-value store. A feature declares its table as a constant, and
+ * need not create it. The `name` and `shardBy` of a table that has stored entries must never change.
  */
 export interface CatalogTable {
   /** The table's name: 1 to 64 of `a-z`, `0-9`, `.` and `-`. Errors show it, so use a plural such as "schedules". */
   readonly name: string;
   /**
-   * How entries are spread over shards. "table" keeps them all in one. "key" spreads them by the part of the key
-   * before its first `catalogKeySeparator`, or by the whole key if it has none.
+   * How entries are spread over the catalog's partitions (shards). "table" keeps them all in one. "key" spreads
+   * them by the part of the key before its first `catalogKeySeparator`, or by the whole key if it has none.
    */
   readonly shardBy: "table" | "key";
   /**
-   * The most entries per shard; at most 4,000,000. A write that grows the table past this or `bytesMax` is
-   * rejected.
+   * The most entries of the table in each partition (shard) of the catalog; at most 4,000,000. A write that grows
+   * the table past this or `bytesMax` is rejected.
    */
   readonly entriesMax: number;
-  /** The most bytes of keys and values per shard; at most 4,000,000,000. */
+  /** The most bytes of the table's keys and values in each partition of the catalog; at most 4,000,000,000. */
   readonly bytesMax: number;
 }
 
@@ -54,13 +54,10 @@ export interface CatalogEntry {
   readonly value: Uint8Array;
   /**
    * The version of the write that stored the entry. It is positive, and higher than that of any earlier write to
-   * its shard.
+   * the same partition (shard) of the catalog.
    */
   readonly version: number;
-  /**
-   * When the entry expires, in Unix milliseconds. The shard's leader deletes it soon after; until then it is
-   * visible.
-   */
+  /** When the entry expires, in Unix milliseconds. The catalog deletes it soon after; until then it is visible. */
   readonly expiresAtMs?: number | undefined;
   readonly owner?: CatalogOwnership | undefined;
   /** When the entry lost its owner, in Unix milliseconds. The next put clears this. */
@@ -115,15 +112,18 @@ export type CatalogWatchEvent =
    * repeats if updates were lost.
    */
   | { readonly kind: "reset" }
-  /** Changes of keys, in order for each shard. Before "synced", a deleted key may be one that the snapshot omitted. */
+  /**
+   * Changes of keys, in order within each partition of the catalog. Before "synced", a deleted key may be one that
+   * the snapshot omitted.
+   */
   | { readonly kind: "updates"; readonly updates: readonly CatalogUpdate[] }
   /** The snapshot is complete. From here to the next "reset" every update arrives, and a write is never split. */
   | { readonly kind: "synced" };
 
 /**
- * Reads, writes and watches the catalog, the cluster's internal key-value store, from any broker. `get`, `write`
- * and each shard's part of a page are linearizable. Calls, including a watch, retry through failovers for 20 s,
- * then throw COORDINATOR_NOT_AVAILABLE with the cause.
+ * Reads, writes and watches the catalog, the cluster's internal key-value store, from any broker. `get` and
+ * `write` are linearizable, and so is the part of a listed page that comes from one partition (shard). Calls,
+ * including a watch, retry through failovers for 20 s, then throw COORDINATOR_NOT_AVAILABLE with the cause.
  */
 export interface CatalogApi {
   get(table: CatalogTable, key: string, signal: AbortSignal): Promise<CatalogEntry | undefined>;
@@ -143,47 +143,58 @@ export interface CatalogApi {
   watch(table: CatalogTable, prefix: string, signal: AbortSignal): AsyncIterable<CatalogWatchEvent>;
 }
 
-/** Direct access to one table's entries in a catalog shard, for code that runs on the shard's leader. */
+/**
+ * Direct access to one table's entries in one partition (shard) of the catalog, the cluster's internal key-value
+ * store, for code that runs on that partition's leader.
+ */
 export interface HostedTable {
   readonly shard: number;
   readonly leaderEpoch: number;
-  /** Aborts when the shard unloads. The service must then stop; another broker may already run it. */
+  /**
+   * Aborts when this broker stops leading the table's partition of the catalog. The service that uses the table
+   * must then stop; another broker may already run it.
+   */
   readonly signal: AbortSignal;
   readonly size: number;
   /** Returns a key's entry. Like `list`, it includes writes that are not yet committed. */
   get(key: string): CatalogEntry | undefined;
   list(query: CatalogQuery): CatalogPage;
   /**
-   * Applies changes to the table as `CatalogApi.write` does, but before it returns and without retries. The write
-   * is fenced: it commits only if no later leader has loaded the shard.
+   * Applies changes to the table as `CatalogApi.write` does, but synchronously and without retries. The write is
+   * fenced: it commits only if no later leader has loaded the table's partition.
    * @throws {ClusterError} also NOT_COORDINATOR (unloaded; the outcome is unknown) and COORDINATOR_NOT_AVAILABLE
    * (nothing changed; try again later).
    */
   write(changes: readonly CatalogChange[]): Promise<CatalogWriteResult>;
   /**
-   * Resolves once everything read from the table is committed, and this broker is known to have led the shard at
-   * the time of the call. Await it, or a write, before acting on an entry.
+   * Resolves once everything read from the table is committed, and this broker is known to have led the table's
+   * partition at the time of the call. Await it, or a write, before acting on an entry.
    * @throws as `write`
    */
   confirm(): Promise<void>;
 }
 
-/** Code that runs beside a table's entries, on the leader of each shard that has any. */
+/**
+ * Background code for one table of the catalog (the cluster's internal key-value store). It runs on the leader of
+ * each catalog partition that has entries of the table.
+ */
 export interface CatalogService {
   /** Called for each write that commits after the start, in order, including the service's own. Must not throw. */
   updated(updates: readonly CatalogUpdate[]): void;
 }
 
-/** The catalog as the code of one broker sees it. */
+/** The catalog, the cluster's internal key-value store, as the code inside one broker uses it. */
 export interface Catalog extends CatalogApi {
   /**
-   * Registers a service, before the broker starts. `start` is called once per load of a shard, as soon
-   * as the table has an entry there. It reads the existing entries itself, in steps, and must not throw.
+   * Registers a service that runs on the leader of a table's entries. Call it before the broker starts. `start` is
+   * called once each time this broker loads a catalog partition, as soon as the table has an entry there. It reads
+   * the existing entries itself, in steps, and must not throw.
    */
   host(table: CatalogTable, start: (hosted: HostedTable) => CatalogService): void;
   /**
-   * This broker as an owner of catalog entries; undefined while it is fenced. Once the epoch differs, the entries
-   * of the earlier one are lost. A broker without metadata learns of that late.
+   * This broker's identity as an owner of catalog entries; undefined while it is fenced. When the epoch changes,
+   * the broker has lost the entries that it owned under the earlier one. A broker that receives no metadata learns
+   * of that late.
    */
   readonly owner: CatalogOwner | undefined;
   /** The cluster's feature level, from this broker's metadata. It decides which forms of an entry may be stored. */

@@ -39,9 +39,9 @@ import type { ProducerIdentity } from "./transactions.ts";
  */
 export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreApi, SettingsApi {
   /**
-   * Appends in call order, synchronously unless the log applies backpressure. Resolves when every
-   * entry has a result. For acks "none", the transport sends no response. Leased batches are borrowed
-   * only until the call returns.
+   * Appends batches to partitions in call order, synchronously unless the log applies backpressure. Resolves when
+   * every entry has a result. For acks "none", the transport sends no response. Batches in pooled (leased) memory
+   * are borrowed only until the call returns.
    */
   produce(request: ProduceRequest, signal: AbortSignal): Promise<readonly ProduceResult[]>;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]>;
@@ -119,7 +119,10 @@ export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreA
    * the node is up or has replicas.
    */
   removeBroker(brokerId: NodeId, signal: AbortSignal): Promise<void>;
-  /** Demotes a node's brokers, or ends their demotion. Any broker forwards this to `ControllerApi.setDemoted`. */
+  /**
+   * Demotes a node's brokers, which moves leaderships and ISR membership away from them, or ends their demotion.
+   * Any broker forwards this to `ControllerApi.setDemoted`.
+   */
   setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;
   /** Adds a running controller to the quorum. Any broker forwards this to `ControllerApi.addController`. */
   addController(nodeId: NodeId, address: string, signal: AbortSignal): Promise<void>;

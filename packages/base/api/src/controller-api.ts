@@ -70,13 +70,16 @@ export interface BrokerHeartbeat {
    * Heartbeats repeat it because it is not stored below its feature level.
    */
   readonly generation?: Generation;
-  /** Brokers that are late to respond to this one. The controller starts to probe them. */
+  /** The brokers that are late to respond to the sender. The controller starts to check whether they are alive. */
   readonly overdueBrokers?: readonly NodeId[];
   /** Brokers that have not responded to this one for `broker.silence.timeout.ms`. */
   readonly silentBrokers?: readonly NodeId[];
   /** The broker's measurements of its disk, CPU and links. Older releases omit them. */
   readonly observations?: NodeObservations;
-  /** Whether the broker is about to stop, so that min ISR may soon need the demoted brokers. */
+  /**
+   * Whether the broker is about to stop. Demoted brokers, which are kept out of ISRs, may then be needed to meet
+   * `min.insync.replicas`.
+   */
   readonly isStopping?: boolean;
 }
 
@@ -169,9 +172,10 @@ export interface ControllerApi
    */
   removeBroker(brokerId: NodeId, signal: AbortSignal): Promise<void>;
   /**
-   * Demotes a node's brokers until this is reversed, or ends any demotion of them.
-   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take
-   * over; UNSUPPORTED_VERSION below `featureLevels.demotions`.
+   * Demotes a node's brokers, which moves leaderships and ISR membership away from them until this is reversed, or
+   * ends any demotion of them.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over;
+   * UNSUPPORTED_VERSION below `featureLevels.demotions`.
    */
   setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;
   /**

@@ -166,8 +166,8 @@ export interface CoordinatorApi extends GroupApi {
   /** Removes members of either protocol, by member id or instance id. One outcome per member. */
   leaveGroup(groupId: string, members: readonly LeavingMember[]): Promise<readonly Outcome<void>[]>;
   /**
-   * Handles a Kafka consumer's heartbeat as `heartbeat` does, but never holds the response back. A join without a
-   * member id is given one.
+   * Handles a Kafka consumer's KIP-848 heartbeat as `GroupApi.heartbeat` does, but always responds at once. A join
+   * without a member id is given one.
    */
   consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse>;
   /**

@@ -59,7 +59,10 @@ export interface FetchRequest {
   readonly maxBytes: number;
   /** Returns the transport's current capacity, which may lower `maxBytes`. It is called on each read attempt. */
   readonly bytesMaxNow?: () => number;
-  /** Who owns the memory of the fetched chunks. A transport that releases the chunks sets it. Default "owned". */
+  /**
+   * Which kind of memory the fetched chunks may be in. A transport that releases the chunks after use sets it.
+   * Default "owned", which needs no release.
+   */
   readonly memory?: ReadMemory;
   /** The client's rack, never empty. A follower in it may serve the fetch (KIP-392). */
   readonly rack?: string | undefined;

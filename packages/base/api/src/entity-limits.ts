@@ -1,8 +1,9 @@
-// The limits on the parts of one entity in the catalog. A gateway enforces each, and the table's leader reports its use.
+// The limits on the parts of one entity in the catalog. A gateway enforces each, and the table's leader reports its
+// use.
 
 /**
- * The limits on the parts of single entities in the catalog, such as the versions of a subject. They are
- * properties, so that tests can scale them down.
+ * The limits on what one entity may store in the catalog (the cluster's internal key-value store), such as the
+ * versions of one schema subject. They are properties, so that tests can scale them down.
  */
 export const catalogEntityLimits = {
   temporaryQueuesPerUser: 1_000,

@@ -80,7 +80,10 @@ export interface AssignedTopic extends TopicPartitions {
 
 export interface GroupHeartbeatRequest {
   readonly groupId: string;
-  /** The user who sends the heartbeat, for the memory budget. The broker that receives the request sets it. */
+  /**
+   * The user who sends the heartbeat, to whom the group's memory is charged. The broker that receives the request
+   * sets it.
+   */
   readonly user?: string | undefined;
   /** The member's id, which the client chooses. A retried join keeps its id; a rejoin after fencing takes a new one. */
   readonly memberId: string;
@@ -142,13 +145,14 @@ export interface CommitOffsetsRequest {
    */
   readonly sequence?: number | undefined;
   /**
-   * Where a redrive has copied the dead letters that this commit counts as done. The commit must have a
-   * single offset, of a redrive's progress group. Ignored below feature level 7.
+   * The partitions to which a redrive (sending dead letters back to their topic) has copied the letters that this
+   * commit counts as done. The commit must have a single offset, of the group that records the redrive's progress.
+   * Ignored below feature level 7.
    */
   readonly redriveTargets?: readonly RedriveTarget[] | undefined;
   /** For an administrative commit that copies another group: that group's history, which is added to this one's. */
   readonly history?: GroupHistory | undefined;
-  /** The user who commits, for the memory budget. The broker that receives the request sets it. */
+  /** The user who commits, to whom the group's memory is charged. The broker that receives the request sets it. */
   readonly user?: string | undefined;
 }
 
@@ -192,13 +196,13 @@ export interface GroupSummary {
   readonly state: GroupState;
   readonly memberCount: number;
   /**
-   * The statistics of a pipeline with state. Absent for other groups, and if the caller may not
-   * describe the changelog.
+   * The state statistics of a group that runs a stateful stream pipeline. Absent for other groups, and if the
+   * caller may not describe the changelog.
    */
   readonly pipeline?: PipelineSummary | undefined;
   /**
-   * The `deadLetter` topic of the group's `run` or pipeline. Absent without one, below feature level 8, and
-   * if the caller may not describe the topic.
+   * The topic to which the group's SDK consumers or pipeline write records that fail (the `deadLetter` option).
+   * Absent without one, below feature level 8, and if the caller may not describe the topic.
    */
   readonly deadLetterTopic?: string | undefined;
 }
@@ -265,13 +269,13 @@ export interface GroupDescription {
   /** Set while joins and commits wait because the coordinator cannot write: the reason, with advice. */
   readonly writeProblem?: string | undefined;
   /**
-   * The statistics of a pipeline with state. Absent for other groups, and if the caller may not
-   * describe the changelog.
+   * The state statistics of a group that runs a stateful stream pipeline. Absent for other groups, and if the
+   * caller may not describe the changelog.
    */
   readonly pipeline?: PipelineStatus | undefined;
   /**
-   * The `deadLetter` topic of the group's `run` or pipeline. Absent without one, below feature level 8, and
-   * if the caller may not describe the topic.
+   * The topic to which the group's SDK consumers or pipeline write records that fail (the `deadLetter` option).
+   * Absent without one, below feature level 8, and if the caller may not describe the topic.
    */
   readonly deadLetterTopic?: string | undefined;
 }

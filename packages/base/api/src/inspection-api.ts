@@ -56,7 +56,7 @@ export interface InspectionApi {
   inheritedValues(topic: Pick<TopicView, "name" | "configTexts">): ReadonlyMap<TopicConfigKey, readonly SettingLayer[]>;
   /** The ids of the consumer groups that have settings. */
   configuredGroups(): Iterable<string>;
-  /** The brokers that have this listener, including fenced ones. */
+  /** Lists the registered brokers, including fenced ones, that have the client listener which this API serves. */
   registeredBrokers(): readonly BrokerHealth[];
   /**
    * Resolves when the views include every change that was committed before the call.

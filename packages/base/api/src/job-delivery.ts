@@ -32,10 +32,10 @@ export interface AcquireRequest {
   /** How long to wait if no job is available. */
   readonly maxWaitMs: number;
   /**
-   * How many jobs the worker may run at once, together with these. A job whose lock has expired repeatedly is
-   * suspected of crashing workers, and is withheld unless it may run beside that many. A worker sends 1 once
-   * it has drained to run suspects, and undefined if it cannot drain. In both cases a suspect limits the size
-   * of the response.
+   * How many jobs the worker may run at once, including those that it now acquires. A job whose lock has expired
+   * repeatedly is suspected of crashing workers, and is withheld unless it may run beside that many. A worker
+   * sends 1 once it has finished all its jobs in order to run a suspected one, and undefined if it cannot do that.
+   * In both cases a suspected job limits the size of the response.
    */
   readonly concurrency?: number | undefined;
   /**
@@ -96,11 +96,10 @@ export interface AcquiredJobs {
   readonly ranges: readonly AcquiredRange[];
   /**
    * The record batches with the acquired jobs. Each chunk holds whole batches unless the request had
-   * `splitsBatches`, and must not be modified.
-   * Unless the request had `storedCodecs`, the batches are uncompressed, not transactional, and hold just the
-   * acquired records at their original offsets.
-   *
-   * Inside a broker a chunk may be leased. The caller then releases it once, or leaves it to the garbage collector.
+   * `splitsBatches`, and must not be modified. Unless the request had `storedCodecs`, the batches are
+   * uncompressed, not transactional, and hold just the acquired records at their original offsets.
+   * Inside a broker a chunk may be on loan from a buffer pool. The caller then releases it once, or leaves it to
+   * the garbage collector.
    */
   readonly chunks: readonly Uint8Array[];
   /** How long the locks last, at least, counted from when the broker chose the jobs. */
@@ -111,8 +110,8 @@ export interface AcquiredJobs {
    */
   readonly waitedMs: number;
   /**
-   * Whether a job suspected of crashing workers was withheld, or is in this response to a worker that has
-   * drained to run it.
+   * Whether a job that is suspected of crashing workers was withheld, or is in this response because the worker
+   * has finished its other jobs in order to run it alone.
    */
   readonly hasSuspects: boolean;
   /**
@@ -167,8 +166,9 @@ type JobVerb =
       readonly mayRelock?: boolean | undefined;
     }
   /**
-   * The worker never started the job, or its shutdown interrupted it. It returns at once, and the
-   * delivery is not counted. With `isUnstarted`, it does not count against the rate limit either, however late it returns.
+   * The worker never started the job, or its shutdown interrupted it. The job returns to the queue at once, and
+   * the delivery is not counted. With `isUnstarted`, it does not count against the rate limit either, however late
+   * it returns.
    */
   | { readonly kind: "return"; readonly isUnstarted?: boolean | undefined }
   /**

@@ -33,7 +33,10 @@ export interface JobClaims {
   readonly stateEpoch: number;
   /** The job ids to register, by ascending offset. At most `jobClaimsMax`. */
   readonly claims: readonly JobClaim[];
-  /** Whether the claims are records that cancel a job. The coordinator then only finds those jobs. */
+  /**
+   * Whether the listed records each cancel an earlier job with that id. The coordinator then only looks up those
+   * jobs, and registers nothing.
+   */
   readonly areCancels?: boolean | undefined;
 }
 
@@ -60,8 +63,8 @@ export interface JobChange {
   /** Makes the coordinator start to track a job without an id. Needs `featureLevels.jobRules`. */
   readonly entry?: JobEntry | undefined;
   /**
-   * The offset of the job that runs in this job's place: the original of a duplicate, a replacement, or a
-   * redriven copy. Needs `featureLevels.jobRules`.
+   * The offset of the job that runs in this job's place: the original of a duplicate, a replacement, or the copy
+   * of a dead letter that was sent back to the queue. Needs `featureLevels.jobRules`.
    */
   readonly nextOffset?: Offset | undefined;
   /** The lines to append to the job's log. Needs `featureLevels.jobRules`. */
@@ -91,13 +94,13 @@ export interface JobInspection {
    */
   readonly jobId: string;
   /**
-   * The id of a dead-lettered job. If its redriven copy is committed but behind an open transaction, the
-   * leaders wait for it.
+   * The id of a dead-lettered job. If the job has been sent back to its queue (redriven), and that copy is
+   * committed but behind an open transaction, the leaders wait for it.
    */
   readonly redrivenId?: string | undefined;
   /**
-   * The original offset of a dead-lettered job without an id. If its redriven copy is committed but behind an
-   * open transaction, the leaders wait for it.
+   * The original offset of a dead-lettered job without an id. If the job has been sent back to its queue
+   * (redriven), and that copy is committed but behind an open transaction, the leaders wait for it.
    */
   readonly redrivenOffset?: Offset | undefined;
 }
@@ -120,9 +123,10 @@ export interface InspectedJob {
 export interface JobPeerApi extends Pick<JobApi, "describeJob"> {
   /**
    * Registers job ids at the coordinator, to detect duplicates. A retry gets the same result.
-   * @returns the offsets of the duplicates. For cancels, those of the partition's earlier, unfinished jobs with these ids.
-   * @throws {ClusterError} FENCED_STATE_EPOCH; POLICY_VIOLATION if the coordinator has no capacity for the
-   *   ids, and stored none.
+   * @returns the offsets of the duplicates. With `areCancels`, the offsets of the partition's earlier, unfinished
+   * jobs with these ids.
+   * @throws {ClusterError} FENCED_STATE_EPOCH; POLICY_VIOLATION if the coordinator has no capacity for the ids,
+   * and stored none.
    */
   claimJobs(claims: JobClaims, signal: AbortSignal): Promise<readonly Offset[]>;
   /**

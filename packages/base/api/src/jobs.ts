@@ -13,8 +13,8 @@ export interface JobPosition {
 }
 
 /**
- * Names a job by its id, its position or both. With both, the id is used once the job has been redriven or its
- * position has been forgotten.
+ * Names a job by its id, its position (partition and offset) or both. With both, the id is used once the job has
+ * been sent back from the dead-letter topic, or its position has been forgotten.
  */
 export interface JobLookup {
   readonly groupId: string;

@@ -25,7 +25,7 @@ export interface MemoryReport {
   readonly heapBudgetBytes: number;
   /** The node's memory budget for the heap and buffers together. */
   readonly totalBudgetBytes: number;
-  /** The memory of the state that stays on this broker whatever it leads. */
+  /** The memory of the state that this broker keeps regardless of which partitions it leads, by kind of state. */
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
   /** The last reports of the nodes that are down, from which a restarted broker learns of their budgets. */
@@ -41,7 +41,7 @@ export interface LastMemoryReport extends Omit<MemoryReport, "led" | "absent"> {
 /** A broker's memory use, measured against the tighter of its two budgets: the heap's or the container's. */
 export interface MemorySummary {
   readonly budgetBytes: number;
-  /** The most memory that the broker would need for the state of one failed peer. */
+  /** The most extra memory that the broker would need to take over the state of one failed peer. */
   readonly failoverBytes: number;
   /** The memory that each kind of state uses, largest first. */
   readonly owners: readonly { readonly owner: string; readonly usedBytes: number }[];

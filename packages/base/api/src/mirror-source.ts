@@ -51,11 +51,17 @@ export interface SourceTopic {
 
 export interface SourceCluster {
   readonly clusterId: string;
-  /** The source's topics that the login may describe. Of the internal ones, it has only those that a standby copies. */
+  /**
+   * The source's topics that the login may describe. Internal topics are left out, except those that a standby (a
+   * mirror of a whole cluster) copies.
+   */
   readonly topics: readonly SourceTopic[];
   /** A producer id above every id that the source has issued; undefined if the source does not tell. */
   readonly nextProducerId: number | undefined;
-  /** The ids of recently deleted topics, if the source reports them. A topic that is only missing may have been lost. */
+  /**
+   * The ids of recently deleted topics, if the source reports them. A topic that is only missing may have been
+   * lost.
+   */
   readonly deletedTopicIds?: readonly TopicId[] | undefined;
   /** The offsets topic of a Varve source, which can be read as an internal topic. */
   readonly offsetsTopic?: SourceTopic | undefined;
@@ -127,7 +133,7 @@ export interface SourceAcls {
   readonly leftOut: readonly Acl[];
   /** One warning for each rule that is left out, and for each principal that gets another name. */
   readonly warnings: readonly string[];
-  /** Why rights are withheld until an operator acts. */
+  /** Why some of the source's permissions are not copied until an operator acts, as text for the operator. */
   readonly problems: readonly string[];
 }
 
@@ -192,7 +198,10 @@ export interface MirrorSource {
    */
   describeAccess(signal: AbortSignal): Promise<SourceAcls & { readonly records: readonly Uint8Array[] }>;
   describeSchemas(signal: AbortSignal): Promise<SourceSchemas>;
-  /** Whether a version that `describeSchemas` lacks was deleted or replaced, rather than lost or hidden from the login. */
+  /**
+   * Whether the source has deleted or replaced a schema version that `describeSchemas` lacks. False if it was
+   * merely lost, or is hidden from the login.
+   */
   hasDeletedSchema(version: ImportedVersion, signal: AbortSignal): Promise<boolean>;
   close(): void;
 }

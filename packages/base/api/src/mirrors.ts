@@ -142,7 +142,10 @@ export interface MirroredTopicSpec {
   readonly leaderEpochs: readonly number[];
 }
 
-/** A change that a standby copies from its source: it adds, replaces or removes a user, ACL, quota or setting. */
+/**
+ * A change that a standby cluster copies from its source: it adds, replaces or removes a user, ACL, quota or
+ * setting.
+ */
 export interface CopiedChange {
   /** The metadata record of the user, ACL, quota or setting, in its stored form. */
   readonly record: Uint8Array;
@@ -213,8 +216,8 @@ export interface MirrorPoll {
   readonly name: string;
   readonly mirrorId: string;
   /**
-   * How far each partition may be copied, for the topics that must stay consistent with a snapshot (cut) of the
-   * source.
+   * How far each partition may be copied, for the topics that must stay consistent with one point-in-time snapshot
+   * of the source's offsets.
    */
   readonly limits: readonly CopyLimit[];
 }
@@ -222,7 +225,10 @@ export interface MirrorPoll {
 export interface CopyLimit {
   readonly id: PartitionId;
   readonly endOffset: Offset;
-  /** For a repartition topic: the copied state includes the records below this offset, so only those may be dropped. */
+  /**
+   * For a stream pipeline's repartition topic: the offset below which the copy may delete records, because the
+   * copied pipeline state already includes them.
+   */
   readonly startOffset?: Offset | undefined;
 }
 
@@ -235,11 +241,14 @@ export interface CopyReport {
   readonly stableOffset: Offset;
   /** Whether the copy's log is known to be a prefix of the source's. */
   readonly isVerified: boolean;
-  /** Whether a promotion's work on this partition is committed. */
+  /**
+   * Whether the partition is ready for the mirror's promotion: copying has stopped, and the aborts of its open
+   * transactions are committed.
+   */
   readonly isSealed: boolean;
   /**
-   * Whether the source has compacted or deleted records that the copy needs within its limit, so that the limit
-   * must rise.
+   * Whether the source has compacted or deleted records that the copy needs below the offset up to which it may
+   * copy ({@link CopyLimit}), so that this limit must rise.
    */
   readonly needsLaterCut: boolean;
   readonly problem: string;
@@ -265,13 +274,25 @@ export interface GroupRewind {
   readonly endOffset: Offset;
   /** The partitions of the offsets topic that the receiver leads. */
   readonly shards: readonly number[];
-  /** How far the source has redriven the partition's dead letters. These groups go back at least as far. */
+  /**
+   * For each group that sends the partition's dead letters back to their topic (a redrive), its offset in the
+   * source cluster. These groups are rewound at least as far.
+   */
   readonly sourceRedrives: readonly { readonly groupId: string; readonly offset: Offset; readonly metadata: string }[];
-  /** Whether transactional output is about to be discarded. The groups that wrote to the topic then go back. */
+  /**
+   * Whether the truncation discards records of transactions. The groups whose transactions wrote to the topic are
+   * then rewound.
+   */
   readonly discardsTransactions: boolean;
-  /** The first offset that may be discarded. The redrives that wrote at or above it go back. */
+  /**
+   * The first offset that the truncation may discard. A group that has sent dead letters back to this offset or
+   * above is rewound.
+   */
   readonly discardedOffset: Offset | undefined;
-  /** The open transactions that are about to be aborted in the partition. A group that has committed one goes back. */
+  /**
+   * The producers whose open transactions are about to be aborted in the partition. A group that has committed
+   * offsets in one of those transactions is rewound.
+   */
   readonly abortedWriters: readonly { readonly producerId: number; readonly producerEpoch: number }[];
 }
 
@@ -288,8 +309,9 @@ export interface MirrorPeerApi extends MirrorSupervision {
    */
   storeMirroredOffsets(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]>;
   /**
-   * Takes back the progress of groups on discarded records, and removes those groups' members. From feature level 7.
-   * @returns the ids of the groups that record how far the partition's dead letters have been redriven.
+   * Rewinds the consumer groups whose progress depends on records that a mirrored partition is about to discard,
+   * and removes their members. Needs feature level 7.
+   * @returns the ids of the groups that record how far the partition's dead letters have been sent back.
    */
   rewindGroups(request: GroupRewind, signal: AbortSignal): Promise<readonly string[]>;
 }

@@ -13,10 +13,10 @@ export interface RecentLatency {
   readonly peakMs: number;
 }
 
-/** A peer that leaves the reporting broker's probes unanswered. */
+/** A peer that does not respond to the reporting broker's network checks (probes). */
 export interface FailingLink {
   readonly brokerId: NodeId;
-  /** How long no probe has returned. */
+  /** How long the peer has not responded to any network check. */
   readonly failingMs: number;
   /** The link counts as blocked once `failingMs` reaches this. */
   readonly timeoutMs: number;
@@ -29,7 +29,10 @@ export interface FollowerLatency extends RecentLatency {
 
 /** The part of a heartbeat by which the controller compares the brokers. */
 export interface NodeObservations {
-  /** The recent duration of the journal's group commits. Absent if there were too few. */
+  /**
+   * The recent duration of group commits (write and fsync) to the broker's write-ahead journal. Absent if there
+   * were too few.
+   */
   readonly commit?: RecentLatency | undefined;
   /** The age of the oldest group commit in progress. */
   readonly pendingCommitMs: number;
@@ -48,7 +51,7 @@ export interface NodeObservations {
   readonly clockErrorMs?: number | undefined;
 }
 
-/** Why a broker that seems degraded is not demoted. */
+/** Why the controller does not move leaderships and ISR membership away from (demote) a broker that seems degraded. */
 export type DemotionObstacle =
   /** `auto.demotion.enable` is false. */
   | "disabled"

@@ -153,7 +153,10 @@ export interface IntactBatchesQuery {
 export interface IntactCopies {
   /** For each copy that has any, its first consecutive intact batches in the range. */
   readonly copies: readonly Uint8Array[];
-  /** How far the log was compacted before the read, and where its compaction is heading. */
+  /**
+   * The offset below which the log was compacted before the read. `targetOffset` is where its compaction is
+   * heading.
+   */
   readonly cleanedOffset: Offset;
   readonly targetOffset: Offset;
 }
@@ -256,7 +259,10 @@ export interface NodeApi extends MirrorPeerApi {
    */
   readonly transactions: TransactionPeerApi;
   readonly queues: QueuePeerApi;
-  /** The calls to the catalog shards that a broker leads. They are served from `featureLevels.catalog`. */
+  /**
+   * The calls to the partitions that a broker leads of the catalog, the cluster's internal key-value store. They
+   * are served from `featureLevels.catalog`.
+   */
   readonly catalog: CatalogPeerApi;
   /** The call between two brokers' protocol gateways. It is served from `featureLevels.protocolGateways`. */
   readonly links: LinkPeerApi;

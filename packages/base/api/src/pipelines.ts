@@ -1,7 +1,7 @@
 // What a group coordinator knows of a pipeline with state.
 
 /**
- * The figures of a pipeline's state, as of its last commit. They are absent before the first commit,
+ * The statistics of a stream pipeline's state, as of its last commit. They are absent before the first commit,
  * after a seek, and for an SDK that does not report them.
  */
 export interface StateFigures {
@@ -37,7 +37,7 @@ export interface PipelinePartition extends StateFigures {
   readonly restore?: StateRestore | undefined;
 }
 
-/** A pipeline's figures: sums over the partitions that report them, and the earliest stream time. */
+/** A stream pipeline's statistics: sums over the partitions that report them, and the earliest stream time. */
 export interface PipelineSummary extends StateFigures {
   /**
    * The topics that the pipeline subscribes to or has offsets in, without its changelog and

@@ -33,7 +33,10 @@ export interface QueueStateQuery {
    * GROUP_ID_NOT_FOUND.
    */
   readonly create: boolean;
-  /** Makes the load fail with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. */
+  /**
+   * Makes the load fail with GROUP_ID_NOT_FOUND unless the group exists, and its `share.owner` setting is this
+   * value.
+   */
   readonly ifOwner?: string | undefined;
   /**
    * Where to continue a paged load of the queue's state. Undefined starts a load, which begins a new state
@@ -76,13 +79,13 @@ export interface QueueStateWrite {
    */
   readonly changes?: readonly JobChange[];
   /**
-   * The space that the delayed jobs will need which the leader has accepted but not read. The coordinator
-   * counts it as used until the partition's next write.
+   * The bytes of queue state that will be needed for the delayed jobs which are in the log, but which the leader
+   * has not read yet. The coordinator counts them as used until the partition's next write.
    */
   readonly unreadBytes?: number | undefined;
   /**
-   * How many of the delayed jobs that the leader has accepted but not read will need the coordinator to track
-   * their id or outcome.
+   * How many of the delayed jobs that are in the log, but not yet read by the leader, will need the coordinator to
+   * track their id or outcome.
    */
   readonly unreadEntries?: number | undefined;
 }
@@ -121,8 +124,8 @@ export interface UnusedPermits {
 export interface LetterBatch {
   readonly id: PartitionId;
   /**
-   * A record batch with the dead letters of one queue partition. An empty batch only asks for `searchedTo`,
-   * and whether letters can be stored.
+   * A record batch with the dead letters of one queue partition. An empty batch stores nothing: it only asks for
+   * `StoredLetters.searchedTo`, and whether dead letters can be stored.
    */
   readonly batch: Uint8Array;
   /**
@@ -214,8 +217,8 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
     signal: AbortSignal,
   ): Promise<void>;
   /**
-   * Appends the records of schedules with acks=all, unless the partition has them, and returns their offset. A
-   * failed outcome means that the partition does not have the records and rejects them. Goes to the
+   * Appends the records of schedule runs (ticks) with acks=all, unless the partition has them, and returns their
+   * offset. A failed outcome means that the partition does not have the records and rejects them. Goes to the
    * partition's leader.
    * @throws {ClusterError} if the outcome is unknown.
    */

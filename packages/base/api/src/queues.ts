@@ -99,7 +99,10 @@ export interface JobQuery extends QueuePartitionRef {
    * status counts exactly.
    */
   readonly readsAhead?: boolean | undefined;
-  /** Whether to leave out the jobs that a gateway's node holds for a connection. Needs `featureLevels.unheldJobs`. */
+  /**
+   * Whether to leave out the jobs that a protocol gateway has locked for one of its connections. Needs
+   * `featureLevels.unheldJobs`.
+   */
   readonly skipsHeld?: boolean | undefined;
   /**
    * Whether to list the latest finished jobs instead of unfinished jobs, up to `limit`. Needs

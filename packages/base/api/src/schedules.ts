@@ -10,17 +10,17 @@ export interface ScheduleTiming {
   readonly cron?: string | undefined;
   /** The IANA zone of `cron`. Default "UTC". */
   readonly timeZone?: string | undefined;
-  /** The interval between ticks, counted from `startAtMs`, or else from the Unix epoch. */
+  /** The interval between the schedule's runs, counted from `startAtMs`, or else from the Unix epoch. */
   readonly everyMs?: number | undefined;
-  /** The earliest time of a tick, inclusive, in Unix milliseconds. */
+  /** The earliest time at which the schedule may fire, inclusive, in Unix milliseconds. */
   readonly startAtMs?: number | undefined;
-  /** The latest time of a tick, inclusive, in Unix milliseconds. */
+  /** The latest time at which the schedule may fire, inclusive, in Unix milliseconds. */
   readonly endAtMs?: number | undefined;
 }
 
 /**
- * What a schedule does with ticks that are late by more than `graceMs`: "skip" writes none, "once"
- * the latest, and "all" up to `catchUpMax`.
+ * What a schedule does with ticks (scheduled runs) that are late by more than `graceMs`: "skip" writes none,
+ * "once" the latest, and "all" up to `catchUpMax`.
  */
 export type MissedTickRule = "skip" | "once" | "all";
 
@@ -31,31 +31,28 @@ export interface ScheduleHeader {
 }
 
 /**
- * When a schedule ticks, and the record that each tick writes. In a `ScheduleDescription`, the
- * defaults are filled in.
+ * When a schedule fires, and the record that it writes each time. In a `ScheduleDescription`, the defaults are
+ * filled in.
  */
 export interface ScheduleDefinition {
   readonly timing: ScheduleTiming;
   readonly topic: string;
-  /** The key of each tick's record. Undefined stands for null. */
+  /** The key of the record that the schedule writes each time it fires. Undefined stands for null. */
   readonly key?: Uint8Array | undefined;
-  /** The value of each tick's record. Undefined stands for null. */
+  /** The value of the record that the schedule writes each time it fires. Undefined stands for null. */
   readonly value?: Uint8Array | undefined;
   readonly headers: readonly ScheduleHeader[];
-  /** The priority of each tick's job. Higher priorities are delivered first. */
+  /** The priority of the jobs that the schedule writes. Higher priorities are delivered first. */
   readonly priority?: number | undefined;
-  /** How long after its tick a scheduled job expires. */
+  /** How long after its scheduled time a job of this schedule expires. */
   readonly expiresInMs?: number | undefined;
-  /** The schedule finishes once it has written this many ticks. */
+  /** The number of scheduled runs after which the schedule finishes. */
   readonly limit?: number | undefined;
-  /**
-   * Which ticks are still written if they are more than `graceMs` late. Default "once": only the
-   * latest.
-   */
+  /** Which scheduled runs are still written if they are more than `graceMs` late. Default "once": only the latest. */
   readonly missed?: MissedTickRule | undefined;
-  /** How late a tick may be before it counts as missed. Default 60,000. */
+  /** How late a scheduled run may be before it counts as missed. Default 60,000. */
   readonly graceMs?: number | undefined;
-  /** The most missed ticks that are still written with `missed: "all"`. Default 100. */
+  /** The most missed runs that are still written with `missed: "all"`. Default 100. */
   readonly catchUpMax?: number | undefined;
 }
 
@@ -74,22 +71,22 @@ export interface ScheduleDescription {
   /** Why the schedule cannot write, and what to do; otherwise empty. */
   readonly problem: string;
   /**
-   * The times of the next ticks, in Unix milliseconds. The first is in the past while the schedule
+   * The next times at which the schedule fires, in Unix milliseconds. The first is in the past while the schedule
    * is behind.
    */
   readonly nextTicksMs: readonly number[];
-  /** The number of ticks that the schedule has written, without manual runs. */
+  /** The number of scheduled runs whose record has been written. Manual runs do not count. */
   readonly runs: number;
-  /** The time of the latest written tick, in Unix milliseconds. */
+  /** The scheduled time of the latest run whose record was written, in Unix milliseconds. */
   readonly lastTickMs: number | undefined;
-  /** The number of ticks that will never be written. Ticks during a pause do not count. */
+  /** The number of scheduled runs whose record will never be written. Runs due during a pause do not count. */
   readonly missedTicks: number;
-  /** The time of the latest tick that was missed, in Unix milliseconds. */
+  /** The scheduled time of the latest run that was missed, in Unix milliseconds. */
   readonly lastMissedTickMs: number | undefined;
 }
 
 export interface SchedulePage {
-  /** The page's schedules, ascending by name, each with its next tick. */
+  /** The page's schedules, ascending by name, each with the next time at which it fires. */
   readonly schedules: readonly ScheduleDescription[];
   readonly more: boolean;
 }
@@ -108,8 +105,8 @@ export interface ScheduledRecord {
  */
 export interface ScheduleApi {
   /**
-   * Creates or updates a schedule, and is safe to repeat. An update keeps the counters and a pause, and the ticks
-   * too unless the timing changes.
+   * Creates or updates a schedule, and is safe to repeat. An update keeps the counters and a pause, and also the
+   * pending run times unless the timing changes.
    * @param callId a random uint32, or 0 for none. A retry with the same one reports the change of the first.
    * @throws {ClusterError} INVALID_CONFIG, MESSAGE_TOO_LARGE, or why the topic cannot take the record.
    */
@@ -122,10 +119,13 @@ export interface ScheduleApi {
   describeSchedule(name: string, tickCount: number, signal: AbortSignal): Promise<ScheduleDescription>;
   /** The caller's schedules with names after `after`. Large records make a page shorter than `limit`. */
   listSchedules(after: string, limit: number, signal: AbortSignal): Promise<SchedulePage>;
-  /** Pauses or resumes a schedule. A resumed one continues with its next tick from now. */
+  /** Pauses or resumes a schedule. A resumed one continues with its next scheduled time from now. */
   pauseSchedule(name: string, isPaused: boolean, signal: AbortSignal): Promise<void>;
   deleteSchedule(name: string, signal: AbortSignal): Promise<void>;
-  /** Writes a schedule's record now, in any state, and changes no tick or counter. Not safe to repeat. */
+  /**
+   * Writes a schedule's record now, in any state, without changing its scheduled runs or counters. Not safe to
+   * repeat.
+   */
   runSchedule(name: string, signal: AbortSignal): Promise<ScheduledRecord>;
   /**
    * Returns the next times at which a schedule with this timing would fire. Stores nothing.
@@ -160,7 +160,10 @@ export interface TickBatch {
 
 export interface TickQuery {
   readonly id: PartitionId;
-  /** Ticks that were due before this time may be left out. */
+  /**
+   * The time from which to search, in Unix milliseconds. Schedule runs (ticks) that were due earlier may be left
+   * out.
+   */
   readonly sinceMs: number;
   /** The offset from which to search: 0, or the `nextOffset` of the previous page. */
   readonly fromOffset: Offset;
@@ -173,13 +176,16 @@ export interface FoundTick {
 }
 
 export interface TickPage {
-  /** The ticks in the order of their offsets. A page can be empty although more follow. */
+  /** The schedule runs (ticks) whose records were found, by offset. A page can be empty although more follow. */
   readonly ticks: readonly FoundTick[];
   readonly nextOffset: Offset;
   readonly more: boolean;
 }
 
-/** Appends batches with a producer id and sequence that the caller has stored. It checks no permissions. */
+/**
+ * Appends a batch at most once, even across restarts, by a producer id and sequence that the caller has stored. It
+ * checks no permissions.
+ */
 export interface OnceAppender {
   /**
    * Returns a producer id that no other producer has.

@@ -268,7 +268,10 @@ export const schemaIdMargin = 10_000;
 export interface ImportedVersion extends SubjectVersion {
   readonly id: number;
   readonly isDeleted: boolean;
-  /** The id of the cluster that a mirror imported it from. Undefined if the version is this cluster's own, or came below level 7. */
+  /**
+   * The id of the cluster from which a mirror imported this schema version. Undefined if the version is this
+   * cluster's own, or was imported below feature level 7.
+   */
   readonly source?: string | undefined;
 }
 
@@ -279,13 +282,19 @@ export interface ImportedVersion extends SubjectVersion {
 export interface SchemaImportApi extends SchemaApi {
   /** Lists every schema version, each with the cluster that it was imported from. */
   listImported(signal: AbortSignal): Promise<readonly ImportedVersion[]>;
-  /** Registers as in mode IMPORT, also in mode READWRITE. A new version gets `source` if the feature level allows. */
+  /**
+   * Registers a schema version with its given id, as in mode IMPORT, even while the mode is READWRITE. A new
+   * version records `source` as its cluster of origin if the feature level allows.
+   */
   importVersion(schema: VersionedSchema, source: string, signal: AbortSignal): Promise<void>;
   /** Deletes the version permanently, if it still has this id and source. */
   removeImported(version: ImportedVersion, signal: AbortSignal): Promise<void>;
-  /** Gives `source` to those of the versions that have none, if the feature level allows. */
+  /** Records `source` as the cluster of origin of those versions that have none, if the feature level allows. */
   markImported(versions: readonly ImportedVersion[], source: string, signal: AbortSignal): Promise<void>;
-  /** Sets the global mode IMPORT. Unlike an operator's, it lapses in a restored or promoted copy of this cluster. */
+  /**
+   * Sets the registry's global mode to IMPORT. Unlike a mode that an operator sets, it does not apply in a
+   * restored or promoted copy of this cluster.
+   */
   beginImport(signal: AbortSignal): Promise<void>;
   /** Makes new schemas get ids above `highestId` from now on. */
   reserveIds(highestId: number, signal: AbortSignal): Promise<void>;

@@ -21,7 +21,7 @@ export interface TopicClaim {
    * does. "deleting" is final.
    */
   readonly state: "shared" | "kept" | "deleting";
-  /** The gateways' queue registries, by table name, whose queue on the topic is being deleted. */
+  /** The names of the gateways' catalog tables of queues whose own queue on this topic is being deleted. */
   readonly left: readonly string[];
 }
 
