@@ -1,4 +1,5 @@
-// One shard of the catalog, during one leader epoch: reads, writes, watches and hosted services.
+// One shard (partition) of the catalog, the cluster's internal key-value store, during one leader epoch: its reads,
+// writes and watches, and the services that run beside its tables.
 
 import {
   type CatalogAttempt,
@@ -52,7 +53,7 @@ export interface CatalogShardOptions extends CoordinatorPorts {
   readonly shardCount: number;
   readonly leaderEpoch: number;
   readonly memory?: MemoryGate;
-  /** The services that run beside a table's entries on the shard's leader, by table name. */
+  /** The background services to run on this catalog partition's leader, by the name of the table that each serves. */
   readonly services: ReadonlyMap<string, HostedService>;
   /**
    * Returns the cluster's metadata. It must have every broker that an earlier leader knew as an owner of entries,
@@ -60,8 +61,9 @@ export interface CatalogShardOptions extends CoordinatorPorts {
    */
   image(): MetadataImage;
   /**
-   * Resolves when the metadata committed before the call is applied, which closes the shard of a
-   * deposed leader. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
+   * Resolves once this broker has applied all cluster metadata that was committed before the call. If the broker
+   * has lost the catalog partition's leadership, that closes the shard.
+   * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
    */
   readBarrier(): Promise<void>;
 }
@@ -75,7 +77,10 @@ export interface TableUsage {
 }
 
 const pollWaitMs = 5_000;
-/** The highest version at which a shard may start. It leaves 10^15 safe integers above it, whatever the clock says. */
+/**
+ * The highest version from which a catalog partition may start to number its writes. It leaves 10^15 safe integers
+ * above it, whatever the clock says.
+ */
 const firstVersionMax = 8e15;
 
 export class CatalogShard {
@@ -83,8 +88,8 @@ export class CatalogShard {
   readonly #options: CatalogShardOptions;
   readonly #sweeper: Sweeper;
   /**
-   * The lowest version that this shard gives to a write. It comes from the clock, so that versions also differ
-   * from those of a log that was lost or deleted.
+   * The lowest version that this catalog partition gives to a write. It comes from the clock, so that versions
+   * also differ from those of a log that was lost or deleted.
    */
   readonly #firstVersion: number;
   /** The recent writes of each watched table, by table name. */
@@ -102,7 +107,7 @@ export class CatalogShard {
   }
 
   /**
-   * Rebuilds a catalog shard from its log.
+   * Rebuilds the state of one catalog partition (shard) from its log.
    * @throws {ClusterError} if the log cannot be read or decoded.
    */
   static async load(log: CoordinatorLog, options: CatalogShardOptions): Promise<CatalogShard> {
@@ -113,15 +118,18 @@ export class CatalogShard {
     return this.#replicated.signal;
   }
 
-  /** The size and limits of each table in this shard, for monitoring. Includes uncommitted changes. */
+  /**
+   * Returns the size and limits of each table in this catalog partition, for monitoring. Includes uncommitted
+   * changes.
+   */
   usage(): TableUsage[] {
     const { tables } = this.#replicated.state;
     return Array.from(tables, ([table, { size, bytes, limits }]) => ({ table, entries: size, bytes, limits }));
   }
 
   /**
-   * Yields how much of a per-entity limit (see `catalogEntityLimitNames`) the entity closest to it uses, if the
-   * limit's table is in this shard.
+   * For a limit on single entities, such as the versions of one schema subject, yields the use of the entity that
+   * is closest to it. Yields nothing unless the limit's table is in this catalog partition.
    */
   *entityUses(name: PerEntityLimitName): Iterable<LimitUse> {
     for (const { entityUses } of this.#replicated.state.tables.values())
@@ -129,7 +137,7 @@ export class CatalogShard {
         if (limit === name) yield amounts.limitUse(limit, catalogEntityLimits[max], holderOf);
   }
 
-  /** The estimated memory of each table in this shard. */
+  /** Yields the name and estimated memory of each table in this catalog partition. */
   *memory(): Iterable<readonly [string, Required<MemoryUse>]> {
     for (const [name, table] of this.#replicated.state.tables) yield [name, tableMemory(name, table)];
   }
@@ -146,8 +154,8 @@ export class CatalogShard {
   }
 
   /**
-   * Applies a write to a table, as `CatalogPeerApi.writeCatalog` describes. A hosted service passes no `attempt`,
-   * since it never retries.
+   * Applies a write to a table, as `CatalogPeerApi.writeCatalog` describes. A service that runs on this leader
+   * passes no `attempt`, since it never retries.
    */
   async write(
     table: CatalogTable,
@@ -159,7 +167,7 @@ export class CatalogShard {
     checkCatalogWrite(table, changes);
     if (catalogShardOf(table, changes[0]!.key, shardCount) !== shard)
       throw new ClusterError("INVALID_REQUEST", `${table.name}: the keys do not belong to catalog shard ${shard}`);
-    // The caller may have learned of its own return before this broker.
+    // A broker that returns from fencing may learn its new owner epoch before this broker does.
     const isUnknown = (change: CatalogChange) =>
       change.kind === "put" && change.owner && !isLive(image(), change.owner);
     if (attempt !== undefined && changes.some(isUnknown)) await readBarrier();
@@ -245,7 +253,10 @@ export class CatalogShard {
     await this.#replicated.committed();
   }
 
-  /** Runs one step of removing expired and orphaned entries for each table, each in its own turn of the event loop. */
+  /**
+   * Deletes or releases one bounded batch of expired entries, and entries of fenced brokers, in each table.
+   * @returns the Unix time at which more will be due.
+   */
   async #sweep(): Promise<number> {
     const { state } = this.#replicated;
     let dueMs = Number.POSITIVE_INFINITY;

@@ -96,8 +96,8 @@ export function decideLimits(
 }
 
 /**
- * Why a write does not fit into its table, if so. A table that is above a lowered limit still accepts the writes
- * that do not grow it.
+ * Returns why a write does not fit into its table, or undefined if it fits. A table that is above a lowered limit
+ * still accepts the writes that do not grow it.
  */
 function capacityProblem(
   state: CatalogState,
@@ -118,7 +118,7 @@ function capacityProblem(
   return undefined;
 }
 
-/** Runs `decide` unless an earlier attempt at the same write was applied. */
+/** Deduplicates retries of a catalog write: runs `decide` unless an earlier attempt at the same write was applied. */
 export function decideAttempt(
   state: CatalogState,
   attempt: CatalogAttempt,
@@ -141,7 +141,10 @@ export function decideAttempt(
   return { ...decision, receipt: { kind: "receipt", key: { nodeId, slot }, value } };
 }
 
-/** One bounded step of deleting expired entries, and of deleting or releasing those of fenced owners. */
+/**
+ * Decides one bounded write that deletes a table's expired entries, and deletes or releases those whose owning
+ * broker is fenced. Undefined if there are none.
+ */
 export function decideSweep(
   state: CatalogState,
   table: string,

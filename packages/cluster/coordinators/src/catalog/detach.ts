@@ -5,15 +5,21 @@ import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../
 import type { CatalogRecord } from "./records.ts";
 import { type CatalogState, catalogMachine } from "./state.ts";
 
-/** The owner epoch that restored entries get. No broker has it, so the shard's next leader deletes or releases them. */
+/**
+ * The owner epoch that restored catalog entries get. No broker has it, so the partition's next leader deletes or
+ * releases them.
+ */
 const noOwnerEpoch = 0;
-/** The most bytes that one step of detaching writes, which is below what a shard may have uncommitted. */
+/**
+ * The most bytes that `detachCatalog` writes before it waits for a commit. It is below the limit on a catalog
+ * partition's uncommitted bytes.
+ */
 const stepBytes = 4_194_304;
 const stepRecords = 1_000;
 
 /**
- * Removes from a copied catalog shard what holds only in its source cluster, such as the owners of entries.
- * Idempotent. No shard may be loaded from `log` meanwhile.
+ * Removes from a restored or mirrored catalog partition what is valid only in its source cluster, such as the
+ * brokers that own entries. Idempotent. No `CatalogShard` may be loaded from `log` meanwhile.
  * @throws {ClusterError}
  */
 export async function detachCatalog(

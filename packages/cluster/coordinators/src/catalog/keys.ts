@@ -17,7 +17,7 @@ export function catalogShardOf(table: CatalogTable, key: string, shardCount: num
   return partitionForId(shardKeyOf(table, key), shardCount);
 }
 
-/** The shards that can hold a key with this prefix. */
+/** Returns the catalog partitions (shards) that can hold a key with this prefix. */
 export function catalogShardsOf(table: CatalogTable, prefix: string, shardCount: number): number[] {
   if (table.shardBy === "table" || prefix.includes(catalogKeySeparator))
     return [catalogShardOf(table, prefix, shardCount)];
@@ -58,8 +58,8 @@ export function checkCatalogQuery(
 }
 
 /**
- * Validates a catalog write. Its keys must share their shard key, not just their shard, so that no write works by
- * chance.
+ * Validates a catalog write. Its keys must have the same part that selects the catalog partition, and not merely
+ * hash to the same partition, so that no write works by chance.
  * @returns the bytes of keys and values.
  * @throws {ClusterError} INVALID_REQUEST, MESSAGE_TOO_LARGE
  */

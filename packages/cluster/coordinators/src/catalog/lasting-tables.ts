@@ -1,4 +1,5 @@
-// Tells what applications have stored in a stretch of a shard's log from what idle brokers keep writing.
+// Finds the tables in which a part of a catalog log has stored lasting data, as opposed to the leases that even
+// idle brokers keep writing.
 
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import type { CatalogRecord } from "./records.ts";

@@ -12,13 +12,16 @@ export const responseBytesTarget = 1_048_576;
  */
 export const historyBytesMax = 4_194_304;
 /**
- * How long a watched table keeps a write. A watcher polls every few seconds, so only one that was cut off needs an
- * older write. It takes a new snapshot.
+ * How long a watched catalog table keeps a recent write for its watchers. A watcher polls every few seconds, so
+ * only a disconnected one needs an older write. It then takes a new snapshot.
  */
 export const historyMsMax = 120_000;
 /** The overhead that each update and each write in a table's history counts for, so that tiny ones are bounded too. */
 export const updateOverheadBytes = 128;
-/** A table's writes are rejected while this much of them is uncommitted, which leaves capacity for the others. */
+/**
+ * The most uncommitted bytes of one catalog table. Its further writes are rejected, which leaves capacity for the
+ * other tables.
+ */
 export const tableUncommittedBytesMax = 2_097_152;
 /** The most entries of a table that one step of removing expired or orphaned entries changes. */
 export const sweepEntriesMax = 200;

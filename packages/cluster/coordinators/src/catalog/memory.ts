@@ -8,8 +8,8 @@ import type { TableState } from "./table-state.ts";
 
 interface TableProfile {
   /**
-   * Matches the keys of what clients create. A table's other keys, such as leases, claims and
-   * tombstones, serve existing work and deletions, so the budget never rejects them.
+   * Matches the keys of the entities that clients create, such as queues. A table's other keys, such as leases and
+   * tombstones, serve existing work and deletions, so the memory budget never rejects them.
    */
   readonly entityKeys?: RegExp;
   /**
@@ -17,7 +17,7 @@ interface TableProfile {
    * not as new entities.
    */
   readonly followsTraffic?: true;
-  /** The heap that the table's hosted service needs for each entry. */
+  /** The heap that the table's background service on the catalog leader needs for each entry. */
   readonly serviceBytes?: number;
   /** What a watcher keeps of each value. By default it keeps the parsed value. */
   readonly copiedValues?: "bytes" | "none";
@@ -28,8 +28,8 @@ const named = { entityKeys: /^entry\0/ };
 const traffic = { ...anyKey, followsTraffic: true } as const;
 
 /**
- * How each catalog table uses memory, by name. The list is kept here, since a shard's leader need not have loaded
- * the gateway that declares a table.
+ * How each catalog table uses memory, by name. The list is kept here, since a catalog partition's leader need not
+ * have loaded the gateway that declares a table.
  */
 const profiles = new Map<string, TableProfile>([
   ["amqp-declarations", { entityKeys: /^(exchange|queue|binding|vhost|policy)\0/ }],
@@ -58,7 +58,10 @@ const entryHeapBytes = 380;
 /** The estimated heap of an entity's name and amount in `EntityAmounts`. */
 const countedEntityBytes = 80;
 const copiedEntryHeapBytes = { bytes: 1_400, none: 320, parsed: 400 };
-/** An entity may always grow by this much in one write, so that it can be marked as paused or deleted. */
+/**
+ * The bytes by which a catalog entry may grow in one write even if memory is short, so that it can always be
+ * marked as paused or deleted.
+ */
 const statusBytesMax = 256;
 
 export function tableMemory(name: string, { size, bytes, valueBytes, entityCount }: TableState): Required<MemoryUse> {
@@ -69,7 +72,7 @@ export function tableMemory(name: string, { size, bytes, valueBytes, entityCount
   };
 }
 
-/** The memory of one entry in the copy that a watcher keeps. */
+/** Estimates the memory of one catalog entry in the local copy of a table that a watching broker keeps. */
 export function copiedEntryMemory(table: string, key: string, value: Uint8Array): Required<MemoryUse> {
   const values = profiles.get(table)?.copiedValues ?? "parsed";
   return {
@@ -79,8 +82,8 @@ export function copiedEntryMemory(table: string, key: string, value: Uint8Array)
 }
 
 /**
- * The error if the memory budget forbids these updates. It is asked only if they, taken together, add entities to
- * the table or enlarge them.
+ * Returns the error with which the node's memory budget rejects these updates, or undefined if it allows them. The
+ * budget is asked only if the updates, taken together, add entities to the table or enlarge them.
  */
 export function memoryRejection(
   gate: MemoryGate,

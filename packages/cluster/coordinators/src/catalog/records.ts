@@ -4,8 +4,9 @@ import type { CatalogEntry, CatalogOwnership, CatalogTable } from "@varve/api";
 import { type RecordCodec, type RecordOf, recordCodec, schema } from "../shard/index.ts";
 
 /**
- * Remembers the last write attempt in a broker's slot that was applied, or that was rejected after one with an
- * unknown outcome. It keeps a retry from being applied twice.
+ * The last catalog write attempt from one of a broker's write slots (each runs one write at a time) that was
+ * applied, or that was rejected after an attempt with an unknown outcome. It keeps a retry from being applied
+ * twice.
  */
 export interface Receipt {
   readonly brokerEpoch: number;

@@ -6,11 +6,11 @@ import { type CatalogRecord, catalogCodec, type Receipt, type Slot } from "./rec
 import { TableState } from "./table-state.ts";
 
 export interface CatalogState {
-  /** The highest version of any table. */
+  /** The version of the latest write to any table in this catalog partition. */
   revision: number;
-  /** The shard's tables by name. A table stays once it was written, even if empty, to keep its revision. */
+  /** The catalog partition's tables by name. A table stays once it was written, even if empty, to keep its revision. */
   readonly tables: Map<string, TableState>;
-  /** The last write attempt in each broker's slot, by `slotKey`. */
+  /** The last write attempt from each write slot of each broker, by `slotKey`, for detecting retries. */
   readonly receipts: Map<string, Receipt>;
 }
 

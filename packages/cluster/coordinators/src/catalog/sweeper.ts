@@ -17,8 +17,9 @@ export class Sweeper {
   #isRunning = false;
 
   /**
-   * Creates an idle sweeper.
-   * @param step resolves to the Unix time at which the next one is due. A step that fails is repeated.
+   * Creates the timer that removes expired catalog entries. Nothing is scheduled until `runBy` is called.
+   * @param step removes some entries, and resolves to the Unix time at which it is due again. A step that fails is
+   * repeated.
    */
   constructor(clock: Clock, signal: AbortSignal, step: () => Promise<number>) {
     this.#clock = clock;

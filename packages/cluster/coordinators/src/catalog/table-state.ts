@@ -31,7 +31,7 @@ export class TableState {
     this.entityUses = entityLimitsOf(name).map((limit) => [limit, new EntityAmounts()]);
   }
 
-  /** The number of entities in the table whose use of a limit is counted. */
+  /** The number of entities in the table, such as schema subjects, that are tracked against a per-entity limit. */
   get entityCount(): number {
     return this.entityUses.reduce((sum, [, { size }]) => sum + size, 0);
   }

@@ -10,7 +10,8 @@ import { type Group, type Groups, hasClassicMembers } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
 /**
- * Makes a place for a group that a join may create.
+ * Prepares for a join that may create a group: checks the node's memory budget, and evicts an unused group if the
+ * limit on groups is reached.
  * @throws {ClusterError} if the group is new and the node has no memory for it.
  */
 export function admitGroup(
@@ -24,7 +25,8 @@ export function admitGroup(
 }
 
 /**
- * Evicts a group that has nothing to lose, if the shard is full. Call before a request that may create `groupId`.
+ * Deletes one group without members or offsets, if this partition of the offsets topic has reached its limit on
+ * groups. Call it before a request that may create `groupId`.
  * @throws {ClusterError} if the eviction cannot be written.
  */
 export function evictIfFull(store: ReplicatedState<Groups, GroupRecord>, groupId: string, topics: TopicCatalog): void {

@@ -22,7 +22,7 @@ export interface TopicPositions {
   forEach(visit: PositionVisitor): void;
 }
 
-/** A fixed list of groups. Each iteration yields their current offsets, one group at a time, and may pause. */
+/** A fixed list of groups. Iterating yields each group's current offsets, so the caller may pause between groups. */
 export type GroupList = Iterable<readonly TopicPositions[]>;
 
 export interface GroupPositions {
@@ -38,9 +38,9 @@ interface Shard {
 }
 
 /**
- * Lists a shard's groups with their offsets, for measuring lag. A reader may keep a list for many seconds, in
- * which the broker can load another shard into this one's memory. So the lists hold only ids, and are empty once
- * `signal` has aborted.
+ * Lists the groups of one partition of the offsets topic (a shard) with their offsets, for measuring lag. A reader
+ * may keep a list for many seconds, and must not keep an unloaded shard's memory alive. So the lists hold only
+ * ids, and are empty once `signal` has aborted.
  */
 export function groupPositions(
   loaded: Shard,

@@ -109,7 +109,7 @@ export class GroupShard {
   }
 
   /**
-   * Rebuilds a group coordinator's shard from its log.
+   * Rebuilds the groups of one partition of the offsets topic from its log.
    * @throws {ClusterError} if the log cannot be read or repaired.
    */
   static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
@@ -119,7 +119,7 @@ export class GroupShard {
     );
   }
 
-  /** Aborts when the shard closes, which a failed write also causes. */
+  /** Aborts when this coordinator stops serving its partition of the offsets topic, also after a failed write. */
   get signal(): AbortSignal {
     return this.#store.signal;
   }
@@ -128,7 +128,7 @@ export class GroupShard {
     return this.#store.state.size;
   }
 
-  /** The number of groups as a fraction of the shard's limit, for metrics. */
+  /** The number of groups as a fraction of the limit for one partition of the offsets topic, for metrics. */
   get fillRatio(): number {
     return this.groupCount / groupsPerShardMax;
   }
@@ -138,7 +138,7 @@ export class GroupShard {
     return this.#store.state.heapBytes + this.#classic.sizeBytes;
   }
 
-  /** How much of a per-group limit the shard's fullest group uses. */
+  /** Returns how much of a per-group limit is used by the group that is closest to it. */
   limitUse(limit: "group-topics" | "group-member-bytes"): LimitUse {
     const holderOf = (groupId: string, amount: number) => resourceHolder("group", groupId, amount);
     return limit === "group-topics"
@@ -146,7 +146,7 @@ export class GroupShard {
       : this.#classic.limitedBytes.limitUse(limit, classicGroupBytesMax, holderOf);
   }
 
-  /** Yields each group of this shard with its estimated memory. */
+  /** Yields each group in this partition of the offsets topic with its estimated memory. */
   *holders(): Iterable<Holder> {
     for (const { groupId, heapBytes } of [...this.#store.state.values()]) {
       const amount = heapBytes + (this.#classic.get(groupId)?.sizeBytes ?? 0);
@@ -287,8 +287,8 @@ export class GroupShard {
   }
 
   /**
-   * Yields the status of each stream pipeline in this shard, for metrics and health. It also yields some ids that
-   * are no pipelines here, so that the caller can pause.
+   * Yields the status of each stream pipeline whose group is coordinated here, for metrics and health. Other
+   * candidate ids are yielded without a status, so that the caller can pause between them.
    */
   *pipelines(): Iterable<readonly [groupId: string, status: PipelineStatus | undefined]> {
     for (const groupId of this.#options.topics.changelogGroupIds()) {
@@ -359,7 +359,7 @@ export class GroupShard {
     });
   }
 
-  /** Stores another group's offsets and history together. */
+  /** Copies a group: stores the offsets and the subscription history of another group under `groupId`, in one write. */
   async #commitCopy(
     groupId: string,
     history: GroupHistory,

@@ -66,9 +66,9 @@ export class GroupSweeps {
   }
 
   /**
-   * Updates each group, in short steps.
+   * Calls `update` for each group, and yields to the event loop in between.
    * @returns false if a write was rejected.
-   * @throws once the shard is closed.
+   * @throws once the coordinator has closed.
    */
   async #forEach(groups: Iterable<Group>, update: (group: Group) => void): Promise<boolean> {
     const { clock, store } = this.#options;

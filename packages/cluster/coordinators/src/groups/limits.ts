@@ -26,20 +26,23 @@ export const timeoutMsMax = 2_147_483_647;
 export const classicGroupBytesMax = 3_900_000;
 /** The most bytes of member metadata and assignments of all classic groups in one partition of the offsets topic. */
 export const classicShardBytesMax = 33_554_432;
-/** A classic group may grow to this size until all groups together have twice `classicShardBytesMax`. */
+/**
+ * The size to which each classic group may still grow after the groups of its offsets partition have reached
+ * `classicShardBytesMax`, until they have twice that.
+ */
 export const classicGroupShareBytes = 65_536;
 /** A classic member's metadata, and its assignment, may grow to this size even if the memory budget is full. */
 export const classicMemberFreeBytes = 4_096;
 /**
- * How much more a classic member may grow at a full memory budget, for each partition in which its group has an
- * offset. See `classicMemberFreeBytes`.
+ * The extra bytes that a classic member may use even if the memory budget is full, for each partition in which its
+ * group has an offset. They add to `classicMemberFreeBytes`.
  */
 export const classicPartitionFreeBytes = 128;
 /** The most protocols that one classic member may offer. */
 export const classicProtocolsMax = 32;
 /** The most partitions of one topic that are decoded from a classic member's assignment. */
 export const classicPartitionsMax = 100_000;
-/** The most member ids that one shard remembers as issued, but not joined yet. */
+/** The most member ids that the coordinator of one offsets partition remembers as issued, but not joined yet. */
 export const pendingMembersMax = 2_000;
 /** The most offsets of one group that may wait for the end of their transactions. */
 export const pendingOffsetsMax = 100_000;
@@ -47,9 +50,15 @@ export const pendingOffsetsMax = 100_000;
 export const pendingOffsetsWaitMsMax = 1_000;
 /** The most members that one LeaveGroup request may name. */
 export const leavingMembersMax = 10_000;
-/** The most output topics that one committed offset lists. A group that writes to more counts as writing to all. */
+/**
+ * The most topics that one committed offset lists as written by the group's transactions. A group that writes to
+ * more counts as writing to all.
+ */
 export const outputTopicsMax = 32;
-/** The most producers that one committed offset lists for each output topic. */
+/** The most producers that one committed offset lists for each topic that the group's transactions wrote to. */
 export const outputWritersMax = 4;
-/** The most target partitions that one offset of a redrive lists. Further ones are listed by their topic. */
+/**
+ * The most partitions that one committed offset lists as having received resent dead letters. Further ones are
+ * listed by their topic.
+ */
 export const redrivePartitionsMax = 128;

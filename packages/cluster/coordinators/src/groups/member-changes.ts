@@ -20,13 +20,13 @@ export interface PendingChange<Result> {
   /** The member that joins or leaves. Undefined if an operator names it by its instance id. */
   readonly memberId: string | undefined;
   /**
-   * Returns the join or leave in a form for a batch, or undefined if it needs a decision of its own. May throw a
-   * `ClusterError`.
+   * Returns the join or leave in the form that lets it share one rebalance with others, or undefined if it needs a
+   * decision of its own. May throw a `ClusterError`.
    */
   describe(group: Group): MemberChange | undefined;
   /**
-   * Completes the request.
-   * @param isApplied whether a batch has added or removed the member already.
+   * Completes the join or leave request.
+   * @param isApplied whether a shared rebalance has added or removed the member already.
    */
   finish(isApplied: boolean): Promise<Result>;
 }

@@ -1,5 +1,5 @@
 // Serves heartbeats for one shard: runs the membership decisions, keeps a session for each member
-// and pushes assignment changes through held heartbeats.
+// and pushes assignment changes by responding to long-polling (held) heartbeats.
 
 import {
   type ConsumerHeartbeatRequest,
@@ -52,11 +52,15 @@ export class Membership {
   /** The members' sessions, by group id and then member id. They mirror the members of the accepted state. */
   readonly #sessions = new Map<string, Map<string, Session>>();
   readonly #changes: MemberChanges;
-  /** Groups whose held heartbeats are being reconsidered, and whether another pass is due. */
+  /**
+   * The groups whose long-polling heartbeats are being checked for a new assignment, each with whether the check
+   * must run again.
+   */
   readonly #passes = new Map<string, boolean>();
 
   /**
-   * Starts the sessions of a loaded shard's members. Each gets a full session timeout to find this coordinator.
+   * Starts a session for each member of the loaded groups. Each gets a full session timeout to find this
+   * coordinator.
    * @throws {ClusterError} if a group needs a repair that cannot be written.
    */
   constructor(options: MembershipOptions) {
@@ -238,7 +242,10 @@ export class Membership {
     return session;
   }
 
-  /** Writes the records of a decision, and updates sessions and held heartbeats to match. */
+  /**
+   * Writes a group's records, updates its members' sessions to match, and responds to the long-polling heartbeats
+   * whose assignment changes.
+   */
   accept(groupId: string, records: readonly GroupRecord[]): void {
     this.#write(groupId, records);
     if (records.length === 0) return;

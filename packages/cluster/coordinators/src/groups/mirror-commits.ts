@@ -19,7 +19,10 @@ import { evictIfFull } from "./group-admission.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
 import { type Group, type Groups, groupOrNew } from "./state.ts";
 
-/** The most offsets in one commit of a mirror's rewind. With its outputs, each can take 3 KB of the batch. */
+/**
+ * The most offsets in one commit when a mirror rewinds a group. With its list of output topics, each offset can
+ * take 3 KB of the batch.
+ */
 const rewoundOffsetsMax = 500;
 
 export interface MirrorCommitsOptions extends Pick<DecisionContext, "topics"> {
@@ -85,7 +88,10 @@ export class MirrorCommits {
     );
   }
 
-  /** Takes back the progress of the groups from `groupsToRewind`, and removes their members. */
+  /**
+   * Rewinds the offsets of groups that have made progress on records which a mirror discards, and removes their
+   * members. `groupIds` comes from `groupsToRewind`.
+   */
   async rewindOffsets(
     groupIds: readonly string[],
     rewind: OffsetRewind,

@@ -10,7 +10,10 @@ export type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer" | "ou
 
 export type PositionVisitor = (partition: number, offset: number, commitTimeMs: number) => void;
 
-/** The fields of a committed offset that are not numbers. The rows of a page share equal details. */
+/**
+ * The fields of a committed offset that are not numbers. Offsets of nearby partitions with equal fields share one
+ * object.
+ */
 interface Details extends Pick<StoredOffset, "topicId" | "metadata" | "outputs" | "redriveEnds"> {
   readonly memberId: string | undefined;
 }
@@ -21,7 +24,7 @@ interface Details extends Pick<StoredOffset, "topicId" | "metadata" | "outputs" 
  */
 interface Page {
   readonly topicName: string;
-  /** The first partition of the page's range, which is a multiple of `partitionsPerPage`. */
+  /** The first of the consecutive partitions whose offsets this page stores; a multiple of `partitionsPerPage`. */
   readonly firstPartition: number;
   /** The numeric fields of the page's offsets, one row for each, sorted by partition. */
   rows: number[];
@@ -33,12 +36,12 @@ const partitionsPerPage = 64;
 const slotMask = partitionsPerPage - 1;
 /**
  * The positions of the numbers in an offset's row, and the row's length. Column 0 holds `(leaderEpoch + 1) *
- * partitionsPerPage`, plus the partition's slot in the page.
+ * partitionsPerPage`, plus the partition's number modulo `partitionsPerPage`.
  */
 const [offsetColumn, timeColumn, sequenceColumn, columns] = [1, 2, 3, 4];
 const rowBytes = 8 * (columns + 1);
 const pageBytes = 160;
-/** Up to this length, the list of pages is copied to grow, so that it has no slack. */
+/** The length up to which an offset table's array of pages grows by being copied, so that it has no spare capacity. */
 const exactPagesMax = 64;
 
 /**
@@ -165,7 +168,7 @@ export class OffsetTable {
   }
 
   /**
-   * Finds the page for a partition.
+   * Finds the page (the offsets of 64 consecutive partitions) that covers a partition.
    * @returns its index, or the complement of the index at which it belongs.
    */
   #findPage(topicName: string, partition: number): number {
@@ -184,7 +187,7 @@ export class OffsetTable {
 }
 
 /**
- * Finds a partition in a page.
+ * Finds a partition's row in a page of committed offsets.
  * @returns its row, or the complement of the row at which it belongs.
  */
 function findRow({ rows, details }: Page, partition: number): number {

@@ -1,5 +1,5 @@
-// Derives the status of a pipeline with state from the notes on its offsets (docs/formats/changelog.md),
-// and from the restores that its members report.
+// Derives the status of a stateful stream pipeline from the notes in its offsets' metadata
+// (docs/formats/changelog.md), and from the restores that its members report.
 
 import type { PartitionRestore, PipelinePartition, PipelineStatus, StateFigures } from "@varve/api";
 import { pipelineTopicOf } from "@varve/metadata";

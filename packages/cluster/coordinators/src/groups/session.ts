@@ -6,7 +6,7 @@ import type { Clock, Timer } from "@varve/runtime";
 import type { ExpiryCause } from "./decide/leave.ts";
 
 /**
- * The members' sessions on each connection. All shards share the map, so that a connection's signal has one
+ * The sessions of the group members on each connection. The map is global, so that a connection's signal has one
  * listener however many members use it.
  */
 const sessionsOfConnection = new WeakMap<AbortSignal, Set<Session>>();
@@ -77,7 +77,10 @@ export class Session {
     sessionsOfConnection.get(connection)!.add(this);
   }
 
-  /** Holds a heartbeat until `release` or for `waitMs`. The previous one must have been released. */
+  /**
+   * Delays the response to a heartbeat until `release` is called, or for `waitMs`. The previous heartbeat must
+   * have been released.
+   */
   hold(request: GroupHeartbeatRequest, waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.#held = { request, resolve, timer: this.#clock.setTimer(waitMs, () => this.release()) };

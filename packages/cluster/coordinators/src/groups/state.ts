@@ -33,8 +33,8 @@ import type {
 export type PendingOffset = PendingOffsetRecord & { readonly value: NonNullable<PendingOffsetRecord["value"]> };
 
 /**
- * One consumer group's state in memory. `replay` replaces each of its maps when that becomes empty or stops being
- * so, so do not keep one across a write.
+ * One consumer group's state in memory. Do not keep a reference to one of its maps across a write: `replay`
+ * replaces a map when it becomes empty or gets its first entry.
  */
 export interface Group {
   readonly groupId: string;
@@ -58,7 +58,10 @@ export interface Group {
   heapBytes: number;
 }
 
-/** A shard's groups by id, least recently rebalanced first. Only `replay` changes the map. */
+/**
+ * The groups of one partition of the offsets topic by id, least recently rebalanced first. Only `replay` changes
+ * the map.
+ */
 export class Groups extends Map<string, Group> {
   /** The groups that have a member, or any record of one. The others are idle. */
   readonly active: Set<Group> = new Set();

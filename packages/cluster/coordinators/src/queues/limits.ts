@@ -2,9 +2,15 @@
 
 /** The bounds on unfinished jobs. They are properties, so that tests can scale them down. */
 export const queueLimits = {
-  /** The bytes of queue state at which a coordinator shard is full for its large queues. */
+  /**
+   * The bytes of queue state at which one partition of the internal queue topic counts as full for its large
+   * queues.
+   */
   queueShardBytesMax: 201_326_592,
-  /** A queue is large for its shard if it uses more than one of this many equal shares of a limit. */
+  /**
+   * Decides which queues count as large: those that use more than one of this many equal shares of a coordinator's
+   * limit.
+   */
   fairShares: 32,
   /**
    * How many blocks of state a queue partition may store even when its coordinator is full, so that the
@@ -12,18 +18,25 @@ export const queueLimits = {
    */
   guaranteedBlocks: 64,
   /**
-   * How many packed (compactly stored) jobs a partition may have before the coordinator tracks further ones only
-   * when they are due. Tracking a job takes several times the memory of a packed one.
+   * How many compactly stored (packed) waiting jobs a partition may have before the coordinator starts to track
+   * the results of further ones only when they are due. Tracking a job takes several times the memory of storing
+   * it compactly.
    */
   registeredDelayedJobsMax: 100_000,
-  /** A partition stores its waiting retries in the compact, packed form once this many delayed jobs are not packed. */
+  /**
+   * The number of individually indexed delayed jobs from which a partition stores its waiting retries in a compact
+   * (packed) form.
+   */
   indexedRetriesMax: 10_000,
   /**
    * The fewest waiting retries in one block of offsets for which the compact, packed form takes less memory than
    * indexing each job.
    */
   packedRetriesPerBlockMin: 8,
-  /** The number of blocked and delayed jobs, read or not but apart from packed ones, at which a queue partition is full. */
+  /**
+   * The number of blocked and delayed jobs at which a queue partition is full. It includes unread ones, but not
+   * those in the compact (packed) form.
+   */
   trackedJobsMax: 2_000_000,
   /**
    * A queue partition that is far over a limit (`queueFills.overfull`) reads its log only while fewer than this
@@ -37,12 +50,15 @@ export const queueLimits = {
    */
   blockedJobsMax: 100_000,
   /**
-   * Once this many jobs wait for one record key, its further jobs are stored in compact, packed form, if the
-   * partition has `blockedJobsMax` blocked jobs or is short of memory. A key's packed backlog takes about as much
-   * memory as this many jobs.
+   * The number of jobs that may wait for one record key before its further jobs are stored in a compact (packed)
+   * form. It applies only if the partition has `blockedJobsMax` blocked jobs or is short of memory. A key's
+   * compact backlog takes about as much memory as this many jobs.
    */
   keyLineMax: 8,
-  /** A leader counts the delayed jobs in its unread records once this many of those records are uncounted. */
+  /**
+   * How many unread records a queue may have that were not searched for delayed jobs. From this number on, the
+   * leader searches them, to estimate the memory that those jobs will need.
+   */
   uncountedRecordsMax: 4_096,
   /**
    * A queue with up to this much memory still takes delayed jobs when its node rejects new queues. Every
@@ -50,16 +66,16 @@ export const queueLimits = {
    */
   smallQueueBytesMax: 2_097_152,
   /**
-   * The memory of the delayed jobs that a leader accepts before it has loaded and counted a partition's queues. It is
-   * below `smallQueueBytesMax`, so that even a full queue can read them.
+   * The memory of the delayed jobs that producers may write to a partition before its leader has loaded its queues
+   * and estimated their size. It is below `smallQueueBytesMax`, so that even a full queue can read them.
    */
   uncountedBytesMax: 1_048_576,
 } as const;
 
 export const queuesPerShardMax = 10_000;
-/** The most queue partitions that one coordinator shard stores state for, summed over its groups. */
+/** The most queue partitions whose state one partition of the internal queue topic stores, summed over its groups. */
 export const queuePartitionsPerShardMax = 50_000;
-/** The multiple of a shard's limit at which it is full for small and new queues too. */
+/** The multiple of a queue coordinator's limit at which it counts as full even for small and new queues. */
 export const smallQueuesReserve = 1.5;
 /**
  * The thresholds at which a queue is restricted, as ratios of its state to a limit. A limit rejects new jobs, and
@@ -74,15 +90,21 @@ export const queueFills = {
    */
   overfull: 1.25,
   /**
-   * The ratio at which the coordinator rejects leaders' state writes below `featureLevels.packedJobs`, where
-   * leaders may ignore it.
+   * The ratio of state to its limit at which the coordinator rejects leaders' state writes. It applies only below
+   * `featureLevels.packedJobs`, where leaders may not slow down by themselves.
    */
   rejectsState: 1.4,
-  /** The ratio that stands for a node whose memory budget has no reserve left. No other limit reports it. */
+  /**
+   * The value reported in place of a ratio of state to its limit when the node's memory budget has no reserve
+   * left. No other limit reports it.
+   */
   outOfMemory: 1.5,
 } as const;
 export const queuesPerPageMax = 1_000;
-/** The most memory, approximately, that one coordinator shard uses to list the members of its groups. */
+/**
+ * The most memory, approximately, that the coordinator of one partition of the internal queue topic uses for its
+ * groups' members.
+ */
 export const queueMemberBytesMax = 8_388_608;
 export const queueMemberIdLengthMax = 255;
 export const queueHeartbeatIntervalMs = 3_000;
@@ -98,9 +120,15 @@ export const reservationLeaseMs = 2_000;
 
 /** The most jobs that one call moves between indexes, so that no call blocks the event loop for long. */
 export const stepJobs = 4_096;
-/** The cost of searching a block for a few of its jobs, as the number of jobs that could be moved instead. */
+/**
+ * The cost of searching one block (256 consecutive offsets) for a few of its jobs, in the unit of `stepJobs`: the
+ * number of jobs that could be moved between indexes instead.
+ */
 export const blockScanJobs = 8;
-/** The most jobs that one call drops. Ending a job costs several times as much as moving it. */
+/**
+ * The most jobs that one call purges or removes from a queue. Ending a job costs several times as much as moving
+ * it between indexes.
+ */
 export const droppedJobsPerStep = 1_024;
 
 /**

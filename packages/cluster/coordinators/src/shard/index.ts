@@ -1,4 +1,4 @@
-// Runs a state machine on a partition of an internal topic.
+// Runs a state machine on a partition of an internal topic. One such partition with its state is called a shard.
 
 export { partitionForId } from "./partition-for-id.ts";
 export { type RecordCodec, type RecordOf, recordCodec } from "./record-codec.ts";

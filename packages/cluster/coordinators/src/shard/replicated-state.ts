@@ -157,7 +157,10 @@ export class ReplicatedState<State, Record> {
     return this.#pending.at(-1)?.outcome.promise ?? Promise.resolve();
   }
 
-  /** Closes the state, and rejects all held responses. Their writes may still commit. */
+  /**
+   * Stops this coordinator's state machine, and rejects all responses that wait for a commit. Their writes may
+   * still commit.
+   */
   close(reason: string): void {
     if (this.signal.aborted) return;
     const error = new ClusterError("NOT_COORDINATOR", reason);

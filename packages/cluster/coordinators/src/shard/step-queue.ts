@@ -4,7 +4,10 @@ import { type Clock, stepBudgetMs } from "@varve/runtime";
 
 const queues = new WeakMap<Clock, StepQueue>();
 
-/** Runs tasks in order. A task starts at once unless earlier ones have used up the turn's budget. */
+/**
+ * Runs tasks in order without blocking the event loop. A task starts at once, unless earlier ones have used up the
+ * time budget of this event loop iteration.
+ */
 export class StepQueue {
   readonly #clock: Clock;
   #tasks: ((() => void) | undefined)[] = [];
@@ -16,7 +19,7 @@ export class StepQueue {
     this.#clock = clock;
   }
 
-  /** Returns the node's one queue, which all its shards share, and with it one time budget. */
+  /** Returns the node's one task queue, so that all its coordinators share one time budget. */
   static of(clock: Clock): StepQueue {
     if (!queues.has(clock)) queues.set(clock, new StepQueue(clock));
     return queues.get(clock)!;

@@ -29,7 +29,7 @@ export interface EndedTransaction {
 
 export interface TransactionEntry {
   readonly producer: ProducerIdentity;
-  /** The same client's identity before the last bump, which it may not have learned of (KIP-360). */
+  /** The same client's producer id and epoch before the last epoch bump, which it may not have learned of (KIP-360). */
   readonly previous: ProducerIdentity | undefined;
   /** The random key of the client that took the transactional id last; see `InitTransactionsRequest`. */
   readonly producerKey: string | undefined;

@@ -39,7 +39,7 @@ import { type DriverOptions, TransactionDriver } from "./transaction-driver.ts";
 export type { MarkerOrder } from "./transaction-driver.ts";
 
 export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions {
-  /** The leader epoch of the shard's partition. */
+  /** The leader epoch of the partition of the transaction topic that this coordinator serves. */
   readonly coordinatorEpoch: number;
   readonly timeoutMsMax: number;
   readonly idExpirationMs: number;
@@ -52,8 +52,8 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
   topicNameOf(topicId: TopicId): string | undefined;
   onEvicted(transactionalId: string): void;
   /**
-   * Returns a promise while a backup holds commits back. No commit is decided until it resolves, and then it is
-   * asked again.
+   * Returns a promise while a backup has paused the commits of transactions, and otherwise undefined. A commit
+   * waits for the promise, and then calls this again.
    */
   commitHold?(): Promise<void> | undefined;
 }
@@ -62,8 +62,8 @@ type Decide<Response> = (entry: TransactionEntry | undefined, context: DecisionC
 
 const expiryIntervalMsMax = 600_000;
 /**
- * The number of partitions that a shard's open transactions may always have, so that existing producers go on when
- * the memory budget is full.
+ * The number of partitions that one coordinator's open transactions may always have, so that existing producers go
+ * on when the memory budget is full.
  */
 const assuredPartitionCount = 5_000;
 
@@ -80,14 +80,15 @@ export class TransactionShard {
   }
 
   /**
-   * Rebuilds a transaction coordinator's shard from its log, and resumes its timeouts and markers.
+   * Rebuilds the state of one partition of the transaction topic from its log, and resumes its timeouts and
+   * markers.
    * @throws {ClusterError} if the log cannot be read.
    */
   static async load(log: CoordinatorLog, options: TransactionShardOptions): Promise<TransactionShard> {
     return new TransactionShard(options, await ReplicatedState.load(options, log, { initial, replay, encode, decode }));
   }
 
-  /** Aborts when the shard closes, which a failed write also causes. */
+  /** Aborts when this coordinator stops serving its partition of the transaction topic, also after a failed write. */
   get signal(): AbortSignal {
     return this.#store.signal;
   }
@@ -105,7 +106,10 @@ export class TransactionShard {
       yield resourceHolder("transactional-id", id, heapBytesOf(id, entry));
   }
 
-  /** The number of transactional ids as a fraction of the shard's limit, for metrics. */
+  /**
+   * The number of transactional ids as a fraction of the limit for one partition of the transaction topic, for
+   * metrics.
+   */
   get fillRatio(): number {
     return this.idCount / transactionalIdsPerShardMax;
   }

@@ -58,7 +58,7 @@ test("a cancelled job is not stored while older nodes would take it for a runnin
   expect([...queue.blocks.keys()]).toEqual([0]);
 });
 
-/** Each acquire needs its own. */
+/** Builds options for acquiring up to ten jobs of a key at once. Each acquire needs its own object. */
 const run = () => ({ keyBatching: { jobsPerKey: 10 } });
 const fifo = () => ({ ...run(), ignoresLaterLocks: true });
 const lateRenewal = { kind: "renew", lockMs: 5_000, mayRelock: true };

@@ -15,11 +15,11 @@ const names = (prefix: string, length: number) => Array.from({ length }, (_, at)
 
 afterEach(() => vi.restoreAllMocks());
 
-/** A shard, and the leaders of two partitions. */
+/** A queue coordinator's shard, and the job queues that the leaders of two partitions keep. */
 class Rig {
   batches = [];
   leaders = [];
-  /** Of the logs. */
+  /** The end offset of each partition's log. */
   ends = [0, 0];
   partitions = new Map([0, 1].map((partition) => [partition, { leader: 1, leaderEpoch: 0 }]));
 
@@ -64,7 +64,10 @@ class Rig {
     return this.shard.writeState({ ...request, blocks: jobs.takeChanges(), changes });
   }
 
-  /** Claims the records at the read position. */
+  /**
+   * Claims `jobIds` for the records from the read position on.
+   * @returns the offsets of those that are duplicates.
+   */
   claim(partition: number, jobIds: string[], timestamp = Math.floor(this.clock.wallMs())) {
     const { jobs, request } = this.leaders[partition];
     const offsetOf = (at) => jobs.head.readOffset + at;

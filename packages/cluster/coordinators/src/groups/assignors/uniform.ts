@@ -18,8 +18,8 @@ interface Load {
 class Candidates {
   readonly loads: readonly Load[];
   /**
-   * A lower bound on the subscribers' partition counts. Those before the index `#at` are above it, so a search
-   * resumes there.
+   * A lower bound on the number of partitions that any subscriber has. Subscribers before the index `#at` have
+   * more, so the search for the least loaded one resumes there.
    */
   #floor = 0;
   #at = 0;

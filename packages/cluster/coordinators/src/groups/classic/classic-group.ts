@@ -50,7 +50,10 @@ export interface ClassicGroupOptions {
   readonly clock: Pick<Clock, "wallMs" | "monotonicMs">;
   readonly groupSizeMax: number;
   readonly memory: MemoryGate;
-  /** Returns by how many bytes the shard lets a group of this size grow. */
+  /**
+   * Returns by how many bytes a classic group of this size may still grow, within the limit that it shares with
+   * the other groups of its partition of the offsets topic.
+   */
   readonly freeBytes: (sizeBytes: number) => number;
   /** How many partitions the group has offsets for. */
   readonly partitionCount: (groupId: string) => number;
@@ -300,7 +303,10 @@ export class ClassicGroup {
       requireMemoryToGrow(memory, this.groupId, "a new or larger member");
   }
 
-  /** The size that the metadata, or the assignments, of this many members may have in a full memory budget. */
+  /**
+   * Returns the size that the metadata, or the assignments, of this many members may have even if the node's
+   * memory budget is used up.
+   */
   #assuredBytes(memberCount: number): number {
     return (
       memberCount * classicMemberFreeBytes + this.#options.partitionCount(this.groupId) * classicPartitionFreeBytes
@@ -348,7 +354,10 @@ export class ClassicGroup {
     this.#rebalance(cause, member, what);
   }
 
-  /** Starts a rebalance. If one is being prepared already, only a timeout enters the history. */
+  /**
+   * Starts a rebalance, and adds its cause to the group's rebalance history. If one is being prepared already,
+   * only a timeout is added.
+   */
   #rebalance(cause: RebalanceCause, member: ClassicMember, what: string): void {
     const isPreparing = this.#state === "PreparingRebalance";
     if (!isPreparing || cause === "session-timeout" || cause === "rebalance-timeout") {

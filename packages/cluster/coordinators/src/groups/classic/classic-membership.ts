@@ -96,7 +96,7 @@ export class ClassicMembership {
     return this.#hosted.get(groupId)?.group;
   }
 
-  /** Whether the size limits let `adopt` take this group. */
+  /** Whether a group that switches back to the classic protocol would fit within the size limits for classic groups. */
   canHost(group: Group): boolean {
     const { sizeBytes } = new ClassicGroup(group, this.#options);
     return sizeBytes <= Math.min(classicGroupBytesMax, this.#options.freeBytes(0));
@@ -252,7 +252,10 @@ export class ClassicMembership {
     }
   }
 
-  /** Updates the group's timer and memory account, and drops the group once it is empty. */
+  /**
+   * Registers a changed classic group: updates its timeout timer and the total size, and drops the group once it
+   * is empty.
+   */
   #host(group: ClassicGroup, delayMsMin = 0): void {
     const { clock } = this.#options;
     const { groupId, sizeBytes } = group;

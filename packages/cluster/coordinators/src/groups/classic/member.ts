@@ -1,4 +1,4 @@
-// A member of a classic group: its stored fields, its session and its parked request.
+// A member of a classic group: its stored fields, its session and its waiting JoinGroup or SyncGroup request.
 
 import type { GroupProtocol, JoinedGroup, JoinGroupRequest, SyncGroupResponse } from "@varve/api";
 import { storableClientId } from "../decide/validate.ts";
@@ -74,7 +74,10 @@ export function metadataOf({ protocols }: ClassicMember, protocolName: string): 
   return protocols.find(({ name }) => name === protocolName)?.metadata ?? noBytes;
 }
 
-/** Bounds the member's share of memory and of the group's record, without its assignment. */
+/**
+ * Returns an upper bound on the bytes that a member takes in memory and in the group's record, without its
+ * assignment.
+ */
 export function sizeOf({ memberId, instanceId = "", clientId, clientHost, protocols }: ClassicMember): number {
   const texts = [memberId, instanceId, clientId, clientHost, ...protocols.map(({ name }) => name)];
   const textBytes = texts.reduce((sum, text) => sum + 3 * text.length, 0);

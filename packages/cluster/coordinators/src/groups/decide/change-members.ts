@@ -16,8 +16,8 @@ import { topicIdsOf } from "./subscribed-topics.ts";
 export type MemberChange = Removal | { readonly memberId: string; readonly settings: MemberSettings };
 
 /**
- * Adds and removes many members with one rebalance. It leaves out any join that is not a plain addition, or that
- * might fail, for `admit` to decide.
+ * Adds and removes many members with one rebalance. It skips any join that is not a plain addition or that might
+ * fail; `admit` decides those one by one.
  * @param changes at most one per member, of a group that has members.
  * @returns the ids of the members that were added or removed.
  */

@@ -10,8 +10,8 @@ import type { DecisionContext } from "./context.ts";
 import { subscriptionTest } from "./delete.ts";
 
 /**
- * Commits a mirror's offsets for a group that has members here, as in a migration of some topics at a time. It
- * leaves out the partitions that they read, unless the group has no offset there.
+ * Commits offsets that a mirror has copied, for a group that has members in this cluster, as when topics are
+ * migrated a few at a time. It skips the partitions that those members read, unless the group has no offset there.
  */
 export function commitUnreadOffsets(
   groups: Groups,

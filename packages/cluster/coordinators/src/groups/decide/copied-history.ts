@@ -9,7 +9,10 @@ import { type Group, hasClassicMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 import { isSubscribed, nextTopics } from "./subscribed-topics.ts";
 
-/** A copied topic counts as read again after this share of the offset retention, so that it lasts as long as the offsets. */
+/**
+ * The fraction of the offset retention after which a repeated copy of a group refreshes a topic's last-subscribed
+ * time, so that the topic's entry lasts as long as the offsets.
+ */
 const renewalShare = 0.1;
 
 /**
@@ -33,8 +36,8 @@ export function historyOf(group: Group | undefined, context: DecisionContext): G
 }
 
 /**
- * Adds another group's subscription history to this one's. Where both know a topic, the entry that skips fewer
- * records wins. A repeat writes nothing.
+ * Returns the records that merge another group's subscription history into this group's. Where both know a topic,
+ * the entry that skips fewer records wins. A repeat writes nothing.
  * @throws {ClusterError} INVALID_TOPIC_EXCEPTION, INVALID_REGULAR_EXPRESSION
  */
 export function addHistory(group: Group, history: GroupHistory, context: DecisionContext): GroupRecord[] {
@@ -58,7 +61,10 @@ export function addHistory(group: Group, history: GroupHistory, context: Decisio
   return records;
 }
 
-/** The group's entry for a copied topic, or undefined if it stays as it is. */
+/**
+ * Returns the group's new entry for a topic from another group's subscription history, or undefined if nothing
+ * changes.
+ */
 function changedTopic(
   group: Group,
   { topicId, topicName, firstAddedPartition }: GroupHistory["topics"][number],

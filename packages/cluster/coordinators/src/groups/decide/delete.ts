@@ -149,9 +149,9 @@ export function expireOffsets(
 }
 
 /**
- * Whether a group's offsets may expire. The progress of a queue's redrives lasts as long as its dead-letter topic,
- * or finished jobs would run again. A pipeline's offsets last as long as its changelog, whose state is right only
- * at those offsets.
+ * Whether a group's offsets may expire. Two kinds of group keep them. One records which dead letters were sent
+ * back (redriven), and losing that would run finished jobs again. The other is a stream pipeline with a changelog,
+ * whose state is right only at those offsets.
  */
 export function canExpire({ groupId }: Group, topics: DecisionContext["topics"]): boolean {
   const changelog = topics.changelogOf(groupId);

@@ -5,15 +5,21 @@ import type { MemoryGate } from "@varve/runtime";
 import type { OffsetRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers } from "../state.ts";
 
-/** How much metadata a member's commit may carry even when memory is short, since a pipeline's notes vary in length. */
+/**
+ * The length of metadata that a member's offset commit may carry even when memory is short, since the statistics
+ * that a stream pipeline stores there vary in length.
+ */
 const freeMetadataLength = 512;
 
-/** The estimated memory of the group that records a redrive, with its member and its progress. */
+/**
+ * The estimated memory of a group that records the progress of a redrive (sending dead letters back to their
+ * topic), including its member.
+ */
 const redriveGroupUse = { heapBytes: 4_000 };
 
 /**
- * Checks that the node has memory for a new group. The group that records a redrive's progress belongs to an
- * existing queue or group, so it counts as a dependency.
+ * Checks that the node has memory for a new group. A group that records the progress of a redrive (sending dead
+ * letters back) serves an existing queue or group, so it is admitted under a laxer rule, per user.
  * @param user known in the calls that a redrive makes. All other callers count as one user.
  * @throws {ClusterError} POLICY_VIOLATION
  */
@@ -26,7 +32,7 @@ export function requireMemoryForGroup(memory: MemoryGate, groupId: string, user 
 
 /**
  * Checks that the node has memory for a group to grow.
- * @param addition names it in the error, as in "another member".
+ * @param addition what is added, for the error message, as in "another member".
  * @throws {ClusterError} POLICY_VIOLATION
  */
 export function requireMemoryToGrow(memory: MemoryGate, groupId: string, addition: string): void {
@@ -40,7 +46,8 @@ export function partitionCountOf(group: Group | undefined): number {
 
 /**
  * Checks that the node has memory for another member. A restarted consumer joins as a new member, often before its
- * predecessor's session has expired, so two members for each of a group's partitions are essential.
+ * predecessor's session has expired. So up to two members per partition count as essential, which the memory
+ * budget rejects last.
  * @param memberCount without the joining member.
  * @throws {ClusterError} POLICY_VIOLATION
  */
@@ -55,9 +62,10 @@ export function requireMemoryForMember(
 }
 
 /**
- * Checks that the node has memory for a commit. One that only replaces offsets always passes. The first commit of
- * a group with members in a partition is essential, and so is a running redrive's progress. Without it, the same
- * records would be processed again.
+ * Checks that the node has memory for an offset commit. One that only replaces offsets always passes. The first
+ * commit in a partition by a group with members counts as essential, which the memory budget rejects last. So does
+ * the progress of a running redrive (sending dead letters back). Rejecting those would process the same records
+ * again.
  * @throws {ClusterError} POLICY_VIOLATION
  */
 export function requireMemoryForCommit(

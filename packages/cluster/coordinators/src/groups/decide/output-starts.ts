@@ -15,10 +15,10 @@ export interface OutputTransaction {
 }
 
 /**
- * Gives an offset commit the output topics of the offset that it replaces, and adds those of its own transaction.
- * A topic is dropped once a seek takes the group back to the offset from which it began to write there. A
- * transaction may write without advancing its offset, as when a window closes. So a commit of an unchanged offset
- * drops no topic.
+ * Returns an offset commit with its list of output topics, which the group's transactions have written to. The
+ * list is that of the offset being replaced, plus the topics of the commit's own transaction. A topic is dropped
+ * once a seek takes the group back to the offset from which it began to write there. A transaction may write
+ * without advancing its offset, as when a window closes. So a commit of an unchanged offset drops no topic.
  * @param transaction undefined for a commit outside a transaction.
  */
 export function withOutputs(group: Group, record: OffsetRecord, transaction?: OutputTransaction): OffsetRecord {
@@ -35,7 +35,10 @@ export function withOutputs(group: Group, record: OffsetRecord, transaction?: Ou
   return outputs.length === 0 ? commit : { ...commit, value: { ...commit.value, outputs } };
 }
 
-/** Returns the entry that covers an output topic, or undefined if the group has not written there. */
+/**
+ * Finds the entry that says from which input offset a group's transactions have written to a topic. Undefined if
+ * they have not written there.
+ */
 export function outputOf(outputs: readonly OutputStart[] | undefined, topicId: TopicId): OutputStart | undefined {
   return outputs?.find((output) => (output.topicId ?? topicId) === topicId);
 }

@@ -31,7 +31,10 @@ export function asPending(
   });
 }
 
-/** Adds tombstones for the pending offsets that plain commits supersede. */
+/**
+ * Returns the records of non-transactional offset commits, preceded by tombstones for the offsets in open
+ * transactions that they supersede.
+ */
 export function superseding(group: Group | undefined, commits: readonly OffsetRecord[]): readonly GroupRecord[] {
   if (group === undefined || group.pending.size === 0) return commits;
   const byKey = new Map(commits.map(({ topicName, partition, value }) => [offsetKey(topicName, partition), value]));

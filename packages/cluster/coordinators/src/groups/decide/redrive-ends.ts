@@ -1,5 +1,6 @@
-// Records with a redrive's progress where its copies of dead letters end. If a mirror later discards
-// some of them, this tells which redrives must go back. Record headers cannot, since any producer may set them.
+// A redrive sends dead letters back to their topic, and stores its progress as a group's offset. This file records
+// with that offset where the resent records end. If a mirror later discards some of them, that tells which redrives
+// must go back. Record headers cannot, since any producer may set them.
 
 import type { CommitOffsetsRequest } from "@varve/api";
 import { ClusterError, featureLevels, type Offset, type PartitionId, redriveProgressSuffix } from "@varve/model";
@@ -22,7 +23,8 @@ export function redriveEndsOf(
       "INVALID_REQUEST",
       `redrive targets need a single offset of a group ID${redriveProgressSuffix}`,
     );
-  // A return raises this epoch before it rewinds, so every commit is either rewound or rejected.
+  // A topic that becomes a mirror again raises this epoch before it rewinds groups, so every commit is either
+  // rewound or rejected.
   if (
     redriveTargets.some(
       ({ id, leaderEpoch }) => leaderEpoch < (topics.get(id.topicId)?.config["mirror.promoted.epoch"] ?? 0),
@@ -53,8 +55,8 @@ export function hasCopiesFrom(ends: readonly RedriveEnd[] | undefined, id: Parti
 }
 
 /**
- * Merges a redrive's end offsets, keeping the highest of each partition. To bound the list, later entries cover a
- * whole topic, and the last all topics.
+ * Merges the end offsets of resent dead letters, keeping the highest of each partition. To bound the list, later
+ * entries cover a whole topic, and the last one all topics.
  */
 function merge(ends: readonly RedriveEnd[]): RedriveEnd[] {
   const merged = new Map<string, RedriveEnd>();

@@ -48,7 +48,10 @@ export function redriveGroupsIn(groups: Groups, topicName: string, partition: nu
   });
 }
 
-/** Returns the commits that take back a group's progress on discarded records; none once they are stored. */
+/**
+ * Returns the offset commits that rewind a group to before the records that a mirror discards. Empty once those
+ * commits are stored.
+ */
 export function rewoundOffsets(group: Group | undefined, rewind: OffsetRewind, topics: TopicCatalog): NamedOffset[] {
   if (group === undefined || rewind.skippedGroups.has(group.groupId)) return [];
   const isWriter = losesOutput(group, rewind);
@@ -67,8 +70,8 @@ export function rewoundOffsets(group: Group | undefined, rewind: OffsetRewind, t
 type Position = Pick<GroupOffset, "offset" | "metadata">;
 
 /**
- * Returns the commit that takes a redrive's progress back. It clears the offset's metadata, which lists the dead
- * letters above the offset that are done too.
+ * Returns the offset to which a redrive (which sends dead letters back to their topic) is rewound, or undefined if
+ * it stays. The offset's metadata, which lists the later dead letters that are done too, is cleared.
  */
 function rewoundRedrive(
   groupId: string,

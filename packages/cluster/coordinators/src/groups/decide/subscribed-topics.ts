@@ -10,8 +10,8 @@ import type { DecisionContext } from "./context.ts";
 const keys = new WeakMap<Subscription, string>();
 
 /**
- * A key that is equal for equal subscriptions. Most members of a group have the same, so it is resolved to topics
- * only once.
+ * Returns a string that is equal for equal subscriptions. Most members of a group have the same subscription,
+ * which is then resolved to topics only once.
  */
 export function subscriptionKey(subscription: Subscription): string {
   if (!keys.has(subscription))
@@ -30,7 +30,10 @@ export function isSubscribed(topic: GroupTopic | undefined): boolean {
   return topic !== undefined && topic.unsubscribedAtMs === undefined;
 }
 
-/** The group's topics once it has `members`. Unchanged entries keep their identity. */
+/**
+ * Returns the group's list of current and former topics after its membership changes to `members`. Unchanged
+ * entries are the same objects.
+ */
 export function nextTopics(group: Group, members: Iterable<Subscription>, context: DecisionContext): GroupTopic[] {
   const wanted = topicIdsOf(members, context);
   const wantedBefore = topicIdsOf(

@@ -29,8 +29,8 @@ import type { TopicCatalog } from "../topic-catalog.ts";
  */
 const streamsProtocolName = "stream";
 /**
- * The name of the cooperative sticky assignor. librdkafka copies its data from each subscription into the
- * assignment, and never reads it there.
+ * The name of the cooperative sticky assignor. Its assignments may carry user data and still be converted:
+ * librdkafka copies that data from each subscription, and never reads it back.
  */
 const stickyProtocolName = "cooperative-sticky";
 

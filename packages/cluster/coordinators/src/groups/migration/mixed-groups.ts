@@ -46,7 +46,10 @@ export interface MixedGroupsOptions {
 
 export class MixedGroups implements ClassicAdapter {
   readonly #options: MixedGroupsOptions;
-  /** The epochs in which a group was too large for the classic protocol. */
+  /**
+   * The group epochs, by their metadata objects, in which a group was found too large to switch back to the
+   * classic protocol.
+   */
   readonly #tooLarge = new WeakSet<GroupMetadata>();
 
   constructor(options: MixedGroupsOptions) {
@@ -119,7 +122,7 @@ export class MixedGroups implements ClassicAdapter {
 
   /**
    * Handles a classic member's heartbeat in a group that runs the consumer protocol.
-   * @throws {ClusterError} REBALANCE_IN_PROGRESS if the member has a step to take.
+   * @throws {ClusterError} REBALANCE_IN_PROGRESS if the member must rejoin, as to give up or gain partitions.
    */
   heartbeat(group: Group, sender: MemberGeneration): void {
     const { groupId, memberId, generation } = sender;

@@ -11,9 +11,10 @@ import type { Space, UnreadSpace } from "./unread-space.ts";
 const heapBytesOf = { group: 2_500, partition: 600 };
 
 /**
- * How full a coordinator shard is for one group, as a ratio to its limits; see `queueFills`. A group is not held
- * back for a larger one.
- * @param unread without it, only the stored state counts.
+ * Returns how full a partition of the internal queue topic is for one share group, as a ratio to its limits; see
+ * `queueFills`. A small group is not held back for what a larger one uses.
+ * @param unread the space that delayed jobs will need once their leaders read them. Without it, only the stored
+ * state counts.
  */
 export function shardFillOf(state: ShardState, groupId: string, unread?: UnreadSpace): number {
   const { groups, ledger } = state;
@@ -30,16 +31,22 @@ export function shardFillOf(state: ShardState, groupId: string, unread?: UnreadS
     (groups.get(groupId)?.bytes ?? 0) + (own?.bytes ?? 0),
     queueLimits.queueShardBytesMax,
   );
-  // The ledger enforces its own limit, and keeps a reserve for the slowest partition.
+  // The store of job ids and outcomes enforces its own limit, and keeps a reserve for the slowest partition.
   return Math.max(stateFill, Math.min(ledgerFill, queueFills.overfull));
 }
 
-/** The stored bytes that count against every queue of the shard. */
+/**
+ * Returns the bytes of stored queue state that count against all queues in one partition of the internal queue
+ * topic. What a single queue uses far beyond the limit is left out.
+ */
 export function sharedBytesOf({ bytes, groups }: ShardState): number {
   return sharedTotal(bytes, groups, (group) => group.bytes, queueLimits.queueShardBytesMax);
 }
 
-/** How full a node's memory budget is for a queue that takes `bytes` of it; see `queueFills`. */
+/**
+ * Returns how full the node's memory budget is for a queue that uses `bytes`, as one of the ratios in
+ * `queueFills`, or 0.
+ */
 export function memoryFillOf(gate: MemoryGate | undefined, bytes: number): number {
   const isLarge = bytes > queueLimits.smallQueueBytesMax;
   if (!gate?.wouldReject("growth")) return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
@@ -58,7 +65,10 @@ export function memoryOfShard(state: ShardState, unread: Readonly<Space>): Memor
   };
 }
 
-/** What one group, or a whole shard, has of each limited kind of state. */
+/**
+ * How much of each limited kind of state one share group uses, or all groups in one partition of the internal
+ * queue topic.
+ */
 export interface QueueUsage {
   readonly partitions: number;
   readonly stateBytes: number;
@@ -75,8 +85,8 @@ export function usageOf({ groups, ledger }: ShardState, groupId: string): QueueU
 }
 
 /**
- * Returns a coordinator shard's total use of a limit, less what single queues use beyond the ratio
- * `queueFills.overfull`. The other queues must not be held back for that excess.
+ * Returns all queues' total use of a shared limit, less what single queues use beyond `queueFills.overfull` times
+ * that limit. The other queues must not be held back for that excess.
  */
 function sharedTotal<Group>(
   total: number,

@@ -197,8 +197,8 @@ function* blocksFrom({ blocks }: StoredPartition, start: number): Iterable<Queue
 
 /**
  * Decides a leader's write of queue state.
- * @param leadersHeedFill whether every leader acts on the fill that a write returns, so that none must be
- * rejected.
+ * @param leadersHeedFill whether all leaders slow down by themselves when a write reports that the coordinator is
+ * full, so that no write has to be rejected.
  */
 export function writeState(
   state: ShardState,

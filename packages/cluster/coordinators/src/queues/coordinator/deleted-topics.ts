@@ -8,8 +8,8 @@ import type { ShardState } from "./state.ts";
 const namesMax = 16;
 
 /**
- * The records that add a topic to the deleted topics that a group has read. A gateway's queue ends with its topic,
- * and needs none.
+ * Returns the records that add a topic to the list of deleted topics that a group has read. A queue that a
+ * protocol gateway owns ends with its topic, and gets none.
  * @param name `unknownTopicName` if the topic was deleted before this coordinator loaded.
  */
 export function rememberDeleted(state: ShardState, groupId: string, name: string): QueueRecord[] {
@@ -21,8 +21,8 @@ export function rememberDeleted(state: ShardState, groupId: string, name: string
 }
 
 /**
- * The records that remove a topic from a group's deleted ones when the group begins to read it. The topic is taken
- * to replace any whose name is unknown.
+ * Returns the records that remove a name from a group's list of deleted topics, when the group begins to read a
+ * topic with that name. The new topic is also taken to replace any deleted one whose name is unknown.
  */
 export function forgetDeleted(state: ShardState, groupId: string, name: string): QueueRecord[] {
   const names = state.groups.get(groupId)?.deletedTopics ?? [];

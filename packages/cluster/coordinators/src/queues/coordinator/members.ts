@@ -47,7 +47,7 @@ export class Members {
 
   /**
    * Adds a member to its group or extends its session, on a heartbeat.
-   * @throws {ClusterError} GROUP_MAX_SIZE_REACHED if the shard's memory for members is used up.
+   * @throws {ClusterError} GROUP_MAX_SIZE_REACHED if the coordinator's memory for members is used up.
    */
   renew(groupId: string, member: QueueMember, nowMs: number, settings?: QueueConfig): void {
     const texts = [groupId, member.memberId, member.clientId, member.clientHost, ...member.topicNames];

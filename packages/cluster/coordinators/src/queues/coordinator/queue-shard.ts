@@ -132,13 +132,16 @@ export class QueueShard {
     };
   }
 
-  /** Yields each group's id with how much it has of each limited kind of state in this shard. */
+  /** Yields each share group that is coordinated here, with how much it uses of each limited kind of state. */
   *usages(): Iterable<readonly [string, QueueUsage]> {
     const { state } = this.#replicated;
     for (const groupId of state.groups.keys()) yield [groupId, usageOf(state, groupId)];
   }
 
-  /** This shard's groups with their topics. It includes uncommitted changes, so use it only for monitoring. */
+  /**
+   * Lists the share groups that are coordinated here, with their topics. It includes uncommitted changes, so use
+   * it only for monitoring.
+   */
   queues(): StoredQueue[] {
     return [...this.#replicated.state.groups].map(([groupId, { topics }]) => ({
       groupId,
@@ -178,9 +181,10 @@ export class QueueShard {
   }
 
   /**
-   * This shard's groups that read the partition, each with the offset of its first unfinished job.
-   * @param includesStrict whether to include the groups with `share.retention.strict`, for which
-   *   retention does not wait.
+   * Lists the share groups coordinated here that read a partition, each with the offset of its first unfinished
+   * job.
+   * @param includesStrict whether to include the groups with `share.retention.strict`, for which retention does
+   * not wait.
    */
   readers(id: PartitionId, includesStrict = false): Promise<QueueReader[]> {
     return this.#replicated.read((state) => {

@@ -53,7 +53,10 @@ interface Layouts {
   outcome: [NoteKey, Note];
   progress: [NoteKey, Note];
   log: [NoteKey, Note];
-  /** The record of a job's result, progress or log under a key that later ones use again; see `NoteSlots`. */
+  /**
+   * A record that stores one job's result, progress or log under a numbered key, which is reused for another job
+   * after a deletion; see `NoteSlots`.
+   */
   slot: [{ readonly slot: number }, { readonly kind: NoteKind; readonly key: NoteKey; readonly note: Note }];
 }
 

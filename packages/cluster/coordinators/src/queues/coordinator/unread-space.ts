@@ -1,4 +1,5 @@
-// The space that leaders have announced for the delayed jobs which they have accepted but not read yet.
+// The space that leaders have announced for delayed jobs which are in the log, but which their queues have not
+// read.
 
 import type { QueueStateWrite } from "@varve/api";
 import { type PartitionId, partitionKey } from "@varve/model";
@@ -17,8 +18,9 @@ interface GroupSpace extends Space {
 const none: Readonly<Space> = { bytes: 0, entries: 0 };
 
 /**
- * The space that leaders have announced for delayed jobs which they have accepted but not read. Nothing here is
- * stored: every state write repeats its partition's figures, so a new coordinator soon has them.
+ * The space that a coordinator sets aside for delayed jobs which are in the log, but which their queues have not
+ * read yet. Nothing here is stored: every leader's state write repeats its figures, so a new coordinator soon has
+ * them.
  */
 export class UnreadSpace {
   readonly total: Space = { ...none };
@@ -33,7 +35,10 @@ export class UnreadSpace {
       this.#set(groupId, id, { bytes: unreadBytes, entries: unreadEntries });
   }
 
-  /** Forgets the announced space of deleted groups and topics. Call after their state was deleted. */
+  /**
+   * Frees the space that was set aside for the unread delayed jobs of deleted groups and topics. Call after their
+   * state was deleted.
+   */
   forgetDeleted({ groups }: ShardState): void {
     for (const [groupId, { partitions }] of this.#groups) {
       for (const { id } of partitions.values())

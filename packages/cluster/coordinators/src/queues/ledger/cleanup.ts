@@ -1,6 +1,6 @@
-// Deletes and ends entries that no write mentions: those that have expired, and those that a reset, a
-// truncation or a purge has left behind. Each generator yields the records of one small step, which
-// its caller must apply before it continues.
+// Deletes and ends the tracked jobs that no leader's write mentions: those that have expired, and those that a
+// reset, a truncation or a purge has left behind. Each generator yields the records of one small step, which its
+// caller must apply before it continues.
 
 import { type NoteKind, noteKinds, type PartitionKey } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";

@@ -1,4 +1,5 @@
-// The ledger's decisions: which records are duplicates, and what a leader's write says of its jobs.
+// The decisions of the ledger (the coordinator's store of job ids, outcomes and results): which records are
+// duplicates, and what a leader's write says of its jobs.
 
 import type { JobChange, JobClaim, JobClaims } from "@varve/api";
 import { appendJobLog, type Offset } from "@varve/model";
@@ -72,7 +73,10 @@ export function claimJobs(
   return { records: edit.records(), response: duplicates };
 }
 
-/** The offsets of the partition's unfinished jobs whose ids the cancel records name, and which precede those records. */
+/**
+ * Finds the jobs that records of the kind "cancel this job id" refer to. Returns the offsets of the partition's
+ * unfinished jobs that have such an id, and that precede the cancelling record.
+ */
 export function cancelledJobs(state: ShardState, { groupId, id, claims }: JobClaims): Offset[] {
   const own = state.ledger.partition({ groupId, ...id });
   return claims.flatMap((cancel) =>

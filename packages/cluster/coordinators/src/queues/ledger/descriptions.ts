@@ -1,4 +1,5 @@
-// Describes jobs from the ledger alone. The state of an unfinished job is known only to its leader.
+// Describes jobs from the ids and outcomes that the coordinator keeps. The state of an unfinished job is known only
+// to its leader.
 
 import type { JobAdmission, JobDescription, JobIdHash, JobPosition, JobResult } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
@@ -259,7 +260,7 @@ export class LedgerView {
     const sameId = liveJobsWithId(this.#state, this.#groupId, duplicate);
     const original = latest(sameId.filter(({ entry }) => entry.sentMs === duplicate.sentMs));
     if (original !== undefined || !this.#mustHaveOriginal(duplicate)) return original;
-    // The original's claim was voided, and another job has taken the id since.
+    // The original's registration was dropped, and another job has taken the id since.
     const successors = sameId.filter(({ entry }) => entry.ending === undefined || entry.endedMs >= duplicate.endedMs);
     return successors.sort((one, other) => one.entry.sentMs - other.entry.sentMs)[0];
   }

@@ -1,5 +1,5 @@
-// The ledger's entries, one per tracked job, and the blocks that hold them in memory and on disk.
-// Layout: docs/formats/queue-state.md.
+// The ledger is the coordinator's store of job ids, outcomes and results. This file has its entries, one per
+// tracked job, and the blocks that hold them in memory and on disk. Layout: docs/formats/queue-state.md.
 
 import type { JobEnding, JobIdHash } from "@varve/api";
 import { ClusterError } from "@varve/model";

@@ -1,4 +1,4 @@
-// The queue coordinator's ledger of tracked jobs, for one shard.
+// The ledger: the job ids, outcomes and results that the coordinator of one partition of the queue topic keeps.
 
 import type { JobClaims, JobPosition, QueueStateWrite } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varve/model";
@@ -114,7 +114,7 @@ export class JobLedger {
     if (partition !== undefined) this.#reconciled.add(partition);
     if (state.ledger.partition(key) === undefined) return;
     const readOffset = storedHead(state, key)?.readOffset ?? 0;
-    // The records of claims beyond the read position may have been truncated.
+    // The records of jobs registered beyond the read position may have been truncated.
     await this.#clean(key, stateEpoch, forgetFrom(state, key, readOffset));
     await this.#clean(key, stateEpoch, endDropped(state, key, 0, readOffset, this.#nowMs));
   }

@@ -1,5 +1,5 @@
-// Keeps a shard's ledger within its limits: samples the ends of the logs that its queues read, deletes
-// what has expired, and decides when a leader must wait. Without entries it has no timer.
+// Keeps a coordinator's job ids, outcomes and results within their limits: samples the ends of the logs that its
+// queues read, deletes what has expired, and decides when a leader must wait. Without any it has no timer.
 
 import type { JobClaims, LogBounds } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
@@ -63,10 +63,9 @@ const noteBurstShare = 1.5;
 const rejectedRecordsNoted = 3;
 
 /**
- * Bounds the memory that one coordinator shard uses for job ids, outcomes and results. While *below* its
- * limits, it deletes only what has expired. When *nearly full*, it deletes outcomes and results early.
- * When *full*, it makes leaders wait rather than forget an id that an unread record may duplicate, since
- * that job would run twice.
+ * Bounds the memory that one queue coordinator uses for job ids, outcomes and results. While *below* its limits,
+ * it deletes only what has expired. When *nearly full*, it deletes outcomes and results early. When *full*, it
+ * makes leaders wait rather than forget an id that an unread record may duplicate, since that job would run twice.
  */
 export class LedgerKeeper {
   /** By group id, the Unix time at which job results or outcomes were last deleted early for lack of memory. */
@@ -117,8 +116,9 @@ export class LedgerKeeper {
   }
 
   /**
-   * Deletes a partition's expired job results ahead of the periodic cleanup. Call after storing results. The most
-   * results that a shard has had at once decide how many tombstones its next load reads; see `NoteSlots`.
+   * Deletes a partition's expired job results ahead of the periodic cleanup. Call after storing results. Deleting
+   * early lets new results reuse the record keys of old ones, so that the next load reads fewer tombstones; see
+   * `NoteSlots`.
    */
   resultsStored(key: PartitionKey): void {
     const { clock } = this.#options;
@@ -188,8 +188,9 @@ export class LedgerKeeper {
   }
 
   /**
-   * The bytes of job ids and outcomes that count against `entryBytesMax`. No wait frees those of delayed jobs, so
-   * unfinished jobs never take the whole limit. `shardFillOf` bounds them, by rejecting new jobs.
+   * The bytes of job ids and outcomes that count against `entryBytesMax`. Waiting does not free the ids of delayed
+   * jobs, so unfinished jobs count for only a part of the limit. `shardFillOf` bounds them instead, by rejecting
+   * new jobs.
    */
   get #limitedBytes(): number {
     const { entryBytes, unfinished } = this.#replicated.state.ledger;

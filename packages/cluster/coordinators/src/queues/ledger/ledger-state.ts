@@ -71,7 +71,7 @@ export interface LedgerGroup {
   readonly partitions: Map<string, LedgerPartition>;
   entryBytes: number;
   noteBytes: number;
-  /** The number of the group's tracked jobs that have not ended. */
+  /** The number of the group's unfinished jobs whose id or outcome the coordinator tracks. */
   unfinished: number;
 }
 
@@ -89,21 +89,24 @@ export const unfinishedEntryBytes: number = entryBytes + overheadBytes.entry + o
 export const noEntries: Uint8Array = new Uint8Array(0);
 
 /**
- * What one coordinator shard keeps in memory for deduplication and job lookups: jobs' ids and outcomes
- * (*entries*), and their results, progress and logs (*notes*). Only `replay` changes it, so the next
- * coordinator can rebuild it from the log.
+ * What one queue coordinator keeps in memory for deduplication and job lookups: jobs' ids and outcomes
+ * (*entries*), and their results, progress and logs (*notes*). Only `replay` changes it, so the next coordinator
+ * can rebuild it from the log.
  */
 export class LedgerState {
   readonly groups: Map<string, LedgerGroup> = new Map();
   entryBytes = 0;
   /**
-   * The bytes of memory that all jobs' results, progress values and logs take in this shard. Eviction
-   * starts from this number, so every change to them must update it.
+   * The bytes of memory that all jobs' results, progress values and logs take in this coordinator. Eviction starts
+   * from this number, so every change to them must update it.
    */
   noteBytes = 0;
-  /** The part of `entryBytes` and `noteBytes` that objects take, rather than typed arrays. */
+  /**
+   * The part of the memory for job ids, outcomes and results (`entryBytes` and `noteBytes`) that is JavaScript
+   * heap, rather than typed arrays.
+   */
   heapBytes = 0;
-  /** The number of this shard's tracked jobs that have not ended. */
+  /** The number of unfinished jobs whose id or outcome this coordinator tracks. */
   unfinished = 0;
   /**
    * Finds where a job's outcome is kept, by the hash of the job's id. It omits jobs that were dropped as

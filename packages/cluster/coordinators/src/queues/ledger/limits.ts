@@ -1,14 +1,17 @@
-// Bounds on what a shard keeps for jobs with ids.
+// Bounds on what the coordinator of one partition of the queue topic keeps for jobs with ids.
 
 export const ledgerLimits = {
   /**
-   * The most memory for job ids and outcomes in one coordinator shard. Above it, a queue stops reading
-   * its log when it reaches a record with a job id, until memory is freed.
+   * The most memory for job ids and outcomes in one partition of the internal queue topic. Above it, a queue stops
+   * reading its log when it reaches a record with a job id, until memory is freed.
    */
   entryBytesMax: 268_435_456,
-  /** The memory for job ids that each queue may use even when its coordinator shard is full. */
+  /** The memory for job ids that each queue may use even when its coordinator has reached `entryBytesMax`. */
   guaranteedBytes: 65_536,
-  /** The most memory for job results, errors, progress and logs in one shard. Above it, the oldest are deleted. */
+  /**
+   * The most memory for job results, errors, progress and logs in one partition of the internal queue topic. Above
+   * it, the oldest are deleted.
+   */
   noteBytesMax: 134_217_728,
 } as const;
 

@@ -12,8 +12,8 @@ interface SlottedNote extends Note {
 }
 
 /**
- * How many record keys (slots) are used in turn, as a multiple of the stored results, progress values and logs.
- * The spare ones keep the search for a free slot short.
+ * The number of reusable record keys for job results, progress values and logs, as a multiple of how many of these
+ * are stored. The spare keys keep the search for a free one short.
  */
 const slotsPerNote = 1.25;
 
@@ -33,8 +33,9 @@ export class NoteSlots {
   }
 
   /**
-   * Replaces the records of notes by those of their slots. Replay or discard the result before the next call.
-   * @param mayAssign whether new notes get slots, which needs `featureLevels.noteSlots`.
+   * Rewrites the records of job results, progress and logs so that each has a reusable, numbered key (a slot)
+   * instead of a key per job. Replay or discard the result before the next call.
+   * @param mayAssign whether new values get slots, which needs `featureLevels.noteSlots`.
    */
   translate(records: readonly QueueRecord[], mayAssign: boolean): readonly QueueRecord[] {
     if (!records.some(isNote)) return records;

@@ -72,8 +72,8 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
 }
 
 /**
- * Whether the job at an offset that the queue has read is stored in packed form, and is tracked by the coordinator
- * only once it is unpacked.
+ * Whether a job that the queue has read should keep its result, but is not tracked by the coordinator yet. That
+ * holds for some delayed or blocked jobs while they are stored in the compact (packed) form.
  */
 export function isUnregistered(state: ShardState, key: PartitionKey, offset: number): boolean {
   const index = blockOf(offset) + 1;

@@ -223,9 +223,9 @@ export class Admission {
   }
 
   /**
-   * Stores newly read jobs compactly in the backlog of jobs that wait for their record key, if the key has or
-   * needs such a backlog.
-   * @returns whether it has one.
+   * Stores newly read jobs in compact form, in the backlog of jobs that wait for their record key, if the key has
+   * or needs such a backlog.
+   * @returns whether the jobs were handled here. If not, the caller adds them as usual.
    */
   #packBlocked(added: NewJob, admission: JobAdmission, job: Job, rules: JobRules | undefined): boolean {
     const { store, packing } = this.#options;

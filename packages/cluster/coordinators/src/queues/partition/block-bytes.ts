@@ -11,15 +11,16 @@ import { isLeased } from "@varve/runtime";
 export const writer: ByteWriter = new ByteWriter(16_384);
 
 /**
- * Returns bytes that may be kept: a copy, if they are part of a larger buffer that they would keep alive.
- * A leader and a coordinator on one node thus share the blocks of packed jobs.
+ * Returns bytes that are safe to keep: a copy if they are pooled, or part of a larger buffer that they would keep
+ * alive, and otherwise the same array. A leader and a coordinator on one node can thus share a queue's stored
+ * state.
  */
 export function keepable(bytes: Uint8Array): Uint8Array {
   return bytes.length === bytes.buffer.byteLength && !isLeased(bytes) ? bytes : new Uint8Array(bytes);
 }
 
 /**
- * Checks a block's format version, and calls `decode` with its bytes.
+ * Checks the format version of one stored piece (block) of a queue's state, and calls `decode` with its bytes.
  * @throws {ClusterError} INVALID_RECORD if the version is above `versionMax`, or `decode` throws a RangeError.
  */
 export function decoding<T>({ index, bytes }: QueueStateBlock, versionMax: number, decode: (view: DataView) => T): T {

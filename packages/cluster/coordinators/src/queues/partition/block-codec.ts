@@ -54,8 +54,9 @@ export interface JobDetails {
 }
 
 /**
- * The highest format version of unpacked jobs. A version is written only once the cluster has reached its level
- * in `featureLevels`: version 1 needs `jobs`, 2 `jobRules`, 3 `inheritedWaits`, and 4 `storedRuns`.
+ * The highest format version of a stored block of jobs, apart from the compact one (`packedVersion`). A version is
+ * written only once the cluster has reached its level in `featureLevels`: version 1 needs `jobs`, 2 `jobRules`, 3
+ * `inheritedWaits`, and 4 `storedRuns`.
  */
 const versionMax = 4;
 /**
@@ -198,7 +199,10 @@ function writeTraits(job: Job, details: JobDetails): void {
   }
 }
 
-/** Puts a block's packed jobs, if it has any, before its other jobs, as `encodeJobs` has encoded them. */
+/**
+ * Joins the two parts of a stored block of jobs: the waiting jobs in compact (packed) form, if there are any, and
+ * then the other jobs as `encodeJobs` has encoded them.
+ */
 export function withPacked(packed: Uint8Array | undefined, rest: QueueStateBlock): QueueStateBlock {
   if (packed === undefined) return rest;
   if (rest.bytes.length === 0) return { index: rest.index, bytes: packed };
@@ -209,7 +213,7 @@ export function withPacked(packed: Uint8Array | undefined, rest: QueueStateBlock
 }
 
 /**
- * Decodes a stored block of unfinished jobs into its packed jobs and its other jobs.
+ * Decodes a stored block of unfinished jobs into the waiting jobs in compact (packed) form, and the other jobs.
  * @throws {ClusterError} INVALID_RECORD if it is malformed.
  */
 export function decodeBlock(block: QueueStateBlock): { packed: PackedBlock | undefined; jobs: StoredJob[] } {
@@ -224,7 +228,7 @@ export function decodeBlock(block: QueueStateBlock): { packed: PackedBlock | und
 }
 
 /**
- * The offsets of all jobs in a stored block, in no particular order.
+ * The offsets of all jobs in one stored block of a queue's state, in no particular order.
  * @throws {ClusterError} INVALID_RECORD if it is malformed.
  */
 export function offsetsIn(block: QueueStateBlock): number[] {
@@ -233,8 +237,8 @@ export function offsetsIn(block: QueueStateBlock): number[] {
 }
 
 /**
- * Decodes what `encodeJobs` has written.
- * @throws {ClusterError} INVALID_RECORD if it is malformed.
+ * Decodes the unfinished jobs of one block of offsets, as `encodeJobs` has written them.
+ * @throws {ClusterError} INVALID_RECORD if the block is malformed.
  */
 export function decodeJobs(block: QueueStateBlock): StoredJob[] {
   return decoding(block, versionMax, (view) => {

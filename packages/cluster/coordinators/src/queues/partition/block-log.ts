@@ -12,8 +12,8 @@ import { ClusterError, invariant } from "@varve/model";
 export const blockIndexesPerLog: number = 2 ** 46;
 
 /**
- * A FIFO's entries move back to its first blocks (`rewind`) once the dropped blocks are this many times the
- * remaining ones. That bounds the move's share of the writes.
+ * A `BlockLog` renumbers its blocks from 0 (`rewind`) once it has dropped this many times as many blocks as
+ * remain. That bounds the share of writes that renumbering causes.
  */
 const rewindFactor = 8;
 
@@ -109,9 +109,9 @@ export class BlockLog {
   }
 
   /**
-   * Moves the entries back to the first block indexes, if they have moved far from there. A dropped block leaves
-   * a tombstone in the coordinator's log, which only a new block with its index supersedes. This changes the
-   * entries' sequence numbers. If a crash leaves both copies, `restore` keeps the one with the higher indexes.
+   * Renumbers this FIFO's stored blocks from 0, if their numbers have grown large. A dropped block leaves a
+   * tombstone in the coordinator's log, which only a new block with the same number supersedes. This changes the
+   * entries' sequence numbers. If a crash leaves both copies, `restore` keeps the one with the higher numbers.
    */
   rewind(): void {
     const shift = this.#blockOf(this.start);

@@ -1,5 +1,5 @@
-// The numbers of the blocks in which one backlog has jobs. Among many keys, each job of a key lies in
-// another block, so an entry must cost less than a packed job.
+// The numbers of the blocks (ranges of 256 offsets) in which one record key has waiting jobs. Among many keys, each
+// job of a key lies in another block, so an entry must cost less than a compactly stored job.
 
 import { OffsetHeap } from "./offset-heap.ts";
 
@@ -7,7 +7,10 @@ import { OffsetHeap } from "./offset-heap.ts";
 const wordBytes = 6;
 const byteFactors = Array.from({ length: wordBytes }, (_, at) => 256 ** at);
 
-/** A min-queue of block numbers. A number that is pushed in ascending order takes a byte or two. */
+/**
+ * A memory-saving priority queue of block numbers (each a range of 256 offsets), lowest first. A number that is
+ * pushed in ascending order takes a byte or two.
+ */
 export class BlockQueue {
   /** The block numbers that were pushed in ascending order, stored as varints of the distances between them. */
   #words: number[] = [];

@@ -47,7 +47,10 @@ export class DeadJobs {
     }
   }
 
-  /** Moves a dead job behind the others, so that a dead letter that cannot be stored blocks none. */
+  /**
+   * Moves a failed job to the end of those that wait for their dead letters, so that a letter which cannot be
+   * stored does not block the others.
+   */
   postpone(offset: number): void {
     const { dead } = this.#store.index;
     const failure = dead.get(offset);

@@ -1,5 +1,5 @@
-// Flows: a parent is blocked until its children have ended. It stores the children that it still waits for,
-// and each child's ending updates that list.
+// A flow is a tree of jobs, in which a parent is blocked until its children have ended. The parent stores the
+// children that it still waits for, and each child's ending updates that list.
 
 import type { JobEnding } from "@varve/api";
 import type { AwaitedChildren, JobRules } from "./job-rules.ts";

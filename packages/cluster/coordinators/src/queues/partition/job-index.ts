@@ -102,12 +102,18 @@ export class JobIndex {
     return this.#ready.size > 0;
   }
 
-  /** Whether the order per key is still being rebuilt. Until then no job is delivered, and `firstOfKey` is unreliable. */
+  /**
+   * Whether the order per key is still being rebuilt. Until then no job is delivered, and `firstOfKey` is
+   * unreliable.
+   */
   get isRebuildingKeys(): boolean {
     return this.#rebuildFrom !== undefined;
   }
 
-  /** The Unix time from which `promote` may make a job ready; Infinity if it has no job to wait for. */
+  /**
+   * The Unix time at which the next delayed job is due, so that `promote` should be called. It is 0 while the
+   * order per key is being rebuilt, and Infinity if no job is delayed.
+   */
   get nextDueMs(): number {
     return this.isRebuildingKeys ? 0 : this.#delayed.firstRank;
   }
@@ -178,7 +184,10 @@ export class JobIndex {
     if (job?.state === "blocked") this.#makeReady(job);
   }
 
-  /** Makes a bounded number of jobs ready: those that are due, or blocked by rules that no longer apply. */
+  /**
+   * Makes a bounded number of jobs ready: delayed jobs that are due, and jobs that were blocked under settings for
+   * order or limits per key which have changed.
+   */
   promote(nowMs: number): void {
     this.#rebuildKeys();
     for (let step = 0; step < stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
@@ -332,7 +341,10 @@ export class JobIndex {
     this.#changed(job, false);
   }
 
-  /** Moves the due time of a block's jobs in backoff `byMs` earlier. @returns their number. */
+  /**
+   * Makes the retries in one block (range of 256 offsets) due `byMs` earlier.
+   * @returns their number.
+   */
   hastenRetries(block: number, byMs: number): number {
     const retries = this.table.startedIn(block).filter((job) => job.state === "delayed" && job.deliveryCount > 0);
     for (const job of retries) {
@@ -384,7 +396,10 @@ export class JobIndex {
     this.#delayed.trim(this.#delayedCount);
   }
 
-  /** Makes a bounded number of blocked jobs ready, and gives the delivered jobs among them their keys back. */
+  /**
+   * Continues to rebuild the order per key after its settings have changed: makes a bounded number of blocked jobs
+   * ready, and makes the delivered jobs block their keys again.
+   */
   #rebuildKeys(): void {
     if (this.#rebuildFrom === undefined) return;
     const { table, keys } = this;
@@ -403,8 +418,8 @@ export class JobIndex {
   }
 
   /**
-   * Skips a job that a worker's filter has rejected, and that is first in the backlog of jobs waiting for its
-   * record key. The filter may accept the jobs behind it, which are kept in packed form.
+   * Handles a job that a worker's filter has rejected, and behind which more jobs of its record key wait in
+   * compact (packed) form. If the key is free, the next of those are unpacked, since the filter may accept them.
    */
   #passOverFront(job: Job): void {
     if (this.keys.isFree(job.keyHash)) this.#refillBehind(job.offset, 1, true);

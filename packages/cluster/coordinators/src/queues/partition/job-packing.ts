@@ -1,4 +1,5 @@
-// Moves delayed and blocked jobs between their packed form and the job index.
+// Moves delayed and blocked jobs between the job index, from which jobs are delivered, and a compact (packed) form
+// that takes a few bytes per job.
 
 import { droppedJobsPerStep, queueLimits, stepJobs } from "../limits.ts";
 import type { JobQueueObserver } from "./job-endings.ts";
@@ -9,31 +10,41 @@ import type { Backlog } from "./key-backlogs.ts";
 import type { NewJob } from "./new-job.ts";
 import { isPackable, isPackableRetry, type PackedJob } from "./packed-block.ts";
 
-/** A retry that is due sooner than this is not packed, and stays in the job index. */
+/**
+ * The shortest backoff for which a retry is moved to the compact (packed) form. A retry that is due sooner stays
+ * in the job index.
+ */
 const packedWaitMsMin = 5_000;
 
 /**
- * Moves jobs that must wait long into a compact *packed* form: new delayed jobs, masses of retries and the
- * backlogs of keys. It unpacks them when it is their turn or they are about to be changed. Invariant: an
- * unfinished job is either packed or in the index, and only a job in the index is changed or finished.
+ * Saves memory by keeping jobs that must wait long in a compact *packed* form, outside the job index from which
+ * jobs are delivered. That applies to new delayed jobs, masses of retries, and long lines of jobs for one record
+ * key. A job is unpacked when it is due, is next for its key, or is about to be changed. Invariant: an unfinished
+ * job is either packed or in the index, and only a job in the index is changed or finished.
  */
 export class JobPacking {
   /**
-   * The number of unpacked jobs that do not wait from which no more due jobs are unpacked. They stay in the
-   * compact form, and count as delayed.
+   * The most ready, locked or failed jobs in the job index. At this number, further due jobs stay in the compact
+   * (packed) form, and count as delayed.
    */
   dueJobsMax: number = queueLimits.trackedJobsMax;
-  /** Whether the queue must not grow. Blocked jobs then count against `dueJobsMax` too. */
+  /**
+   * Whether the node is out of memory, so that the job index must not grow. Blocked jobs then count against
+   * `dueJobsMax` too.
+   */
   isOutOfMemory = false;
   /**
-   * The number of unpacked blocked jobs from which further jobs are stored in the compact, packed form if many
-   * already wait for their record key.
+   * The number of blocked jobs in the job index from which a further job is stored in the compact (packed) form,
+   * if many already wait for its record key.
    */
   blockedJobsMax: number = queueLimits.blockedJobsMax;
   readonly #store: JobStore;
   readonly #observer: JobQueueObserver;
   #added: PackedJob[] = [];
-  /** The block from which keyed retries must still be unpacked, after order by key was turned on. */
+  /**
+   * The block (range of 256 offsets) at which the search for compactly stored retries with a record key continues,
+   * after order by key was turned on. Undefined if no search is running.
+   */
   #keyedRetriesFrom: number | undefined;
 
   constructor(store: JobStore, observer: JobQueueObserver) {
@@ -41,7 +52,10 @@ export class JobPacking {
     this.#observer = observer;
   }
 
-  /** The Unix time from which `unpackDue` may have work; Infinity if it has none, or must wait for capacity. */
+  /**
+   * The Unix time from which a compactly stored (packed) job may be due, so that `unpackDue` should be called.
+   * Infinity if there is none, or the job index is full.
+   */
   get nextDueMs(): number {
     if (this.#keyedRetriesFrom !== undefined) return 0;
     return this.#hasCapacity ? this.#store.packed.nextDueMs : Number.POSITIVE_INFINITY;
@@ -56,8 +70,10 @@ export class JobPacking {
   }
 
   /**
-   * Adds a ready job to its key's backlog, if the key has one or needs one.
-   * @returns whether the caller must pack the job as blocked. Otherwise it belongs in the index.
+   * Adds a ready job to its record key's backlog (the compactly stored jobs that wait for that key), if the key
+   * has one or needs one.
+   * @returns whether the caller must store the job compactly, as blocked. If not, the job belongs in the job
+   * index.
    */
   joinsBacklog(job: Job, rules: JobRules | undefined): boolean {
     const { index, forms, nowMs } = this.#store;
@@ -70,14 +86,20 @@ export class JobPacking {
     return !hasExpired && isPackable(job, rules) && backlogs.add(job, nowMs);
   }
 
-  /** Rebuilds the backlogs of the blocked jobs in a block that was just loaded. */
+  /**
+   * Rebuilds the waiting lists per record key for the compactly stored (packed) blocked jobs in a block of offsets
+   * that was just loaded.
+   */
   restoreBacklogs(block: number): void {
     const { index, packed, nowMs } = this.#store;
     for (const { job } of packed.inBlock(block))
       if (job.state === "blocked" && !index.backlogs.add(job, nowMs)) this.unpack(job.offset);
   }
 
-  /** Unpacks the next jobs of a key's backlog into the index. See `Refill`. */
+  /**
+   * Moves the next jobs that wait for a record key from their compact (packed) form into the job index, from which
+   * they can be delivered. Implements {@link Refill}.
+   */
   refill(backlog: Backlog, isOptional: boolean): void {
     if (isOptional && !this.#hasCapacity) return;
     const { index, packed } = this.#store;
@@ -112,8 +134,8 @@ export class JobPacking {
   }
 
   /**
-   * Packs the waiting retries in the blocks that are about to be stored, if the partition has many. Packing each
-   * retry when it begins would rewrite its block once per job.
+   * Moves waiting retries to the compact (packed) form, in the blocks of offsets that are about to be stored, if
+   * the partition has many. Packing each retry when it begins would rewrite its block once per job.
    */
   packRetries(): void {
     const { index, packed, forms, dirtyBlocks, nowMs } = this.#store;
@@ -133,14 +155,15 @@ export class JobPacking {
   }
 
   /**
-   * Starts to move the retries that have a key to the index, where they hold their keys. Call when order by key is
-   * turned on. `unpackDue` continues the work, and `nextDueMs` is 0 until it is done, so no job overtakes a retry.
+   * Starts to move the retries that have a record key from the compact (packed) form to the job index, where they
+   * block the later jobs of their keys. Call when order by key is turned on. `unpackDue` continues the work, and
+   * `nextDueMs` is 0 until it is done, so no job overtakes a retry.
    */
   unpackKeyedRetries(): void {
     this.#unpackKeyedRetriesFrom(0);
   }
 
-  /** Makes a bounded number of packed jobs that are due ready. */
+  /** Moves a bounded number of due jobs from the compact (packed) form to the job index, as ready jobs. */
   unpackDue(nowMs: number): void {
     if (this.#keyedRetriesFrom !== undefined) return this.#unpackKeyedRetriesFrom(this.#keyedRetriesFrom);
     if (this.nextDueMs > nowMs) return;
@@ -154,15 +177,16 @@ export class JobPacking {
     this.flush();
   }
 
-  /** Moves the job at `offset` to the index, if it is packed. */
+  /** Moves the job at `offset` to the job index, where it can be changed, if it is in the compact (packed) form. */
   unpack(offset: number): void {
     const { packed } = this.#store;
     if (packed.has(offset)) this.#index(packed.takeRange(offset, offset + 1)[0]!);
   }
 
   /**
-   * Moves the packed jobs in [start, end) to the index, where the caller must finish them at once. An
-   * unregistered job stays so, since the outcomes of millions of dropped jobs would fill the coordinator.
+   * Moves the jobs in [start, end) from the compact (packed) form to the job index, where the caller must finish
+   * them at once. A job that the coordinator does not track yet stays untracked, since the outcomes of millions of
+   * dropped jobs would fill the coordinator.
    * @param state if given, only the jobs with this state are moved.
    */
   unpackToDrop(start: number, end: number, state?: "delayed" | "blocked"): void {
@@ -195,7 +219,10 @@ export class JobPacking {
   }
 }
 
-/** Yields copies of all jobs at the offsets [start, end), packed or not, ascending. */
+/**
+ * Yields copies of all unfinished jobs at the offsets [start, end), ascending, including those that are stored in
+ * the compact (packed) form.
+ */
 export function* jobsIn({ index: { table }, packed }: JobStore, start: number, end: number = Infinity): Iterable<Job> {
   const nextBlock = (block: number) => Math.min(table.nextBlock(block), packed.nextBlock(block));
   for (let block = nextBlock(blockOf(start)); block < blockOf(end - 1) + 1; block = nextBlock(block + 1)) {
@@ -207,7 +234,10 @@ export function* jobsIn({ index: { table }, packed }: JobStore, start: number, e
   }
 }
 
-/** The offset, at most `end`, at which one step of dropping these ascending jobs stops. */
+/**
+ * Returns the offset, at most `end`, at which a purge of these ascending jobs must pause, so that one call removes
+ * no more than `droppedJobsPerStep`.
+ */
 export function stepEnd(jobs: Iterable<Job>, end: number): number {
   let seen = 0;
   for (const { offset } of jobs) if (offset >= end || seen++ === droppedJobsPerStep) return Math.min(offset, end);

@@ -61,7 +61,10 @@ export class JobQueue {
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
   #settings: QueueSettings;
-  /** Whether `dropBelow` has left jobs whose records are deleted. No job is delivered until they are dropped. */
+  /**
+   * Whether retention has deleted the records of jobs that `dropBelow` has not removed yet. No job is delivered
+   * until it has.
+   */
   #isDropping = false;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
@@ -125,7 +128,7 @@ export class JobQueue {
     return this.#index.hasBlocked;
   }
 
-  /** Whether jobs that are not packed may have different priorities. */
+  /** Whether the queue's jobs may have different priorities. Waiting jobs in the compact (packed) form do not count. */
   get hasPriorities(): boolean {
     return this.#index.table.hasPriorities;
   }
@@ -135,8 +138,8 @@ export class JobQueue {
   }
 
   /**
-   * The Unix time since which no job of this record key was locked, if so many wait for the key that they are kept
-   * in packed form; Infinity for any other key.
+   * The Unix time since which no job of this record key was delivered, if so many wait for the key that they are
+   * kept in a compact (packed) form; Infinity for any other key.
    */
   stalledSinceMs(keyHash: number): number {
     return this.#index.backlogs.stalledSinceMs(keyHash);

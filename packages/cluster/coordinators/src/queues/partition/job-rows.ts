@@ -37,7 +37,8 @@ export const blockOffsets = 256;
 
 export const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
 /**
- * How many array elements one job takes in the packed arrays of a `JobTable`. In order, they hold:
+ * How many array elements one job takes in the arrays of numbers in which a `JobTable` stores its jobs. In order,
+ * they hold:
  * 1. Its offset relative to the array's range of offsets, its state and its delivery counts.
  * 2. Its due time.
  * 3. Its key hash, priority and flags.
@@ -49,10 +50,13 @@ export const traitsFactor: number = 2 ** 32;
 export const stateShift = 8;
 export const excusedShift = 11;
 export const countShift = 14;
-/** The state code that marks a job as deleted while it still takes up space in the job table's packed array. */
+/** The state code that marks a job as deleted while it still takes up space in the job table's array of numbers. */
 export const finished = 7;
 
-/** The length of a packed array that has space for a job at every offset of one block of the job table. */
+/**
+ * The length of an array of numbers that has space for a job at each of the 256 offsets in one block of the job
+ * table.
+ */
 const fullLength = blockOffsets * stride;
 /**
  * The number of jobs at which a block of the job table gets an array of the maximum size (`fullLength`),
@@ -69,8 +73,8 @@ const spareArraysMax = 192;
 export interface Block {
   readonly number: number;
   /**
-   * The block's jobs in offset order, each packed into `stride` numbers. From the index `end` on, the
-   * array is unused.
+   * The jobs of this block (range of 256 offsets) in offset order, each encoded as `stride` numbers. From the
+   * index `end` on, the array is unused.
    */
   entries: number[];
   end: number;
@@ -136,8 +140,8 @@ export function read(block: number, entries: readonly number[], at: number, into
 }
 
 /**
- * Makes space for `count` more jobs at the end of a block's packed array. The caller must write them in
- * order.
+ * Makes space for `count` more jobs at the end of the array that holds one block (range of 256 offsets). The
+ * caller must write them in order.
  * @returns the array index at which the first new job goes.
  */
 export function extend(block: Block, count: number): number {
@@ -151,7 +155,9 @@ export function extend(block: Block, count: number): number {
 }
 
 /**
- * Makes space for one job in a block's array, behind the jobs at lower positions.
+ * Makes space for one job in the array that holds its block (range of 256 offsets), keeping the jobs in offset
+ * order.
+ * @param position the job's offset within the block.
  * @returns the array index at which the job goes.
  */
 export function insert(block: Block, position: number): number {
@@ -189,9 +195,9 @@ export function dropFinished(block: Block): void {
 }
 
 /**
- * Finds the row of the job at `offset` in a block's packed array, by binary search. It also finds a deleted job's
- * row (state `finished`) that has not been dropped yet, so the caller must check the state.
- * @returns the array index at which the row starts, or -1.
+ * Finds the job at `offset` in the array that holds its block (range of 256 offsets), by binary search. It also
+ * finds a deleted job (state `finished`) that has not been dropped yet, so the caller must check the state.
+ * @returns the array index at which the job's numbers start, or -1.
  */
 export function find({ entries, end }: Block, offset: number): number {
   const position = offset - blockOf(offset) * blockOffsets;

@@ -1,4 +1,5 @@
-// What few jobs have besides their entry in the table: their own retry options, a deduplication id, or a place in a flow.
+// What only some jobs have besides their entry in the table: their own retry options, a deduplication id, or a
+// parent or children.
 
 import type { ChildFailureRule, QueueSettings } from "@varve/model";
 import type { Job } from "./job-rows.ts";

@@ -15,21 +15,21 @@ export type JobsStatus = Omit<QueuePartitionStatus, "heldBack" | "problems" | "l
 export interface JobCounts {
   /** The number of unfinished jobs that the queue has read. */
   readonly jobs: number;
-  /** The number of jobs that are in the job index, rather than in the compact, packed form. */
+  /** The number of jobs that are indexed individually, rather than kept in the compact (packed) form for long waits. */
   readonly indexed: number;
   /** The number of delayed and blocked jobs that are not in the compact, packed form. */
   readonly waiting: number;
   /** The number of delayed jobs that are not in the compact, packed form. */
   readonly delayed: number;
-  /** The number of jobs that wait for other jobs, packed or not. */
+  /** The number of jobs that wait for other jobs, including those that are stored in the compact (packed) form. */
   readonly blocked: number;
   /** A lower bound on the number of record keys that have blocked jobs. */
   readonly blockedKeys: number;
   readonly locked: number;
   readonly dead: number;
-  /** An upper bound on the stored blocks that the jobs take. */
+  /** An upper bound on the number of blocks (each covering 256 offsets) in which the jobs are stored. */
   readonly blocks: number;
-  /** The deliveries in the window of the rate limit per key. */
+  /** The number of recent deliveries that still count against the rate limit per record key. */
   readonly windowDeliveries: number;
 }
 

@@ -1,4 +1,4 @@
-// Maps a partition's head and jobs to stored blocks: restores them, and tracks which have changed.
+// Maps a partition's read position and jobs to stored blocks: restores them, and tracks which have changed.
 
 import type { QueueStateBlock } from "@varve/api";
 import { reservationLeaseMs } from "../limits.ts";
@@ -95,7 +95,7 @@ export class JobStore {
     return this.head !== unstarted;
   }
 
-  /** The blocks whose jobs the next `takeChanges` will encode. */
+  /** The numbers of the blocks (ranges of 256 offsets) with changed jobs, which the next `takeChanges` will encode. */
   get dirtyBlocks(): ReadonlySet<number> {
     return this.#dirtyBlocks;
   }
@@ -262,9 +262,10 @@ export class JobStore {
   }
 
   /**
-   * Loads the packed jobs of a stored block, and returns how many of them were ignored.
-   * @param others the block's other jobs. If the queue has been ordered by key since the block was stored, its keyed
-   *   retries are moved there, since they hold their keys now.
+   * Loads the waiting jobs that a stored block holds in compact (packed) form, and returns how many of them were
+   * ignored as finished or unread.
+   * @param others the block's other jobs. If the queue has been ordered by key since the block was stored, retries
+   * with a record key are moved there, since they must block the later jobs of their keys now.
    */
   #restorePacked({ index, bytes }: QueueStateBlock, packed: PackedBlock, others: StoredJob[]): number {
     const { offsets, byteLength } = packed;

@@ -52,7 +52,7 @@ export class JobTable {
     return this.#blocks.keys();
   }
 
-  /** The first block from `block` on that has jobs; Infinity if there is none. */
+  /** The number of the first block (range of 256 offsets) from `block` on that has jobs; Infinity if there is none. */
   nextBlock(block: number): number {
     return this.#blocks.ceiling(block);
   }
@@ -197,7 +197,10 @@ export class JobTable {
     return reused.slice(0, count);
   }
 
-  /** Copies of a block's delayed jobs that are due after the Unix time `afterMs`, ascending. */
+  /**
+   * Copies of the delayed jobs in one block (range of 256 offsets) that are due after the Unix time `afterMs`,
+   * ascending.
+   */
   delayedIn(block: number, afterMs: number): Job[] {
     const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
     const jobs: Job[] = [];
@@ -244,7 +247,10 @@ export class JobTable {
       for (const job of this.inBlock(block)) if (job.offset >= start) yield job;
   }
 
-  /** Copies of a block's jobs that have been delivered or have `keepsKeyPlace`, ascending. It decodes no others. */
+  /**
+   * Copies of the jobs in one block (range of 256 offsets) that have been delivered, or that are next for their
+   * record key (`keepsKeyPlace`), ascending. It decodes no others.
+   */
   startedIn(block: number): Job[] {
     const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
     const jobs: Job[] = [];
@@ -255,7 +261,7 @@ export class JobTable {
     return jobs;
   }
 
-  /** The first ready jobs with a priority above 0. */
+  /** Copies of up to `limit` ready jobs with a priority above 0, lowest offsets first. */
   urgent(limit: number): Job[] {
     const jobs: Job[] = [];
     for (const { number, entries, end, hasUrgent } of this.#blocks.ascending()) {
@@ -293,10 +299,7 @@ export class JobTable {
     return oldestMs;
   }
 
-  /**
-   * The index of an unfinished job in the packed array for its range of offsets, or -1 if there is no
-   * such job.
-   */
+  /** The index of an unfinished job in the array of numbers for its range of offsets, or -1 if there is no such job. */
   #find(offset: number): number {
     const block = this.#block(blockOf(offset));
     const at = block === undefined ? -1 : find(block, offset);

@@ -1,38 +1,45 @@
-// The backlogs of record keys. Their jobs are packed, so that a paused or stuck key does not fill the
-// queue and keep it from reading the jobs of other keys.
+// A backlog is a long line of jobs that wait for one record key. Its jobs are stored in compact (packed) form, so
+// that a paused or stuck key does not fill the queue and keep it from reading the jobs of other keys.
 
 import { BlockQueue } from "./block-queue.ts";
 import { blockOf, type Job } from "./job-rows.ts";
 
 /**
- * The blocked jobs of one record key and one priority that are kept in packed form. Invariant: the job at
- * `frontOffset` is in the index, was never delivered, and precedes them all. So no job can overtake them, if more
- * are unpacked when that job leaves.
+ * A long line of jobs with one record key and priority, which wait for that key and are stored in compact (packed)
+ * form. Invariant: the job at `frontOffset` is in the job index, was never delivered, and precedes them all. More
+ * jobs are unpacked when that one is delivered or removed, so no job can overtake them.
  */
 export interface Backlog {
   readonly keyHash: number;
   readonly priority: number;
   frontOffset: number;
-  /** The numbers of the blocks that have this backlog's jobs. Entries may be stale or repeated. */
+  /**
+   * The numbers of the blocks (ranges of 256 offsets) that have jobs waiting in this line. Entries may be stale or
+   * repeated.
+   */
   readonly blocks: BlockQueue;
   lastBlock: number;
 }
 
 /**
- * Adds the next packed jobs of a key's backlog to the index.
- * @param isOptional whether the backlog's front job still waits, so that nothing needs to be added yet.
+ * Moves the next jobs that wait for a record key from their compact (packed) form into the job index, from which
+ * they can be delivered.
+ * @param isOptional whether the job ahead of them still waits, so that nothing needs to be moved yet.
  */
 export type Refill = (backlog: Backlog, isOptional: boolean) => void;
 
 interface BackedUpKey {
-  /** The key's backlogs, one for each priority. */
+  /** The lines of compactly stored jobs that wait for this record key, one for each priority. */
   backlogs: readonly Backlog[];
-  /** The Unix time at which a job of the key was last locked, or else its backlog began. */
+  /** The Unix time at which a job of this record key was last delivered, or else at which its jobs began to pile up. */
   servedMs: number;
 }
 
 export class KeyBacklogs {
-  /** The approximate heap of the block numbers with which all keys' backlogs locate their jobs (`Backlog.blocks`). */
+  /**
+   * The approximate heap of the block numbers by which each record key finds its compactly stored waiting jobs
+   * (`Backlog.blocks`).
+   */
   blockBytes = 0;
   readonly #keys = new Map<number, BackedUpKey>();
   readonly #byFront = new Map<number, Backlog>();
@@ -53,12 +60,15 @@ export class KeyBacklogs {
     return this.#keys.get(keyHash)?.backlogs ?? [];
   }
 
-  /** Returns the backlog of packed jobs that wait directly behind the job at `offset` for its record key, if any. */
+  /** Returns the compactly stored jobs that wait directly behind the job at `offset` for its record key, if any. */
   behind(offset: number): Backlog | undefined {
     return this.#byFront.get(offset);
   }
 
-  /** The Unix time since which no job of the key was locked; Infinity if the key has no backlog. */
+  /**
+   * The Unix time since which no job of a record key was delivered, if so many wait for it that they are stored
+   * compactly; otherwise Infinity.
+   */
   stalledSinceMs(keyHash: number): number {
     return this.#keys.get(keyHash)?.servedMs ?? Number.POSITIVE_INFINITY;
   }
@@ -70,8 +80,8 @@ export class KeyBacklogs {
 
   /**
    * Adds a job to the backlog of jobs that wait for its record key, which may be a new one.
-   * @returns true if the job must be packed, and false if it is the backlog's first job and must stay in the job
-   * index.
+   * @returns true if the job must be stored in compact (packed) form, and false if it is the backlog's first job
+   * and must stay in the job index.
    */
   add({ offset, keyHash, priority }: Job, nowMs: number): boolean {
     const key: BackedUpKey = this.#keys.get(keyHash) ?? { backlogs: [], servedMs: nowMs };
@@ -95,7 +105,10 @@ export class KeyBacklogs {
     return true;
   }
 
-  /** Removes and returns the backlog's first block number. Ends the backlog if it has none. */
+  /**
+   * Removes and returns the number of the first block (range of 256 offsets) in which a record key has compactly
+   * stored waiting jobs. If there is none, it deletes the key's backlog.
+   */
   takeBlock(backlog: Backlog): number | undefined {
     this.blockBytes -= backlog.blocks.bytes;
     const block = backlog.blocks.pop();

@@ -44,7 +44,7 @@ export class KeyLimits {
   readonly #deliveries = new Map<number, number>();
 
   /**
-   * Creates the limits per record key.
+   * Creates the enforcer of pauses, concurrency limits and rate limits per record key.
    * @param unblock makes a blocked job ready.
    */
   constructor(

@@ -69,7 +69,7 @@ export class KeyOrder {
   readonly #openBatches = new Map<number, OpenBatch>();
 
   /**
-   * Creates the order per record key.
+   * Creates the tracker that keeps the jobs of each record key in order.
    * @param unblock makes a blocked job ready.
    */
   constructor(jobs: JobTable, rules: RuleIndex, unblock: (job: Job) => void) {
@@ -100,7 +100,10 @@ export class KeyOrder {
     this.place(job);
   }
 
-  /** Gives a job its place in its key's order. Of a key's delivered jobs, the one with the lowest offset holds the key. */
+  /**
+   * Registers a job that was delivered, or is next for its record key, so that the key's other jobs wait for it.
+   * Among several such jobs of one key, the lowest offset goes first.
+   */
   place(job: Job): void {
     if (job.keyHash === 0 || !hasPlace(job)) return;
     const holder = this.holderOf(job.keyHash);

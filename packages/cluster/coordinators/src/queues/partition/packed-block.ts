@@ -1,6 +1,6 @@
-// The packed form of one block's delayed and blocked jobs, which is the same in memory and in the stored state. A row
-// holds each field as its distance from the block's lowest value, in as few bytes as the block needs.
-// Layout: docs/formats/queue-state.md.
+// The compact (packed) form of the delayed and blocked jobs in one block of 256 offsets. It is the same in memory
+// and in the stored state. Each job is a row, which holds each field as its distance from the block's lowest value,
+// in as few bytes as the block needs. Layout: docs/formats/queue-state.md.
 
 import { blockOffsets, type Job } from "./job-rows.ts";
 import type { JobRules, RetryRules } from "./job-rules.ts";
@@ -8,11 +8,17 @@ import type { JobRules, RetryRules } from "./job-rules.ts";
 export interface PackedJob {
   readonly job: Job;
   readonly rules: RetryRules | undefined;
-  /** Whether the job keeps its result, but is not tracked by the coordinator until it is unpacked. */
+  /**
+   * Whether the job should keep its result, but the coordinator starts to track it only when it leaves the compact
+   * (packed) form.
+   */
   readonly isUnregistered: boolean;
 }
 
-/** The format version of a stored block that starts with packed jobs. Needs `featureLevels.packedJobs`. */
+/**
+ * The format version of a stored block that starts with waiting jobs in compact (packed) form. Needs
+ * `featureLevels.packedJobs`.
+ */
 export const packedVersion = 5;
 
 const bitmapAt = 1;
@@ -20,17 +26,23 @@ const fieldsAt = bitmapAt + blockOffsets / 8;
 const hasBase = 128;
 const widthMax = 7;
 /**
- * The bias that is added to a packed job's retry option, whose lowest value is -1, so that 0 can stand for an
- * absent one.
+ * The number that is added to a job's retry option (at least -1) in the compact (packed) encoding, so that 0 can
+ * stand for an absent option.
  */
 const optionBias = 2;
 const tracking = { none: 0, registered: 1, unregistered: 2 };
-/** The flag, in a packed job's tracking field, for a job that is due and waits in its key's backlog. */
+/** The bit in the compact (packed) encoding of a job which says that it is due, but waits for its record key. */
 const blockedFlag = 4;
-/** The factor by which a packed job's delivery count is stored in its tracking field. */
+/**
+ * The factor by which a job's delivery count is multiplied in the compact (packed) encoding, so that it can share
+ * one field with the flags in the lower bits.
+ */
 const deliveryFactor = 8;
 
-/** The fields of a packed job's row, in their stored order. Each is a safe integer. */
+/**
+ * The functions that compute each field of a job in the compact (packed) encoding, in their stored order. Each
+ * field is a safe integer.
+ */
 const fields: readonly ((packed: PackedJob) => number)[] = [
   ({ job }) => job.dueMs,
   ({ job }) => job.keyHash,
@@ -46,17 +58,17 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
 ];
 
 /**
- * Whether a waiting job may be packed: it was never delivered, does not expire before it is due, and no other job
- * depends on it.
+ * Whether a waiting job may be stored in the compact (packed) form: it was never delivered, does not expire before
+ * it is due, and no other job depends on it.
  */
 export function isPackable(job: Job, rules: JobRules | undefined): boolean {
   return job.deliveryCount === 0 && isPackableRetry(job, rules);
 }
 
 /**
- * Whether a job that may have been delivered can be packed; otherwise as `isPackable`. A job whose lock has
- * expired is excluded, because its worker may still acknowledge it. The caller must not pack a job that holds its
- * key.
+ * Whether a waiting job may be stored in the compact (packed) form, as for `isPackable`, but even if it has been
+ * delivered. A job whose lock has expired is excluded, because its worker may still acknowledge it. The caller
+ * must not pack a job for which the later jobs of its record key wait.
  */
 export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean {
   if (job.excused > 0 || job.keepsKeyPlace) return false;
@@ -66,7 +78,7 @@ export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean 
 }
 
 /**
- * Encodes the jobs of one block into a buffer of their own.
+ * Encodes the waiting jobs of one block (range of 256 offsets) in the compact (packed) form, into a new buffer.
  * @param jobs at least one, in offset order. Each must be delayed or blocked, and pass `isPackableRetry`.
  */
 export function packJobs(jobs: readonly PackedJob[]): Uint8Array {
@@ -98,7 +110,7 @@ export function packJobs(jobs: readonly PackedJob[]): Uint8Array {
   return bytes;
 }
 
-/** Whether the stored block that covers `offset` has a packed job there. */
+/** Whether the stored block of jobs that covers `offset` has a job there in the compact (packed) form. */
 export function hasPackedJob(bytes: Uint8Array, offset: number): boolean {
   const position = offset % blockOffsets;
   return bytes[0] === packedVersion && (bytes[bitmapAt + (position >> 3)]! & (1 << (position & 7))) !== 0;
@@ -109,11 +121,17 @@ function flip(bytes: Uint8Array, offset: number): void {
   bytes[bitmapAt + (position >> 3)]! ^= 1 << (position & 7);
 }
 
-/** Reads the packed jobs at the start of a stored block. It never changes the bytes, so they can be shared. */
+/**
+ * Reads the waiting jobs that a stored block of 256 offsets holds in compact (packed) form, one row per job. It
+ * never changes the bytes, so they can be shared.
+ */
 export class PackedBlock {
-  /** The offset of the job in each row, ascending. */
+  /** The offsets of the block's compactly stored jobs, ascending. A job's index here is its row number. */
   readonly offsets: number[] = [];
-  /** Where the packed jobs end. The block's other jobs follow, if it has any. */
+  /**
+   * The length of the block's compactly stored (packed) jobs, in bytes. The block's other jobs follow, if it has
+   * any.
+   */
   readonly byteLength: number;
   readonly #bytes: Uint8Array;
   readonly #columns: { readonly base: number; readonly width: number; readonly start: number }[] = [];
@@ -121,7 +139,7 @@ export class PackedBlock {
   #rowBytes = 0;
 
   /**
-   * Opens the packed jobs of one block of offsets.
+   * Parses the header of the compactly stored (packed) jobs in one block of 256 offsets.
    * @throws {RangeError} if the bytes are malformed.
    */
   constructor(block: number, bytes: Uint8Array) {
@@ -160,8 +178,8 @@ export class PackedBlock {
   }
 
   /**
-   * The Unix time at which a packed job must be unpacked: when a delayed job is due, or a blocked one expires.
-   * Infinity if neither ever happens.
+   * The Unix time at which the job in this row must leave the compact (packed) form: when a delayed job is due, or
+   * a blocked one expires. Infinity if neither ever happens.
    */
   unpackMs(row: number): number {
     return this.#field(row, 0) + (this.isBlocked(row) ? this.#field(row, 3) || Number.POSITIVE_INFINITY : 0);
@@ -176,8 +194,8 @@ export class PackedBlock {
   }
 
   /**
-   * Whether the packed job in this row is a retry with a record key, which that key's later jobs would have to
-   * wait for if the queue were ordered by key.
+   * Whether the job in this row is a retry with a record key, which that key's later jobs would have to wait for
+   * if the queue were ordered by key.
    */
   isKeyedRetry(row: number): boolean {
     return this.deliveryCount(row) > 0 && this.keyHash(row) !== 0;
@@ -220,7 +238,10 @@ export class PackedBlock {
     return this.offsets.map((_, row) => this.job(row));
   }
 
-  /** Copies the packed jobs into a buffer of their own, except those in `rows`, which must ascend. */
+  /**
+   * Returns a new encoding of the block's compactly stored (packed) jobs, without those in `rows`, which must
+   * ascend.
+   */
   without(rows: readonly number[]): Uint8Array {
     const bytes = new Uint8Array(this.byteLength - rows.length * this.#rowBytes);
     let from = 0;

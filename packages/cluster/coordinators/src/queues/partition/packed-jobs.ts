@@ -1,5 +1,5 @@
-// The jobs of a partition that only wait for their due time, or in their key's backlog. Each takes a few
-// bytes, and only their blocks are indexed.
+// The packed jobs of a partition: those that only wait for their due time or for their record key, in a compact
+// form. Each takes a few bytes, and only their blocks (ranges of 256 offsets) are indexed.
 
 import { BlockMap } from "./block-map.ts";
 import { blockOf, blockOffsets } from "./job-rows.ts";
@@ -8,8 +8,8 @@ import { SweptHeap } from "./swept-heap.ts";
 
 interface Block {
   /**
-   * The block's packed jobs. The bytes are never changed in place, because a coordinator on the same node keeps
-   * the same ones.
+   * The compact (packed) encoding of the waiting jobs in this block of offsets. The bytes are never changed in
+   * place, because a coordinator on the same node keeps the same ones.
    */
   readonly bytes: Uint8Array;
   readonly size: number;
@@ -19,7 +19,10 @@ interface Block {
 }
 
 const stepBlocks = 4_096;
-/** The cost of rewriting a block of packed jobs, as the number of jobs that could be indexed instead. */
+/**
+ * The cost of re-encoding the compactly stored jobs of one block of offsets, as the number of jobs that could be
+ * indexed in the same time.
+ */
 const rewriteCostJobs = 64;
 
 export class PackedJobs {
@@ -31,9 +34,12 @@ export class PackedJobs {
    */
   bytes = 0;
   readonly #blocks = new BlockMap<Block>();
-  /** The blocks that are not in `#due`, by when their first jobs must be unpacked. */
+  /**
+   * The blocks of offsets in which no job has been found due yet, ordered by when their first job is due or
+   * expires.
+   */
   readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.get(block)?.firstUnpackMs === dueMs);
-  /** The numbers of the blocks (ranges of offsets) in which a packed job has been found due. */
+  /** The numbers of the blocks (ranges of 256 offsets) in which a compactly stored job has been found due. */
   readonly #due = new BlockMap<true>();
 
   get blockCount(): number {
@@ -41,8 +47,8 @@ export class PackedJobs {
   }
 
   /**
-   * The Unix time from which a packed job may be due or expired, so that `takeDue` should be called; Infinity
-   * without jobs.
+   * The Unix time from which one of the compactly stored (packed) jobs may be due or expired, so that `takeDue`
+   * should be called; Infinity without jobs.
    */
   get nextDueMs(): number {
     if (this.size === 0) return Number.POSITIVE_INFINITY;
@@ -53,7 +59,10 @@ export class PackedJobs {
     return this.#blocks.keys();
   }
 
-  /** The first block from `block` on that has packed jobs; Infinity if there is none. */
+  /**
+   * The number of the first block (range of 256 offsets) from `block` on that has compactly stored jobs; Infinity
+   * if there is none.
+   */
   nextBlock(block: number): number {
     return this.#blocks.ceiling(block);
   }
@@ -72,7 +81,7 @@ export class PackedJobs {
     return bytes === undefined ? [] : new PackedBlock(block, bytes).jobs();
   }
 
-  /** Adds jobs, which must be in offset order and pass `isPackableRetry`. */
+  /** Stores waiting jobs in the compact (packed) form. They must be in offset order and pass `isPackableRetry`. */
   add(jobs: readonly PackedJob[]): void {
     for (let start = 0, end = 0; start < jobs.length; start = end) {
       const block = blockOf(jobs[start]!.job.offset);
@@ -82,7 +91,10 @@ export class PackedJobs {
     }
   }
 
-  /** Replaces a block's packed jobs, or deletes them if `bytes` is undefined. The bytes are kept, not copied. */
+  /**
+   * Replaces the compactly encoded jobs of one block (range of 256 offsets), or deletes them if `bytes` is
+   * undefined. The bytes are kept, not copied.
+   */
   set(block: number, bytes: Uint8Array | undefined): void {
     const before = this.#blocks.get(block);
     const wasWaiting = this.#due.get(block) === undefined;
@@ -116,7 +128,10 @@ export class PackedJobs {
     return jobs;
   }
 
-  /** Removes and returns a block's blocked jobs that have this key and priority. */
+  /**
+   * Removes and returns the jobs in one block (range of 256 offsets) that wait for this record key and have this
+   * priority.
+   */
   takeBlocked(block: number, keyHash: number, priority: number): PackedJob[] {
     const jobs: PackedJob[] = [];
     const isTaken = (packed: PackedBlock, row: number) =>
@@ -126,8 +141,9 @@ export class PackedJobs {
   }
 
   /**
-   * Removes and returns up to about `limit` jobs that are due or have expired. The lowest offsets come first, so that jobs
-   * keep their order even if the caller cannot take all. An empty result does not prove that none is due.
+   * Removes and returns up to about `limit` jobs that are due or have expired. The lowest offsets come first, so
+   * that jobs keep their order even if the caller cannot take all. An empty result does not prove that none is
+   * due.
    */
   takeDue(nowMs: number, limit: number): PackedJob[] {
     const jobs: PackedJob[] = [];
@@ -142,8 +158,9 @@ export class PackedJobs {
   }
 
   /**
-   * Removes up to about `limit` retries that have a key, from `firstBlock` on.
-   * @returns them in ascending order, and the block at which to continue, or undefined after the last.
+   * Removes up to about `limit` waiting retries that have a record key, from `firstBlock` (a range of 256 offsets)
+   * on.
+   * @returns the jobs in ascending order, and the block at which to continue, or undefined after the last.
    */
   takeKeyedRetries(firstBlock: number, limit: number): { jobs: PackedJob[]; nextBlock: number | undefined } {
     const jobs: PackedJob[] = [];
@@ -156,7 +173,10 @@ export class PackedJobs {
     return { jobs, nextBlock: block < Infinity ? block : undefined };
   }
 
-  /** Moves the due time of a block's retries `byMs` earlier. @returns the number of jobs that it has packed again. */
+  /**
+   * Makes the retries in one block (range of 256 offsets) due `byMs` earlier.
+   * @returns the number of jobs that it has encoded again.
+   */
   hastenRetries(block: number, byMs: number): number {
     if (!this.#blocks.get(block)?.hasRetries) return 0;
     const jobs = this.inBlock(block);
@@ -165,7 +185,7 @@ export class PackedJobs {
     return jobs.length;
   }
 
-  /** Frees a bounded number of obsolete index entries. */
+  /** Frees a bounded number of obsolete entries in the heap that orders blocks of jobs by due time. */
   trim(): void {
     this.#waiting.trim(this.#blocks.size);
   }

@@ -1,4 +1,5 @@
-// Decides which unread jobs below a stored reservation an earlier leader may have delivered.
+// A leader may deliver jobs before it stores their locks, up to an offset that it has stored (its reservation).
+// This file decides which unread jobs below that offset an earlier leader may have delivered.
 
 import type { Lock } from "./locks.ts";
 import { isReservable, type NewJob } from "./new-job.ts";

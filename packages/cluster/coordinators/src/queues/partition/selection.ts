@@ -49,8 +49,8 @@ export function nextFollower(index: KeyedJobs, { owner, offsets }: NonNullable<S
 }
 
 /**
- * Whether jobs of this record key were just unpacked from its backlog and are not in its waiting list yet, so that
- * the key's next job is unknown.
+ * Whether jobs of this record key have just left the compact (packed) form and are not in its waiting list yet, so
+ * that the key's next job is unknown.
  */
 function hasReadyBacklog({ backlogs, table }: KeyedJobs, keyHash: number): boolean {
   for (const { frontOffset } of backlogs.ofKey(keyHash)) if (table.get(frontOffset)!.state === "ready") return true;

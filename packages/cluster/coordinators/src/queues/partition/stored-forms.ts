@@ -3,7 +3,10 @@
 import { featureLevels } from "@varve/model";
 
 export class StoredForms {
-  /** The lowest format version of the queue's position and counters. Version 1 counts every ending. */
+  /**
+   * The lowest format version in which the queue's position and counters are stored. Version 1 adds counters, such
+   * as those of accepted and cancelled jobs.
+   */
   headVersion: 0 | 1 = 0;
   /** Whether to store the locks of jobs that were cancelled or purged while running. */
   storesRevoked = false;

@@ -32,7 +32,10 @@ export class Timekeeper {
     this.#store = store;
   }
 
-  /** Whether `advance` has more due times to correct. */
+  /**
+   * Whether retries' due times are still being corrected after the wall clock has stepped back. `advance`
+   * continues that work.
+   */
   get isCorrecting(): boolean {
     return this.#corrections.length > 0;
   }
@@ -52,9 +55,9 @@ export class Timekeeper {
   }
 
   /**
-   * Stores when a retry backoff began, so that a new leader whose clock is behind does not prolong the
-   * backoff.
-   * @returns the due time to give the job. It includes what the corrections that have yet to reach the job will subtract.
+   * Stores when a retry backoff began, so that a new leader whose clock is behind does not prolong the backoff.
+   * @returns the due time to give the job. If due times are being corrected for a step of the clock, it includes
+   * the amount that will be subtracted from it.
    */
   startBackoff({ offset, deliveryCount }: Job, waitMs: number, { wallMs }: Instant): number {
     if (wallMs - this.#store.bookkeeping.backoffAtMs >= clockStepMsMin) this.#store.record({ backoffAtMs: wallMs });

@@ -10,7 +10,10 @@ import type { NewJob } from "./new-job.ts";
 
 export interface UnreadCost {
   jobs: number;
-  /** The number of unread delayed jobs that will not be kept in packed form. */
+  /**
+   * The number of unread delayed jobs that will be indexed individually, rather than kept in the compact (packed)
+   * form.
+   */
   waiting: number;
   /** The number of unread delayed jobs that the coordinator will track while they wait. */
   entries: number;
@@ -22,7 +25,7 @@ export interface UnreadCost {
   storedBytes: number;
 }
 
-/** The cost of the jobs in a range of about `uncountedRecordsMax` offsets. */
+/** The memory that the unread delayed jobs in one range of about `uncountedRecordsMax` offsets will need. */
 interface Range extends UnreadCost {
   readonly start: number;
   end: number;
@@ -51,13 +54,16 @@ const linkHeaders: readonly string[] = [queueHeaders.deduplicationId, queueHeade
 export class UnreadDelays {
   readonly total: UnreadCost = { ...noCost };
   #ranges: Range[] = [];
-  /** The Unix time at which the first range has only due jobs. */
+  /**
+   * The earliest Unix time at which all jobs in one of the counted ranges of offsets may be due, so that it stops
+   * counting.
+   */
   #nextDueMs = Number.POSITIVE_INFINITY;
 
   /**
-   * Counts a delayed job. Call in offset order.
-   * @param headers the record's `ruleHeaders`.
-   * @param packsJobs whether the cluster's feature level has packed jobs.
+   * Adds an unread delayed job to the estimate. Call in offset order.
+   * @param headers the record's headers that the queue acts on (`ruleHeaders`).
+   * @param packsJobs whether the cluster's feature level allows storing delayed jobs in compact (packed) form.
    */
   add(job: NewJob, headers: readonly RecordHeader[], packsJobs: boolean): void {
     const { offset, dueMs, keyHash, priority = 0, expiresMs = 0 } = job;
@@ -87,7 +93,7 @@ export class UnreadDelays {
     }
   }
 
-  /** Stops counting the ranges that the queue has read, and those whose jobs are all due. */
+  /** Removes from the estimate the ranges of offsets that the queue has read, and those whose jobs are all due. */
   advance(readOffset: number, nowMs: number): void {
     while (this.#ranges.length > 0 && this.#ranges[0]!.end <= readOffset) this.#subtract(this.#ranges.shift()!);
     if (this.#nextDueMs > nowMs) return;

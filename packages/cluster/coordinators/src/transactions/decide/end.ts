@@ -56,7 +56,10 @@ export function end(
   };
 }
 
-/** Handles a request whose transaction already has an outcome. Undefined for any other request. */
+/**
+ * Handles an EndTxn request for a transaction that has already ended, as by an earlier attempt or a timeout.
+ * Undefined for any other request.
+ */
 function endAgain(
   entry: TransactionEntry,
   request: EndTransactionRequest,
