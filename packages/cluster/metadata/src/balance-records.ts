@@ -30,7 +30,7 @@ export interface BalancePlan {
   readonly members: readonly NodeId[];
   /** The brokers to empty. */
   readonly leaving: readonly NodeId[];
-  /** The brokers that the latest balance included. Any other broker has joined since. */
+  /** The brokers that the latest balancing run included. Any other broker has joined the cluster since. */
   readonly balancedBrokers: readonly NodeId[];
   readonly running: readonly RunningMove[];
   /** The number of replicas that the plan has finished moving. */

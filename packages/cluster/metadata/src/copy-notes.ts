@@ -1,11 +1,15 @@
-// The notes in which a mirror stores how far its copies can be trusted. See docs/formats/mirror.md.
+// The notes (keys in the metadata) in which a mirror stores how far its copies can be trusted. See
+// docs/formats/mirror.md.
 
 import type { TopicId } from "@varve/model";
 import type { MetadataImage, TopicImage } from "./image.ts";
 import { mirroredTopics } from "./mirrors.ts";
 import { settingsOf } from "./settings.ts";
 
-/** The key of the note that a mirror stores once none of its copied changelogs can be ahead of a pipeline's output. */
+/**
+ * The key that a mirror stores in the metadata once none of the changelogs that it has copied can be ahead of
+ * their stream pipeline's output.
+ */
 export const stagedNote = "staged";
 export const staleNotePrefix = "stale ";
 

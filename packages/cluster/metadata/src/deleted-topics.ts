@@ -6,8 +6,8 @@ import type { SettingRecord } from "./record.ts";
 import { settingsOf } from "./settings.ts";
 
 /**
- * How many deleted topic ids the metadata remembers. A standby that misses more deletions than this keeps its
- * copies of the earlier topics.
+ * How many deleted topic ids the metadata remembers. A standby (a cluster that mirrors this one whole) that misses
+ * more deletions than this keeps its copies of the earlier topics.
  */
 export const deletedTopicsMax = 2_000;
 /**
@@ -21,7 +21,10 @@ export function deletedTopicIds(image: MetadataImage): TopicId[] {
   return [...settingsOf(image, "deleted-topics").values()] as TopicId[];
 }
 
-/** The records that remember these deletions, and forget the oldest beyond the limit. */
+/**
+ * Returns the metadata records that remember these topic ids as deleted, and forget the oldest beyond
+ * `deletedTopicsMax`.
+ */
 export function deletionRecords(image: MetadataImage, topicIds: readonly TopicId[]): SettingRecord[] {
   if (image.featureLevel < featureLevels.deletedTopics || topicIds.length === 0) return [];
   const keys = [...settingsOf(image, "deleted-topics").keys()];

@@ -8,8 +8,8 @@ import type { PartitionState } from "./record.ts";
 const demotedByBrokers = new WeakMap<MetadataImage["brokers"], readonly NodeId[]>();
 
 /**
- * The demoted brokers that should leave the ISRs, the most harmful first. One with only a wrong clock stays, since
- * that is not worth losing a replica.
+ * Lists the brokers that should leave the ISRs because the controller has demoted them as degraded, the most
+ * harmful first. One with only a wrong clock stays, since that is not worth losing a replica.
  */
 export function unseatedBrokers({ brokers }: Pick<MetadataImage, "brokers">): readonly NodeId[] {
   let ids = demotedByBrokers.get(brokers);
@@ -24,9 +24,9 @@ export function unseatedBrokers({ brokers }: Pick<MetadataImage, "brokers">): re
 }
 
 /**
- * Removes demoted brokers from `members`, except those that min ISR needs, and those that a
- * reassignment needs in order to end.
- * @param unseated from `unseatedBrokers`.
+ * Returns an ISR without the brokers that are demoted as degraded, except those that min ISR needs, and those that
+ * a reassignment needs in order to end.
+ * @param unseated the demoted brokers, from `unseatedBrokers`.
  */
 export function withoutDemoted(
   members: readonly NodeId[],

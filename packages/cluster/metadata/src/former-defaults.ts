@@ -30,8 +30,8 @@ export function formerDefaultRecords(fromLevel: number, toLevel: number): readon
 }
 
 /**
- * A setting's value in force, as `effectiveSetting` gives it, but its former default while the cluster cannot
- * store settings yet.
+ * Returns the value in force of a setting whose default has changed, as `effectiveSetting` does. While the
+ * cluster's feature level is too low to store settings, it returns the former default.
  */
 export function settingAcrossUpgrade<K extends Key>(
   image: MetadataImage,

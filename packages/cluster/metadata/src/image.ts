@@ -45,13 +45,16 @@ export interface BrokerImage {
   readonly generation?: Generation;
   /** Whether the broker is fenced. It then leads no partition and is in no ISR. */
   readonly isFenced: boolean;
-  /** How often this registration was fenced while the catalog existed. Omitted when 0. */
+  /**
+   * How often the broker has been fenced since it registered. Counted from the feature level of the catalog (the
+   * internal key-value store), whose entries lose their owner on fencing. Omitted when 0.
+   */
   readonly fencings?: number;
   /** Whether leaderships are moving off the broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
   /**
-   * Why the broker is demoted, if it is. It then leads a partition, or is in its ISR, only where no other replica
-   * can take its place.
+   * Why the controller has demoted the broker, as for a slow disk, if it has. The broker then leads a partition,
+   * or is in its ISR, only where no other replica can take its place.
    */
   readonly demotion?: Demotion;
 }
@@ -64,11 +67,11 @@ export interface TopicImage {
   /** The topic's partitions by number, consecutive from 0. */
   readonly partitions: SortedMap<number, PartitionImage>;
   /**
-   * Sorted ids of the brokers each partition was moved off. One that has been down since still has
+   * By partition, the sorted ids of the brokers that it was moved off. A broker that has been down since still has
    * the log.
    */
   readonly formerReplicas: SortedMap<number, readonly NodeId[]>;
-  /** Config overrides, in `printValue` form. */
+  /** The topic's config overrides, each value as canonical text (`printValue`). */
   readonly configTexts: SortedMap<TopicConfigKey, string>;
   /** The effective config: `configTexts` over the defaults that the topic inherits. */
   readonly config: TopicConfig;
@@ -92,7 +95,10 @@ export interface MetadataImage {
   readonly topics: SortedMap<TopicId, TopicImage>;
   /** The topic ids by name, in code unit order, which listings use. */
   readonly topicIds: SortedMap<string, TopicId>;
-  /** Names containing `.` or `_`, keyed by `unifiedName`, which must be unique. */
+  /**
+   * The topic names that contain `.` or `_`, keyed by the name with both made the same (`unifiedName`). Two topics
+   * must not have the same key.
+   */
   readonly collidingNames: SortedMap<string, string>;
   /**
    * Brokers that may still hold logs of each deleted topic. An entry authorizes them to delete the
@@ -207,8 +213,8 @@ export function isMoveInSync(minInSyncReplicas: number, state: MoveState): boole
 }
 
 /**
- * Whether a reassignment drops replicas, and waits for nothing but the verification of a target. An
- * ISR seat is no proof of an intact log: even a new replica may have kept an old one.
+ * Whether a reassignment that drops replicas waits for nothing but the check that a remaining replica's log is
+ * intact. Being in the ISR does not prove that: even a new replica may have kept an old log.
  */
 export function awaitsVerification(minInSyncReplicas: number, state: MoveState): boolean {
   return state.targetReplicas.length < state.replicas.length && isMoveInSync(minInSyncReplicas, state);
@@ -222,7 +228,10 @@ export function unifiedName(name: string): string {
   return name.replaceAll(".", "_");
 }
 
-/** Whether `name` can collide with another. Source: Kafka's Topic.hasCollisionChars. */
+/**
+ * Whether a topic name has a `.` or `_`, so that it can collide with another in metric names. Source: Kafka's
+ * Topic.hasCollisionChars.
+ */
 export function canCollide(name: string): boolean {
   return name.includes(".") || name.includes("_");
 }

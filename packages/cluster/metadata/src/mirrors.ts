@@ -32,8 +32,9 @@ export function mirroredTopics(image: MetadataImage, mirrorName: string): TopicI
 }
 
 /**
- * Whether this cluster deletes a topic that the mirror's source has deleted. Only a standby does. A topic that is no
- * copy is one of a returning cluster, and may hold records that the source never had.
+ * Whether this cluster deletes a topic that the mirror's source has deleted. Only a standby (a mirror of a whole
+ * cluster) does. A topic that is not the mirror's copy dates from when this cluster was the source, and may hold
+ * records that the present source never had, so it is deleted only with `discard`.
  */
 export function followsDeletion(image: MetadataImage, mirror: MirrorConfig, topicId: TopicId): boolean {
   const owner = image.topics.get(topicId)?.config["mirror.name"];
@@ -47,14 +48,20 @@ export function mirrorSupervisorOf({ brokers }: MetadataImage): NodeId | undefin
   return (live.find(({ isDraining, demotion }) => !isDraining && !demotion) ?? live[0])?.id;
 }
 
-/** The prefix of a mirror's note that names a group which has run in this cluster. */
+/**
+ * The prefix of the metadata key with which a mirror remembers that a consumer group has run in this cluster. The
+ * group id follows.
+ */
 export const movedGroupPrefix = "moved ";
-/** The prefix of a mirror's note that names a topic which was split off, to be promoted by itself. */
+/**
+ * The prefix of the metadata key with which a mirror remembers that a topic was split off, to be promoted by
+ * itself.
+ */
 export const splitTopicPrefix = "split ";
 
 /**
- * The key of the note in which a mirror remembers a copied record, such as a user. Undefined for a record that no
- * mirror copies.
+ * Returns the metadata key under which a mirror remembers that it has copied this record, such as a user.
+ * Undefined for a record that no mirror copies.
  */
 export function copiedKeyOf(record: MetadataRecord): string | undefined {
   if (record.kind === "acl") return `acl ${aclKey(record.acl)}`;

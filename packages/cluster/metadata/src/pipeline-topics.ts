@@ -4,8 +4,8 @@ import { type PipelineTopic, parsePipelineTopic } from "@varve/model";
 import type { TopicImage } from "./image.ts";
 
 /**
- * The settings that every SDK sets on a pipeline's topics, which tells them from an application's own
- * `users.changelog`.
+ * The settings that every SDK sets on a stream pipeline's internal topics. They distinguish those from an
+ * application's own topic with a name such as `users.changelog`.
  */
 const markingKeys = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"] as const;
 

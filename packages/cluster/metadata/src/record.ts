@@ -56,11 +56,17 @@ export interface BrokerRecord {
   readonly generation?: Generation;
   /** Whether the broker is fenced. It then leads no partition and is in no ISR. */
   readonly isFenced: boolean;
-  /** How often this registration was fenced while the catalog existed. Omitted when 0. */
+  /**
+   * How often the broker has been fenced since it registered. Counted from the feature level of the catalog (the
+   * internal key-value store), whose entries lose their owner on fencing. Omitted when 0.
+   */
   readonly fencings?: number;
   /** Whether leaderships are moving off the broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
-  /** Why the broker is demoted. Omitted unless it is, which needs `featureLevels.demotions`. */
+  /**
+   * Why the controller keeps leaderships and ISR membership away from the broker (demotes it), as for a slow disk.
+   * Omitted unless it does, which needs `featureLevels.demotions`.
+   */
   readonly demotion?: Demotion;
 }
 
@@ -114,13 +120,14 @@ export interface PartitionState {
    */
   readonly eligibleReplicas: readonly NodeId[];
   /**
-   * The replicas that replace `replicas` once they are in sync and verified. Empty unless a reassignment is in
-   * progress.
+   * The replicas with which a reassignment ends. They replace `replicas` once they are in sync and their logs are
+   * verified. Empty unless a reassignment is in progress.
    */
   readonly targetReplicas: readonly NodeId[];
   /**
-   * Replicas added by the current reassignment; cancelling it removes them. Omitted when empty. From
-   * feature level 6, those that are no targets are complete copies of a cancelled or replaced move.
+   * The replicas that the current reassignment has added; cancelling it removes them. Omitted when empty. From
+   * feature level 6, those that are not in `targetReplicas` are complete copies left by a cancelled or replaced
+   * reassignment.
    */
   readonly addingReplicas?: readonly NodeId[];
   /** The limit on the rate of copying to `addingReplicas`. Omitted without a limit, or without such replicas. */

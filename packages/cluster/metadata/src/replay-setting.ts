@@ -19,7 +19,10 @@ import { inheritsDefault, isSameConfig, withConfig } from "./topic-inheritance.t
  */
 const topicsInOneStepMax = 1_000;
 
-/** Whether `record` needs `replaySteps` in time slices, rather than `replay`. */
+/**
+ * Whether applying a metadata record would block the event loop, so that it needs `replaySteps` rather than
+ * `replay`. That is so for a change of a topic default in a cluster with many topics.
+ */
 export function isSlowToReplay(image: MetadataImage, record: MetadataRecord): boolean {
   return hasManyTopics(image) && record.kind === "setting" && isClusterWide(record) && isTopicDefaultKey(record.key);
 }

@@ -75,7 +75,10 @@ export function replay(image: MetadataImage, record: MetadataRecord): MetadataIm
   }
 }
 
-/** Applies a record as `replay` does, but in steps, for one that `isSlowToReplay`. */
+/**
+ * Applies a metadata record as `replay` does, but as a generator that can pause between steps. Use it if
+ * `isSlowToReplay` is true.
+ */
 export function* replaySteps(image: MetadataImage, record: MetadataRecord): Steps<MetadataImage> {
   return record.kind === "setting" ? yield* replaySetting(image, record) : replay(image, record);
 }

@@ -4,8 +4,8 @@
 import { runAtOnce, type Steps } from "@varve/model";
 
 /**
- * The most keys in one sorted run of the map. 10,000 keys make about 100 runs, which balances the two copies that
- * an update makes.
+ * The most keys in one run (sorted chunk) of the map. 10,000 keys make about 100 runs, which balances the cost of
+ * copying one run against that of copying the list of runs in each update.
  */
 const runLengthMax = 128;
 
@@ -26,7 +26,7 @@ export type Change<K, V> =
  */
 export class SortedMap<K extends string | number, V> {
   readonly size: number;
-  /** The map's entries in sorted runs. No run is empty, and keys ascend within and across them. */
+  /** The map's entries, divided into sorted chunks (runs). No run is empty, and keys ascend within and across them. */
   private readonly runs: readonly Run<K, V>[];
 
   private constructor(size: number, runs: readonly Run<K, V>[]) {
@@ -100,7 +100,10 @@ export class SortedMap<K extends string | number, V> {
     );
   }
 
-  /** Maps every value, dropping keys mapped to undefined. Shares unchanged runs. O(size). */
+  /**
+   * Returns a map with every value passed through `change`, without the keys for which that returns undefined. It
+   * shares unchanged parts with this map. O(size).
+   */
   withValues(change: (value: V) => V | undefined): SortedMap<K, V> {
     return runAtOnce(this.withValuesInSteps(change));
   }
@@ -142,7 +145,10 @@ export class SortedMap<K extends string | number, V> {
     }
   }
 
-  /** Changes from `before` to this map, in key order. O(changes + runs). */
+  /**
+   * Yields the changes from `before` to this map, in key order. Parts that both maps share are skipped, so it
+   * takes about O(changes + size / 100).
+   */
   *changesSince(before: SortedMap<K, V>): Generator<Change<K, V>> {
     if (before === this) return;
     const old = new Cursor(before.runs);
@@ -177,7 +183,7 @@ function changedRun<K, V>(run: Run<K, V>, change: (value: V) => V | undefined): 
   return { keys: run.keys.filter(isKept), values: changed.filter((value) => value !== undefined) };
 }
 
-/** Steps through the entries of a list of runs, or over a whole run. */
+/** An iterator over a sorted map's entries that can also skip a whole chunk (run) of them. */
 class Cursor<K, V> {
   at = 0;
   run: Run<K, V> | undefined;
@@ -209,7 +215,7 @@ class Cursor<K, V> {
   }
 }
 
-/** The last run whose first key is not above `key`; -1 when there is none. */
+/** The index of the last sorted chunk (run) whose first key is not above `key`; -1 if there is none. */
 function runOf<K, V>(runs: readonly Run<K, V>[], key: K): number {
   let low = 0;
   let high = runs.length;

@@ -47,8 +47,8 @@ export function withEffectiveConfig(image: MetadataImage, topic: TopicImage): To
 }
 
 /**
- * Returns the topic with a new effective config. It also updates `relaxedUntilEpoch` if the config tightens the
- * durability.
+ * Returns the topic with a new effective config. If that changes the durability from `replicated` to `fsync`, it
+ * also records the last broker epoch in `relaxedUntilEpoch`.
  */
 export function withConfig(image: MetadataImage, topic: TopicImage, given: TopicConfig): TopicImage {
   const config = given["restore.id"] === "" ? given : { ...given, ...whileRestoring };

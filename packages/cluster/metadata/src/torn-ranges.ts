@@ -24,7 +24,10 @@ export function tornRangeOf(image: MetadataImage, id: PartitionId): TornRange | 
   return { startOffset, endOffset };
 }
 
-/** The mirror's note that stores a partition's `TornRange`. An empty range removes the note. */
+/**
+ * Returns the metadata key and value under which a mirror stores a partition's {@link TornRange}, the offsets at
+ * which its copy must not end. An empty range gives no value, which removes the key.
+ */
 export function tornRangeNote(id: PartitionId, { startOffset, endOffset }: TornRange): [string, string | undefined] {
   return [tornRangePrefix + partitionKey(id), startOffset < endOffset ? `${startOffset} ${endOffset}` : undefined];
 }

@@ -93,7 +93,7 @@ test("reports re-registered, fenced, draining and removed brokers", () => {
   expect(changes([{ kind: "remove-broker", brokerId: 1 }])).toEqual([["removed", 1]]);
 });
 
-/** What an applier that knows nothing but deltas holds. */
+/** A copy of the partitions of all topics that is updated from deltas alone. */
 class Follower {
   readonly partitions = new Map<TopicId, Map<number, PartitionImage>>();
 

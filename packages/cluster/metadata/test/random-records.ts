@@ -22,7 +22,7 @@ export function uuidOf(number: number): string {
   return uuidToText(bytes);
 }
 
-/** A broker that is up, on a machine of which nothing is said. */
+/** Builds the record of an unfenced broker with no rack or host, unless `rest` says otherwise. */
 export function brokerRecord(brokerId: number, epoch: number, rest: Partial<BrokerRecord> = {}): BrokerRecord {
   return {
     kind: "broker",
@@ -40,7 +40,7 @@ export function brokerRecord(brokerId: number, epoch: number, rest: Partial<Brok
   };
 }
 
-/** All of `replicas` in sync, the first leads, in epoch 0. */
+/** Builds a partition state in epoch 0, with all of `replicas` in sync and the first as the leader. */
 export function partitionState(replicas: readonly number[], rest: Partial<PartitionState> = {}): PartitionState {
   const sets = { replicas, inSyncReplicas: replicas, eligibleReplicas: [], targetReplicas: [] };
   return { ...sets, leader: replicas[0], leaderEpoch: 0, partitionEpoch: 0, ...rest };
@@ -48,7 +48,7 @@ export function partitionState(replicas: readonly number[], rest: Partial<Partit
 
 const draw = fc.record({ what: fc.nat(7), which: fc.nat(30), how: fc.nat(1000) });
 
-/** Records, each valid after those before it. */
+/** Generates lists of metadata records in which each record is valid after those before it. */
 export const histories: fc.Arbitrary<readonly MetadataRecord[]> = fc
   .array(draw, { maxLength: 120, size: "max" })
   .map((draws) => {

@@ -21,7 +21,7 @@ import { brokerRecord, histories, partitionState, topicIdOf, uuidOf } from "./ra
 const orders = topicIdOf(1);
 const state0 = partitionState([1, 2], { leaderEpoch: 3, partitionEpoch: 4 });
 const partition0 = { kind: "partition", topicId: orders, partition: 0, ...state0 } as const;
-/** Broker 1 leaves, 2 leads. */
+/** The partition's state after broker 1 has left the ISR and broker 2 has become the leader. */
 const state1 = partitionState([1, 2], {
   inSyncReplicas: [2],
   eligibleReplicas: [1],
