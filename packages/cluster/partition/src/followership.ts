@@ -76,7 +76,12 @@ export class Followership {
     return cleaning.cleanedOffset === 0 ? position : { ...position, cleanedOffset: cleaning.cleanedOffset };
   }
 
-  /** If the log starts where remote segments end, restores their producer state. Call it before any append. */
+  /**
+   * Starts to restore the producer state of a tiered follower whose empty log starts where the remote segments
+   * end. Call it before any append.
+   * @returns undefined if nothing is missing. The promise gives the leader's log start, if the log must first be
+   * reset to it.
+   */
   restoreProducers(): Promise<Offset | undefined> | undefined {
     const { log, restoreProducers } = this.#replica;
     return restoreProducers !== undefined && log.tiering.lacksProducerState ? restoreProducers(this) : undefined;
@@ -87,8 +92,9 @@ export class Followership {
   }
 
   /**
-   * Sets the listener that is called when the log start rises, or the end offset that counts toward commits (see
-   * `securedEnd`). After a group commit it runs synchronously, once all partitions in the commit are updated.
+   * Sets the listener that is called when the log start rises, or the end offset that counts toward commits (the
+   * fsynced end under `durability=fsync`, otherwise the log end). After a group commit it runs synchronously, once
+   * all partitions in the commit are updated.
    */
   onSecured(secured: () => void): void {
     this.#onSecured = secured;
@@ -100,8 +106,8 @@ export class Followership {
   }
 
   /**
-   * Returns the reset needed before an append, if any. If the log start lies inside a batch, an
-   * empty log must restart at that batch's base offset.
+   * Returns the reset of the log that must precede the append of these batches, if any. If the log start lies
+   * inside a batch, an empty log must restart at that batch's base offset.
    */
   resetNeededFor(batches: Uint8Array): Truncation | undefined {
     const { logStart, logEnd } = this.#replica.log;

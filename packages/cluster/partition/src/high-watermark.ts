@@ -15,8 +15,8 @@ export function securedEnd({ logEnd, durableEnd }: ReplicaEnds, durability: Topi
 }
 
 /**
- * Returns the lowest end offset that counts toward a commit (see `securedEnd`) among all replicas that may be in
- * the ISR, or undefined if any is unknown. Does not allocate.
+ * Returns the lowest end offset that counts toward a commit (fsynced under `durability=fsync`, otherwise appended)
+ * among all replicas that may be in the ISR, or undefined if any is unknown. Does not allocate.
  * @param own the leader's offsets.
  * @param others the other members' offsets; undefined for one that has not reported in this epoch.
  */

@@ -9,8 +9,8 @@ export interface IsrView {
   /** The committed ISR. */
   readonly inSyncReplicas: readonly NodeId[];
   /**
-   * Returns the end offset that counts toward commits for a follower (see `securedEnd`); undefined if it has not
-   * reported in this epoch.
+   * Returns a follower's end offset that counts toward commits: fsynced under `durability=fsync`, otherwise
+   * appended. Undefined if it has not reported in this epoch.
    */
   readonly securedEndOf: (follower: NodeId) => Offset | undefined;
   readonly highWatermark: Offset;
@@ -21,8 +21,8 @@ export interface IsrView {
 }
 
 /**
- * Returns the desired ISR, in replica order. A member is dropped if it has not secured what the log
- * held `replica.lag.time.max.ms` ago, which also catches one that appends but cannot sync. A
+ * Returns the desired ISR, in replica order. A member is dropped if it has not stored (under `durability=fsync`,
+ * fsynced) what the log held `replica.lag.time.max.ms` ago. That also catches one that appends but cannot sync. A
  * replica joins once it has every record that may be committed (KIP-320).
  */
 export function desiredIsr(view: IsrView): readonly NodeId[] {
@@ -35,7 +35,10 @@ export function desiredIsr(view: IsrView): readonly NodeId[] {
   });
 }
 
-/** Drops the `silent` followers if min ISR holds without them; otherwise no write would gain from it. */
+/**
+ * Returns an ISR without the followers that hang (`silent`), if min ISR holds without them. If not, it returns
+ * `members`, since no write would gain from their removal.
+ */
 export function withoutSilent(
   members: readonly NodeId[],
   silent: readonly NodeId[],

@@ -67,7 +67,7 @@ export class Leadership {
   #config: TopicConfig;
   #highWatermark: Offset;
   /**
-   * Records below this may have been acked under `durability=fsync`. Even if the setting changes, a
+   * The offset below which records may have been acked under `durability=fsync`. Even if the setting changes, a
    * replica must fsync them before it joins the ISR.
    */
   #fsyncRequiredEnd: Offset;
@@ -75,7 +75,7 @@ export class Leadership {
   /** The log start last announced to followers. */
   #announcedLogStart: Offset;
   #cleaning: ReplicaCleaning | undefined;
-  /** Why the leadership is over. */
+  /** The error that says why this leadership has ended; undefined while it lasts. */
   #resigned: Failure | undefined;
 
   /**
@@ -299,13 +299,14 @@ export class Leadership {
   }
 
   /**
-   * Returns the ISR change to request, if any. Until it is resolved, commits need both the old and
-   * the new members.
-   * @param fenced brokers not to add: writes would wait for them until the controller rejected the
-   * change (KIP-841).
+   * Returns the ISR change to request, if any. Until it is resolved, commits need both the old and the new
+   * members.
+   * @param fenced brokers not to add: writes would wait for them until the controller rejected the change
+   * (KIP-841).
    * @param silent followers that hang. They are not added either, and dropped while min ISR holds, as are those
    * that cannot append.
-   * @param demoted from `unseatedBrokers`. They join and stay only where they are needed.
+   * @param demoted brokers that the controller has demoted as degraded (`unseatedBrokers`). They join and stay
+   * only where they are needed.
    */
   proposeIsr(
     fenced: readonly NodeId[] = [],

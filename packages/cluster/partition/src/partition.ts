@@ -169,7 +169,10 @@ export class Partition {
     return followership;
   }
 
-  /** Sets the function that restores the producer state of a tiered follower's reset log. */
+  /**
+   * Sets the function that restores the producer state after a follower of a tiered partition has emptied its log
+   * to restart at the leader's local log start.
+   */
   setProducerRestorer(restore: ProducerRestorer): void {
     this.#replica.restoreProducers = restore;
   }
@@ -186,8 +189,9 @@ export class Partition {
   }
 
   /**
-   * Truncates a leader's log if it also leads the next epoch, before that starts: within an epoch the log must
-   * only grow. The followers then truncate as after an unclean election.
+   * Plans a truncation of this leader's log, which runs if this broker also leads the next epoch, before that
+   * epoch starts. Within an epoch the log must only grow. The followers then truncate as after an unclean
+   * election.
    */
   truncateInNextEpoch(truncation: Truncation, backoff: RetryBackoff): void {
     invariant(this.#role.kind === "leader", "only a leader plans a truncation");
@@ -222,7 +226,10 @@ export class Partition {
     };
   }
 
-  /** The follower role, while clients may read below its `readableEnd`. */
+  /**
+   * This broker's follower role, if it may serve clients' reads (KIP-392) below the role's `readableEnd`;
+   * otherwise undefined.
+   */
   get readableFollowership(): Followership | undefined {
     if (this.#role.kind !== "follower" || this.log.offline !== undefined) return undefined;
     const { followership } = this.#role;

@@ -12,7 +12,8 @@ import type { Truncation } from "./divergence.ts";
 export type RetryBackoff = (tries: number) => Promise<void>;
 
 /**
- * Restores the producer state that a follower's reset log lacks.
+ * Restores the producer state of a tiered partition's follower, after it has emptied its log to restart at a later
+ * offset.
  * @returns the leader's log start, if the follower must first be reset to it.
  * @throws {ClusterError}
  */
@@ -61,7 +62,10 @@ export class Replica {
     return this.#deleting;
   }
 
-  /** Caps a pending deletion at the log end, since it does not apply to the new epoch's records. */
+  /**
+   * Prepares for a new leader epoch: caps a pending deletion of records at the log end, since it does not apply to
+   * the new epoch's records.
+   */
   startEpoch(): void {
     this.#leaderLogStart = Math.min(this.#leaderLogStart, this.log.logEnd);
   }

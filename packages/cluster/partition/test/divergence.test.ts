@@ -63,7 +63,7 @@ describe("a follower", () => {
 test("in random pairs of logs the follower truncates exactly to the divergence", async () => {
   for (let seed = 1; seed <= 2_000; seed += 1) {
     const random = new Random(seed, "logs");
-    // Epochs are of one leader each: two logs that share an epoch at one offset share all before it.
+    // Each epoch has one leader, so two logs with the same epoch at an offset agree on everything before it.
     const shared = rising(random, 0, random.integer(0, 6));
     const leader = log(...shared, ...rising(random, (shared.at(-1) ?? 0) + 1, random.integer(0, 6), 0));
     const follower = log(...shared, ...rising(random, (shared.at(-1) ?? 0) + 1, random.integer(0, 6), 1));
@@ -79,7 +79,7 @@ test("in random pairs of logs the follower truncates exactly to the divergence",
   }
 });
 
-/** Epochs that do not fall; of one parity, when it is given, so that two such lists have none in common. */
+/** Draws `count` epochs that never decrease. Two lists with different `parity` have no epoch in common. */
 function rising(random: Random, from: number, count: number, parity?: 0 | 1): number[] {
   const epochs: number[] = [];
   for (let epoch = from; epochs.length < count; epoch += random.integer(0, 2)) {

@@ -12,7 +12,7 @@ import { capacityWaitMsMax, positionRetryMsMin } from "../src/replication/replic
 import { batchBytes, clientBatch } from "./log-in-memory.ts";
 import { partitionOf, SentMessages, stage } from "./stream-rig.ts";
 
-/** Some partitions that are copied from broker 2 in epoch 5, their logs filled with `epochs`. */
+/** Creates `count` partitions that follow broker 2 in epoch 5 over one stream, their logs filled with `epochs`. */
 function copying(count = 1, ...epochs: readonly number[]) {
   const { ports, pass } = stage();
   const held = Array.from({ length: count }, (_, number) => partitionOf(number));
@@ -36,13 +36,16 @@ function copying(count = 1, ...epochs: readonly number[]) {
     stream.follow(partition.follow({ leader: 2, leaderEpoch: 5 })!);
   }
   const hear = (...entries: LeaderEntry[]) => events!.message({ entries });
-  /** The positions of all are said in their order, each with the next generation. */
+  /**
+   * The fields that identify partition `number` in a stream entry. The partitions report their positions in order,
+   * each with the next generation, so the generation is `number + 1` at first.
+   */
   const subject = (number: number, generation = number + 1, leaderEpoch = 5) => ({
     id: held[number]!.log.id,
     leaderEpoch,
     generation,
   });
-  /** Batches of epoch 5 from `base` on. */
+  /** Builds a leader's entry with `batchCount` batches from offset `base` on, in epoch 5 by default. */
   const batches = (
     number: number,
     base: number,
@@ -75,7 +78,7 @@ function copying(count = 1, ...epochs: readonly number[]) {
   };
 }
 
-/** Granted once a burst has shown the link to be fast. */
+/** The message that grants the rest of the replication window, once a burst has shown the link to be fast. */
 const restOfWindow = { entries: [], creditBytes: replicationWindowBytes - linkWindowBytesMin };
 
 test("sends each log's position and grants the smallest link window", async () => {

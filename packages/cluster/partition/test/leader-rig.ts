@@ -1,4 +1,4 @@
-// Partitions that are led here, and a follower's stream whose messages a test reads.
+// Sets up partitions that this broker leads, and a replication stream to a follower whose messages a test reads.
 
 import type { FollowerEntry, LeaderEntry, LeaderMessage } from "@varve/api";
 import { toOffset } from "@varve/model";
@@ -11,7 +11,7 @@ import { partitionOf, SentMessages, stage } from "./stream-rig.ts";
 export const state = { leader: 1, leaderEpoch: 5, partitionEpoch: 0, replicas: [1, 2], inSyncReplicas: [1, 2] };
 export const follower = { clusterId: "cluster", nodeId: 2, incarnation: "first" };
 
-/** Some partitions that are led here, and the stream of a broker that copies them. */
+/** Creates `count` partitions that this broker leads, and the leader's end of the stream to their follower. */
 export function served(count = 1, memory = new Allowance(2 ** 30)) {
   const { ports, pass } = stage();
   const held = Array.from({ length: count }, (_, number) => partitionOf(number));
@@ -59,7 +59,7 @@ export function served(count = 1, memory = new Allowance(2 ** 30)) {
   return { held, sent, stream, joining, position, progress, say, append, pass };
 }
 
-/** What was sent of batches, message by message: partition and number of bytes. */
+/** Describes each entry of each message as "partition: bytes", or as "partition: kind" if it has no batches. */
 export function bytesOf(messages: readonly LeaderMessage[]): readonly (readonly string[])[] {
   const text = (entry: LeaderEntry) =>
     `${entry.id.partition}: ${entry.kind === "batches" ? entry.byteLength : entry.kind}`;

@@ -6,7 +6,7 @@ import { baseOffsetOf, batchSize, leaderEpochOf, stampBatch } from "@varve/recor
 
 export const batchBytes = 100;
 
-/** A batch as a client sends it: a header that says its length. */
+/** Builds a stand-in for a client's batch of `bytes` bytes, with only its length field set. */
 export function clientBatch(bytes: number = batchBytes): Uint8Array {
   const batch = new Uint8Array(bytes);
   new DataView(batch.buffer).setInt32(8, bytes - 12);
@@ -21,7 +21,7 @@ export class LogInMemory implements PartitionLog {
   isJournaled = false;
   isStalled = false;
   full: Promise<void> | undefined = undefined;
-  /** What the next read of the disk waits for; every read is one while it is set. */
+  /** While set, every read acts as a read from disk, and waits for this promise. */
   disk: Promise<void> | undefined = undefined;
   reads = 0;
   cleaning: PartitionLog["cleaning"] = { cleanedOffset: toOffset(0), targetOffset: toOffset(0) };
@@ -37,7 +37,7 @@ export class LogInMemory implements PartitionLog {
     throw new Error("an in-memory log cannot be tiered");
   }
 
-  /** Of each batch, oldest first. */
+  /** The leader epoch of each batch, oldest first. */
   get epochs(): readonly number[] {
     return this.#batches.map((batch) => leaderEpochOf(batch, 0));
   }
@@ -75,7 +75,7 @@ export class LogInMemory implements PartitionLog {
     }
   }
 
-  /** Fills the log as earlier leaders did. */
+  /** Appends one durable batch for each of `epochs`, as if earlier leaders had written them. */
   fill(...epochs: readonly number[]): this {
     for (const epoch of epochs) this.appendAsLeader(clientBatch(), epoch, 0);
     this.durableEnd = this.logEnd;

@@ -34,11 +34,11 @@ test("a pending deletion spares records appended after a truncation", async () =
 test("a pending deletion spares records appended as the new leader", async () => {
   const { log, partition } = partitionOf(0, { "min.insync.replicas": 1 });
   log.fill(1, 1, 1, 1, 1);
-  // It lags: its leader has ten, and deletes them all.
+  // This replica lags: its leader has ten records, and deletes them all.
   partition.follow({ leader: 2, leaderEpoch: 1 })!.updateWatermarks(toOffset(10), toOffset(10), pause);
   await new Promise(setImmediate);
   expect([log.logStart, log.logEnd]).toEqual([5, 5]);
-  // The others are gone for good, and an operator has it elected.
+  // The other replicas are gone for good, and an operator has this one elected.
   partition.lead({ leader: 1, leaderEpoch: 2, partitionEpoch: 1, replicas: [1, 2], inSyncReplicas: [1] });
   const led = partition.led(undefined);
   if (led.kind !== "leader") throw new Error("it does not lead");
@@ -55,7 +55,7 @@ test("a pending deletion spares records replicated from the next leader", async 
   log.fill(1, 1, 1, 1, 1);
   partition.follow({ leader: 2, leaderEpoch: 1 })!.updateWatermarks(toOffset(10), toOffset(10), pause);
   await new Promise(setImmediate);
-  // An operator has another one elected, which ends at 7 and has deleted nothing.
+  // An operator has another replica elected, which ends at 7 and has deleted nothing.
   const second = partition.follow({ leader: 3, leaderEpoch: 2 })!;
   const leader = new LogInMemory().fill(1, 1, 1, 1, 1);
   for (let at = 5; at < 10; at += 1) {

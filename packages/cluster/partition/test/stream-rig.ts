@@ -13,7 +13,7 @@ const missing = (): never => {
 export interface Stage {
   readonly world: World;
   readonly ports: SimPorts;
-  /** Lets everything that is due in so many milliseconds happen. */
+  /** Advances simulated time by `ms` milliseconds (1 by default), and runs everything that becomes due. */
   pass(ms?: number): Promise<void>;
 }
 
@@ -30,7 +30,7 @@ export function stage(): Stage {
 
 export class SentMessages<Message> implements PeerStream<Message> {
   hasRoom = true;
-  /** Why it was closed; "orderly" without a reason. */
+  /** The error with which the stream was closed, "orderly" if there was none, or undefined while it is open. */
   end: ClusterError | "orderly" | undefined;
   #messages: Message[] = [];
 
@@ -43,7 +43,7 @@ export class SentMessages<Message> implements PeerStream<Message> {
     this.end = error ?? "orderly";
   }
 
-  /** Those since the last call. */
+  /** Returns the messages sent since the last call. */
   take(): readonly Message[] {
     const messages = this.#messages;
     this.#messages = [];

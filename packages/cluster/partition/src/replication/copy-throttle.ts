@@ -5,8 +5,8 @@ import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 /**
- * The throttle rates of a replica's copy, in bytes per second; `Infinity` for no limit. Copies with the same rate
- * share it.
+ * The throttle rates for copying a partition to a new replica, in bytes per second; `Infinity` for no limit. All
+ * copies with the same rate share it.
  */
 export interface CopyRates {
   /** The rate for everything that this leader sends. */
@@ -15,18 +15,21 @@ export interface CopyRates {
   readonly incoming: number;
 }
 
-/** One partition on its way to one follower. */
+/** The copying of one partition to one follower that is catching up, as the replication throttle sees it. */
 export interface Copy {
   readonly follower: NodeId;
   /** The copy's throttle rates; undefined while it is not throttled. */
   readonly rates: CopyRates | undefined;
-  /** The bytes that producers have added to the partition since the copy began. */
+  /** The bytes that producers have added to the partition since the follower began to copy it. */
   readonly appendedBytes: number;
-  /** Called to end the copy's wait after `admit` has returned 0. */
+  /** Called when the replication throttle lets this partition be read again, after `admit` has returned 0. */
   resume(): void;
 }
 
-/** Copies to one follower that fall further behind, because producers outpace the throttle. */
+/**
+ * The partitions that are being copied to one follower and fall further behind, because producers write faster
+ * than the replication throttle allows.
+ */
 export interface OutpacedCopies {
   readonly follower: NodeId;
   readonly partitions: number;
@@ -34,9 +37,9 @@ export interface OutpacedCopies {
   readonly writtenBytesPerSecond: number;
 }
 
-/** A throttled read takes the bytes that its rate allows in this time, and an idle rate saves up no more. */
+/** The time whose worth of bytes one throttled replication read may take. An unused rate saves up no more than that. */
 const sliceMs = 100;
-/** How soon a waiting copy notices that its throttle has changed. */
+/** How soon a throttled partition that waits to be copied notices that its rate has changed. */
 export const recheckMs = 500;
 /** The time over which a throttled copy's progress is compared with what producers write. */
 export const progressWindowMs = 30_000;
@@ -57,15 +60,15 @@ class Pace {
   }
 }
 
-/** The copies to one follower that have the same rates. They take turns. */
+/** The throttled partitions that are being copied to one follower at the same rates. They are served round-robin. */
 interface Lane {
   readonly follower: NodeId;
   readonly paces: readonly [outgoing: Pace, incoming: Pace];
   readonly waiting: Set<Entry>;
   copies: number;
   /**
-   * The bytes that were copied to the follower, and written by producers, since `startMs`. `heldMs` is the time
-   * for which a copy waited for the throttle, as sampled by the rechecks.
+   * The bytes that were copied to the follower, and written by producers, since `startMs`. `heldMs` is the
+   * approximate time in that period for which a partition waited for the throttle.
    */
   window: { readonly startMs: number; copiedBytes: number; writtenBytes: number; heldMs: number };
   outpaced: OutpacedCopies | undefined;
@@ -87,7 +90,10 @@ export interface CopyThrottleOptions {
   readonly clock: Clock;
   readonly readBytesMax: number;
   readonly onCopied: (bytes: number) => void;
-  /** Called when copies start to fall behind. */
+  /**
+   * Called when throttled partitions start to fall further behind, because producers write faster than they are
+   * copied.
+   */
   readonly onOutpaced: (copies: OutpacedCopies) => void;
 }
 
@@ -113,8 +119,9 @@ export class CopyThrottle {
   }
 
   /**
-   * Returns how many bytes `copy` may read now; it then calls `settle`. With 0 it waits for `resume`, which may be
-   * called before this returns.
+   * Asks the replication throttle how many bytes a partition may read for its follower now. After the read, the
+   * caller reports its size to `settle`. With 0, the caller waits for `copy.resume`, which may be called before
+   * this returns.
    */
   admit(copy: Copy): number {
     const granted = this.#entries.get(copy)?.grantBytes ?? 0;
@@ -189,7 +196,7 @@ export class CopyThrottle {
     return lane;
   }
 
-  /** Resumes the copies whose turn has come, and sets a timer for the next one. */
+  /** Resumes the throttled partitions whose rates allow another read now, and sets a timer for the next one. */
   #grant(): void {
     const { clock, readBytesMax } = this.#options;
     const nowMs = clock.monotonicMs();

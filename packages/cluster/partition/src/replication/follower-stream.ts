@@ -13,13 +13,16 @@ import { type FetcherStream, ReplicaFetcher } from "./replica-fetcher.ts";
 /** The most batch bytes that may be in flight or buffered per replication stream. A single batch may exceed it. */
 export const replicationWindowBytes = 4_194_304;
 /**
- * By how much a leader may exceed a follower's credit. It sends while it has any, so it can overdraw by one batch
- * of the maximum size.
+ * By how many bytes a leader may exceed the flow-control credit (bytes that it may send) which a follower has
+ * granted. It sends while it has any credit, so it can overdraw by one batch of the maximum size.
  */
 export const replicationOverdraftBytesMax: number = topicConfigTable["max.message.bytes"].max;
 /** The bytes that may be in flight per replication stream while the node is short of memory. */
 export const replicationWindowBytesMin = 262_144;
-/** Credit is returned once this share of the window is free, or along with other entries. */
+/**
+ * The fraction of the flow-control window that must be free before a follower sends a message just to let the
+ * leader send more. Other messages grant any free amount.
+ */
 const creditPieceShare = 1 / 8;
 
 export interface FollowerStreamOptions {
@@ -39,7 +42,10 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
   readonly #closed: (error: ClusterError | undefined) => void;
   readonly #link: LinkWindow;
   readonly #memory: Allowance;
-  /** This stream's share of the memory, as of the last flush. */
+  /**
+   * The most batch bytes that may be in flight or buffered on this stream, which is its share of the node's memory
+   * for replication as of the last message sent.
+   */
   #windowBytes = replicationWindowBytes;
   /** The bytes that were received and not yet appended or dropped. They count in the memory until the stream closes. */
   #heldBytes = 0;
@@ -50,9 +56,12 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
    */
   #outbox: FollowerEntry[] = [];
   readonly #secured = new Set<ReplicaFetcher>();
-  /** The bytes of credit that the leader has not been granted yet. The link window limits each grant. */
+  /**
+   * The bytes that this follower has space for, but has not yet allowed the leader to send (flow-control credit).
+   * The link's measured throughput limits each grant.
+   */
   #creditBytes = replicationWindowBytes;
-  /** The bytes of credit that the leader was granted and has not used yet. */
+  /** The bytes that this follower has allowed the leader to send (flow-control credit), and has not received yet. */
   #unusedBytes = 0;
   /**
    * The last sequence number given to a "position" entry, with which this follower tells the leader where a

@@ -70,11 +70,14 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   /** Senders with an entry in the pending message. */
   #message: ReplicaSender[] = [];
   #messageBytes = 0;
-  /** The partitions whose follower is behind, and that wait for their turn to send. */
+  /** The partitions whose follower is behind, and that wait in round-robin order to send their next batches. */
   readonly #queue = new SenderQueue();
-  /** The partitions whose follower is behind, and that wait for a disk read slot. */
+  /**
+   * The partitions whose follower is behind, and that need a disk read while the stream's limit on concurrent
+   * reads is reached.
+   */
   readonly #cold = new SenderQueue();
-  /** The senders that have a disk read slot, each with the memory that its read may take. */
+  /** The partitions that have a disk read running or unsent, each with the memory that its read may take. */
   readonly #reads = new Map<ReplicaSender, number>();
   #stale: ReplicaSender[] = [];
   #staleTimer: Timer | undefined;

@@ -13,7 +13,10 @@ import type { Followership } from "../followership.ts";
  */
 export const positionRetryMsMin = 10;
 const positionRetryMsMax = 1_000;
-/** A log blocked for this long drops its buffered batches, since all partitions share their credit. */
+/**
+ * How long a follower's log may block appends before its buffered batches are dropped. They would otherwise use up
+ * the flow-control window that all partitions on the stream share.
+ */
 export const capacityWaitMsMax = 1_000;
 /**
  * How many failures in a row pass before a follower logs a warning. They take about two seconds, longer than a new
@@ -21,7 +24,7 @@ export const capacityWaitMsMax = 1_000;
  */
 const failuresBeforeWarning = 9;
 
-/** What a fetcher needs from its stream. */
+/** What the follower side of one partition's replication needs from the stream that it shares with other partitions. */
 export interface FetcherStream {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -33,7 +36,10 @@ export interface FetcherStream {
   send(entry: FollowerEntry): void;
   /** Schedules a report to the leader of how far this partition's log has advanced. */
   secured(fetcher: ReplicaFetcher): void;
-  /** Returns credit for batches that were appended or dropped. */
+  /**
+   * Lets the leader send this many more bytes (flow-control credit), because batches of that size were appended or
+   * dropped.
+   */
   consumed(bytes: number): void;
 }
 
@@ -49,7 +55,10 @@ export class ReplicaFetcher {
   #generation = 0;
   /** Whether the follower accepts the leader's entries that respond to the log position which it sent last. */
   #isActive = false;
-  /** Batches buffered under backpressure, bounded by the stream's credit. Their chunks are retained. */
+  /**
+   * The leader's batches that wait for the log to have capacity. The stream's flow control bounds them, and their
+   * buffers are retained.
+   */
   #buffered: Batches[] = [];
   /** The next chunk to append from the first buffered entry. */
   #chunk = 0;

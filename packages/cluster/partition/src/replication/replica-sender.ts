@@ -9,7 +9,7 @@ import type { Leadership, LeadershipListener } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
 import type { Copy, CopyRates } from "./copy-throttle.ts";
 
-/** What a sender needs from its stream. */
+/** What the leader side of one partition's replication needs from the stream that it shares with other partitions. */
 export interface SenderStream {
   readonly follower: NodeId;
   /** The throttle that the metadata sets for this follower's replica, if any. */
@@ -18,15 +18,18 @@ export interface SenderStream {
   readonly acceptsBatches: boolean;
   /** Adds batches to the pending message, and releases them once that is sent. */
   put(sender: ReplicaSender, chunks: readonly Uint8Array[], byteLength: number): void;
-  /** Queues the sender to catch up from the log. */
+  /** Queues a partition whose follower is behind, to be sent its next batches from the log. */
   enqueue(sender: ReplicaSender): void;
-  /** Schedules a watermark update. */
+  /**
+   * Schedules a message that tells the follower the partition's new high watermark, log start or compaction
+   * progress.
+   */
   watermarksMoved(sender: ReplicaSender): void;
   /** Called when the partition's leadership is over. */
   ended(sender: ReplicaSender): void;
 }
 
-/** The result of a disk read, held until the sender is served again. */
+/** The result of a disk read for a follower that is behind. It is kept until that partition may send again. */
 export type Fetched = ReadResult | { readonly kind: "failed"; readonly failure: Failure };
 
 export class ReplicaSender implements LeadershipListener, Copy {
@@ -40,7 +43,7 @@ export class ReplicaSender implements LeadershipListener, Copy {
   byteLength = 0;
   isInMessage = false;
   isReading = false;
-  /** Whether the sender is waiting for the throttle. */
+  /** Whether this partition waits for the replication throttle before it may send more to the follower. */
   isHeld = false;
   appendedBytes = 0;
   fetched: Fetched | undefined;
@@ -92,7 +95,7 @@ export class ReplicaSender implements LeadershipListener, Copy {
   }
 
   /**
-   * Whether a write may wait for this sender. A follower that lacks a committed record is not in the
+   * Whether a write's commit may depend on this follower. A follower that lacks a committed record is not in the
    * ISR and cannot join it. Below min ISR, writes wait for any follower.
    */
   get isAwaited(): boolean {

@@ -4,8 +4,8 @@
 import type { ReplicaSender } from "./replica-sender.ts";
 
 /**
- * After this many bytes for followers that commits wait for, one that is only catching up gets a turn, so that
- * none starves.
+ * How many bytes a replication stream sends for partitions whose commits wait for the follower, before it serves
+ * one that is only catching up, so that none starves.
  */
 export const awaitedBytesMax = 1_048_576;
 
@@ -13,8 +13,8 @@ export class SenderQueue {
   readonly #awaited = new Set<ReplicaSender>();
   readonly #catchingUp = new Set<ReplicaSender>();
   /**
-   * The bytes sent for partitions whose commits wait for the follower, since one that is only catching up last had
-   * a turn.
+   * The bytes sent for partitions whose commits wait for the follower, since one that is only catching up was last
+   * served.
    */
   #awaitedBytes = 0;
 
@@ -26,7 +26,10 @@ export class SenderQueue {
     return this.#awaited.has(sender) || this.#catchingUp.has(sender);
   }
 
-  /** Queues a sender. One that is queued already keeps its place, unless commits have begun to wait for it. */
+  /**
+   * Queues a partition whose follower is behind. One that is queued already keeps its place, unless commits have
+   * begun to wait for the follower.
+   */
   add(sender: ReplicaSender): void {
     if (sender.isAwaited) {
       this.#catchingUp.delete(sender);
@@ -41,7 +44,10 @@ export class SenderQueue {
     this.#catchingUp.delete(sender);
   }
 
-  /** Removes the sender whose turn it is. */
+  /**
+   * Removes and returns the partition to send next. Those whose commits wait for the follower come first, unless
+   * one that is only catching up is overdue.
+   */
   take(): ReplicaSender | undefined {
     const isCatchUpDue = this.#catchingUp.size > 0 && this.#awaitedBytes >= awaitedBytesMax;
     const senders = isCatchUpDue || this.#awaited.size === 0 ? this.#catchingUp : this.#awaited;
@@ -51,7 +57,10 @@ export class SenderQueue {
     return sender;
   }
 
-  /** Counts the bytes that a sender sends, to decide whose turn is next. Call for all batches that the stream sends. */
+  /**
+   * Counts the bytes sent for a partition, so that those which are only catching up do not starve. Call for all
+   * batches that the stream sends.
+   */
   sending(sender: ReplicaSender, byteLength: number): void {
     if (this.#catchingUp.size > 0 && sender.isAwaited) this.#awaitedBytes += byteLength;
   }
