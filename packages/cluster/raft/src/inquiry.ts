@@ -10,8 +10,8 @@ import { majority } from "./quorum.ts";
 import type { Inquiry, RaftState } from "./state.ts";
 
 /**
- * The bound on the random first id of a blank node's requests for its peers' state. The id is random so that
- * responses to an earlier incarnation do not match.
+ * The upper bound on the random first id of the requests with which a node that has an empty disk asks for its
+ * peers' Raft state. The id is random so that responses to an earlier incarnation do not match.
  */
 const contextBound = 2 ** 31;
 /**
@@ -36,14 +36,14 @@ export function newInquiry(random: (bound: number) => number, hasLost: boolean):
 }
 
 /**
- * Whether this node has unrecovered state. A blank node contacted by an established quorum either
- * has, or is being added.
+ * Whether this node has lost Raft state that it has not recovered. A node with an empty disk that an established
+ * quorum contacts counts too: it has either lost its state, or is being added.
  */
 function hasLost({ lostEnd, inquiry }: RaftState): boolean {
   return lostEnd !== undefined || inquiry?.hasLost === true || (inquiry?.activeSenders.size ?? 0) > 0;
 }
 
-/** Whether this node or any responding peer has unrecovered state. */
+/** Whether this node, or a peer that has responded to its query, has lost Raft state and not recovered it. */
 export function knowsOfLoss(state: RaftState): boolean {
   return hasLost(state) || [...(state.inquiry?.responses.values() ?? [])].some((response) => response.hasLost);
 }
@@ -72,8 +72,8 @@ export function tickInquiry(state: RaftState, inquiry: Inquiry): void {
 }
 
 /**
- * Tells a node with a blank disk this node's Raft state. It responds in any role, even during its own inquiry, and
- * to any sender, which may be a member this node does not know yet.
+ * Tells a node with a blank disk this node's Raft state. It responds in any role, even while it queries its own
+ * peers, and to any sender, which may be a member this node does not know yet.
  */
 export function onStateRequest(state: RaftState, { from, context }: MessageOf<"state-request">): void {
   const { log } = state;
@@ -93,8 +93,8 @@ export function onStateRequest(state: RaftState, { from, context }: MessageOf<"s
 }
 
 /**
- * Notes the sender of a message that proves a quorum exists: a leader, or a candidate with entries. The message
- * itself is dropped during an inquiry.
+ * On a node with a blank disk, notes the sender of a message that proves a quorum exists: a leader, or a candidate
+ * with entries. The message itself is dropped until the node has queried its peers.
  */
 export function recordActiveSender({ activeSenders }: Inquiry, message: Message): void {
   const { kind, from } = message;
@@ -141,8 +141,8 @@ function hasEnoughResponses(
 }
 
 /**
- * Rejoins as a follower. The node may already have voted in `term`, so it uses up that vote; it may
- * have acknowledged entries up to `lostEnd`.
+ * Ends the startup of a node with a blank disk, which rejoins as a follower. The node may already have voted in
+ * `term`, so it uses up that vote; it may have acknowledged entries up to `lostEnd`.
  */
 function finishInquiry(state: RaftState, term: number, lostEnd: LogEnd | undefined): void {
   state.inquiry = undefined;
@@ -168,7 +168,7 @@ function query(state: RaftState, inquiry: Inquiry, nodes: readonly NodeId[]): vo
 
 /**
  * The nodes that a node with a blank disk must query: the members of the local and the reported configurations,
- * plus active senders.
+ * and any node whose messages have shown that a quorum exists.
  */
 function peersToQuery(state: RaftState, { responses, activeSenders }: Inquiry): readonly NodeId[] {
   const known = othersIn(state, [

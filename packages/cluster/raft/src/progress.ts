@@ -116,7 +116,10 @@ export class Progress {
     this.isActive = false;
   }
 
-  /** Falls back to probing after messages were dropped. */
+  /**
+   * Stops pipelining appends after messages to the follower were dropped, and searches for its last matching entry
+   * again.
+   */
   onUnreachable(): void {
     if (this.#mode.kind === "replicate") this.#probe();
   }

@@ -36,7 +36,10 @@ export type Proposed =
   | { readonly kind: "refused"; readonly why: string };
 
 export type RaftStatus =
-  /** This node leads. That is reported only once all entries committed by earlier leaders are delivered. */
+  /**
+   * This node leads. That is reported only once all entries committed by earlier leaders are handed to the state
+   * machine.
+   */
   | { readonly kind: "leader"; readonly term: number }
   | { readonly kind: "follower"; readonly term: number; readonly leader: NodeId | undefined }
   | { readonly kind: "failed"; readonly term: number };
@@ -49,7 +52,10 @@ export class Raft {
    * any.
    */
   #writing: Ready | undefined;
-  /** The ticks since the batch of output that the caller is still processing was handed out. */
+  /**
+   * The ticks of Raft's logical clock since `ready` handed out the batch of output that the caller is still
+   * processing.
+   */
   #writingTicks = 0;
   #hasFailed = false;
 
@@ -121,7 +127,10 @@ export class Raft {
     return knowsOfLoss(this.#state);
   }
 
-  /** The leadership as exposed to the application. */
+  /**
+   * This node's role, term and leader as the application should see them. A new leader counts as a follower until
+   * the entries of earlier terms are applied.
+   */
   get status(): RaftStatus {
     const { role, term, leader, log } = this.#state;
     if (this.#hasFailed) return { kind: "failed", term };
@@ -257,9 +266,9 @@ export class Raft {
   }
 
   /**
-   * Builds a snapshot at a delivered `index`. Persist it before calling `compact`.
-   * @returns undefined if a leader's snapshot supersedes it, or the configuration at `index` is
-   * unknown.
+   * Builds a snapshot at `index`, which must have been handed to the state machine. Persist it before calling
+   * `compact`.
+   * @returns undefined if a leader's snapshot supersedes it, or the configuration at `index` is unknown.
    */
   snapshotAt(index: number, parts: readonly Uint8Array[]): Snapshot | undefined {
     const { log } = this.#state;
@@ -293,7 +302,10 @@ export class Raft {
     );
   }
 
-  /** Takes the pending work, to be done in field order. Call `advance` before the next `ready`. */
+  /**
+   * Returns Raft's pending output: state to store, messages to send and entries to apply, in the order of its
+   * fields. Call `advance` before the next `ready`.
+   */
   ready(): Ready {
     invariant(this.hasReady, "ready() called without pending work");
     const { log } = this.#state;
@@ -317,7 +329,10 @@ export class Raft {
     return ready;
   }
 
-  /** Takes the messages that may be sent while a `Ready` is still being processed. */
+  /**
+   * Removes and returns the messages, such as heartbeats, that may be sent while the last `Ready` is still being
+   * written to disk.
+   */
   takeUrgent(): readonly Message[] {
     if (this.#hasFailed || this.#writing === undefined || this.#hardState.term !== this.#state.term) return [];
     return takeUrgent(this.#state, this.#writingTicks);

@@ -33,7 +33,10 @@ export interface Persisted {
   readonly hasLost?: boolean;
 }
 
-/** A confirmed read, which may be served once `index` is applied. */
+/**
+ * The result of a ReadIndex request: the linearizable read `context` may be served once the entry at `index` is
+ * applied.
+ */
 export interface ReadState {
   readonly context: number;
   readonly index: number;
@@ -60,7 +63,7 @@ export interface Ready {
   readonly reads: readonly ReadState[];
 }
 
-/** Compares term and vote, the fields that must be durable before a message is sent. */
+/** Whether two hard states have the same term and vote, the fields that must be durable before a message is sent. */
 export function isSameVote(one: HardState, other: HardState): boolean {
   return one.term === other.term && one.vote === other.vote;
 }

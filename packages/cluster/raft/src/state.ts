@@ -9,11 +9,11 @@ import type { HardState, ReadState } from "./ready.ts";
 
 export interface RaftOptions extends FlowLimits {
   readonly id: NodeId;
-  /** Minimum election timeout. The actual one is random, up to twice this. */
+  /** The minimum election timeout, in calls of `Raft.tick`. The actual one is random, up to twice this. */
   readonly electionTicks: number;
-  /** Heartbeat interval; well below `electionTicks`. */
+  /** The heartbeat interval, in calls of `Raft.tick`; well below `electionTicks`. */
   readonly heartbeatTicks: number;
-  /** A snapshot unacknowledged for this long counts as lost. */
+  /** After how many calls of `Raft.tick` an unacknowledged snapshot counts as lost. */
   readonly snapshotTicksMax: number;
   /** The most entry bytes in one message. A single entry may exceed it. */
   readonly messageBytesMax: number;
@@ -78,7 +78,7 @@ export type Role = FollowerRole | CandidateRole | LeaderRole;
 
 /** The state with which a node that has a blank disk queries its peers before it rejoins. See inquiry.ts. */
 export interface Inquiry {
-  /** Id of the current request. Responses with another id are ignored. */
+  /** The id of the current request for the peers' Raft state. Responses with another id are ignored. */
   context: number;
   readonly responses: Map<NodeId, MessageOf<"state-response">>;
   /**
@@ -87,7 +87,7 @@ export interface Inquiry {
    */
   readonly activeSenders: Set<NodeId>;
   elapsedTicks: number;
-  /** Ticks since all peers were last queried. */
+  /** The ticks of Raft's logical clock since this node last asked all peers for their state. */
   roundTicks: number;
   /** Whether this node is known to have lost state, so that the cluster is not new, whatever peers report. */
   readonly hasLost: boolean;

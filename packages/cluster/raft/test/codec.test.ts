@@ -20,7 +20,7 @@ const bytes = fc.uint8Array({ maxLength: 300 });
 const configuration: fc.Arbitrary<Configuration> = fc.uniqueArray(node, { maxLength: 8 }).map((nodes) => {
   const half = Math.ceil(nodes.length / 2);
   const members = { voters: nodes.slice(0, half), learners: nodes.slice(half) };
-  // Of some it is said where they are reached.
+  // Only some nodes have an address.
   const addresses = new Map(nodes.filter((id) => id % 2 === 0).map((id) => [id, `höst-${id}:7071`]));
   return addresses.size === 0 ? members : { ...members, addresses };
 });

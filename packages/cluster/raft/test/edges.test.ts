@@ -40,7 +40,7 @@ test("a write that completes after a snapshot arrives does not count superseded 
     [1, 2, 3, 4, 5, 6].map((index) => entry(index, 1)),
   );
   raft.ready();
-  // While that is being written: another leader's entry, then the first one's again, behind its snapshot.
+  // During that write, another leader overwrites the entries, and a third restores them after a snapshot.
   append(2, 0, 0, [entry(1, 2)]);
   const configuration = { voters: [1, 2, 3], learners: [] };
   raft.step({ kind: "snapshot", from: 3, to: 1, term: 3, snapshot: { index: 4, term: 1, configuration, parts: [] } });
@@ -99,7 +99,7 @@ test("invalid messages are dropped", () => {
     { ...append, prevTerm: 4 },
     { ...append, commitIndex: Number.NaN },
     { ...append, term: 2 ** 53 },
-    // Believed, it would leave no term to be elected in.
+    // Accepting such a term would leave no terms for later elections.
     { ...append, term: 2 ** 53 - 2 },
     { ...append, term: 2 ** 32 + 2 },
     { kind: "heartbeat", from: 2, to: 1, term: 3, commitIndex: 0.5, round: 0 },

@@ -43,7 +43,7 @@ test("after disk loss a node denies votes to shorter logs until it catches up", 
   const victim = quorum.member(2);
   victim.crash(true);
   quorum.restartWithoutDisk(victim);
-  // It learns how far the leader is, and then the leader dies: the third has never had the entry.
+  // Node 2 learns where the leader's log ends, and then the leader dies. Node 3 has never had the entry.
   while (victim.raft.isInquiring) {
     for (const member of quorum.alive) {
       if (member.raft.hasReady && quorum.beginWrite(member)) quorum.endWrite(member);

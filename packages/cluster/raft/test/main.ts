@@ -1,5 +1,5 @@
-// Random histories of a quorum from the command line: `node packages/cluster/raft/test/main.ts
-// HISTORIES [FIRST]`. It ends with 1 at the first that breaks an invariant, and names its seed.
+// Runs random histories of a quorum: `node packages/cluster/raft/test/main.ts HISTORIES [FIRST]`. Exits with 1 at
+// the first history that breaks an invariant, and prints its seed.
 
 import { drawnHistory } from "./random-history.ts";
 

@@ -43,7 +43,7 @@ test("an election is won by a majority that has said yes, and lost when none can
   for (let round = 0; round < 2_000; round++) {
     const voters = Array.from({ length: 1 + random(7) }, (_, at) => at);
     const votes = new Map<number, boolean>();
-    // Also of nodes that are no voters.
+    // Nodes that are not voters vote too.
     for (let node = 0; node < 9; node++) if (random(3) > 0) votes.set(node, random(2) === 0);
     const isWon = majoritiesOf(voters).some((set) => set.every((voter) => votes.get(voter) === true));
     const canBeWon = majoritiesOf(voters).some((set) => set.every((voter) => votes.get(voter) !== false));

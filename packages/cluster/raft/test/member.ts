@@ -1,5 +1,5 @@
-// One member of a quorum in a test: a Raft, a disk that keeps what was synced, a state machine that
-// is a list, and the shell between them.
+// One member of a quorum in a test: a Raft instance, an in-memory disk that keeps what was synced, a list as its
+// state machine, and the code that connects them.
 
 import type { NodeId } from "@varve/model";
 import { type Entry, type Persisted, Raft, type RaftOptions, type Ready, type Snapshot } from "@varve/raft";
@@ -13,7 +13,7 @@ export class Violation extends Error {
   }
 }
 
-/** A state machine: what it was given, in order. */
+/** The test's state machine: the texts of the applied entries, in order. */
 type Applied = readonly string[];
 
 export function partsOf(applied: Applied): readonly Uint8Array[] {
@@ -36,20 +36,20 @@ export function textOf({ index, term, content }: Entry): string {
 export class Member {
   readonly id: NodeId;
   disk: Persisted;
-  /** Its state before the first write. */
+  /** The contents of the member's disk before its first write. */
   #first: Persisted;
   raft: Raft;
   applied: string[];
   isAlive = true;
-  /** What is being written. */
+  /** The batch that is being written to the disk, if any. */
   writing: Ready | undefined;
   readonly #options: RaftOptions;
-  /** Nothing that it writes ends before this event. */
+  /** The number of the history's event before which none of the member's writes completes, like a slow disk. */
   stuckUntil = 0;
-  /** The node gets no ticks before this event, like a paused process. */
+  /** The number of the history's event before which the member gets no ticks, like a paused process. */
   asleepUntil = 0;
   commitSeen = 0;
-  /** It led this term when it was last looked at. */
+  /** The term that the member led at the last safety check, or undefined if it did not lead. */
   ledTerm: number | undefined;
 
   constructor(options: RaftOptions, disk: Persisted) {
@@ -61,7 +61,7 @@ export class Member {
     this.applied = appliedOf(disk.snapshot);
   }
 
-  /** It has lost nothing, or has it back. */
+  /** Whether the member has its log: it has never lost it, or has recovered it. */
   get hasItsLog(): boolean {
     return this.disk.hardState.lostEnd === undefined && this.disk.isBlank !== true && !this.raft.isInquiring;
   }
@@ -81,7 +81,7 @@ export class Member {
     this.isAlive = true;
   }
 
-  /** Corrupts its disk: the term, the vote and the log's end position survive, but no entries. */
+  /** Corrupts the member's disk: the term, the vote and the log's end position survive, but no entries. */
   loseLog(): void {
     const { hardState, snapshot, entries } = this.disk;
     const { index, term } = entries.at(-1) ?? snapshot;
@@ -92,14 +92,17 @@ export class Member {
     };
   }
 
-  /** Its disk is another one, with nothing on it. */
+  /** Replaces the member's disk with a blank one that knows only the configured `voters`. */
   loseDisk(voters: readonly NodeId[] = this.#first.snapshot.configuration.voters): void {
     const { snapshot } = this.#first;
     this.#first = { ...this.#first, snapshot: { ...snapshot, configuration: { voters, learners: [] } } };
     this.disk = { ...this.#first, isBlank: true };
   }
 
-  /** @returns the batch that is on the disk now. */
+  /**
+   * Completes the write in flight.
+   * @returns the batch that is on the disk now.
+   */
   written(): Ready {
     const ready = this.writing!;
     this.#write(ready);
@@ -131,7 +134,7 @@ export class Member {
   }
 }
 
-/** Ticks are small numbers here: nothing of the rules depends on them. */
+/** Builds a test member's Raft options. The timeouts are only a few ticks, since no rule depends on their size. */
 export const optionsOf = (
   id: NodeId,
   random: (bound: number) => number,

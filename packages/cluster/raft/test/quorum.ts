@@ -9,16 +9,16 @@ import { SafetyChecker } from "./safety-checker.ts";
 export class Quorum {
   readonly members: Map<NodeId, Member> = new Map();
   network: Message[] = [];
-  /** On their way, and gone. */
+  /** Messages that were dropped, and that `tellOfLosses` has not handled yet. */
   readonly lost: Message[] = [];
-  /** Pairs that do not reach each other, as "from>to". */
+  /** The links that drop every message, each as "from>to". */
   readonly cut: Set<string> = new Set();
   readonly counts: Map<string, number> = new Map();
   readonly #safety = new SafetyChecker(this.members, (what) => this.count(what));
   readonly #more: Partial<RaftOptions>;
   readonly #random: (bound: number) => number;
 
-  /** @param isBlank whether they find out from each other that the quorum is new. */
+  /** @param isBlank whether the voters start with blank disks, and learn from each other that the quorum is new. */
   constructor(
     voters: readonly NodeId[],
     random: (bound: number) => number,
@@ -31,8 +31,9 @@ export class Quorum {
   }
 
   /**
-   * A new node with an empty disk. @param configuration that it begins with; a node that is to be
-   * added knows none. @param isBlank whether it asks the others what they know.
+   * Adds a node with an empty disk.
+   * @param configuration the node's first configuration; empty for a node that the leader is to add.
+   * @param isBlank whether the node first asks its peers for their state.
    */
   add(id: NodeId, configuration: Configuration = { voters: [], learners: [] }, isBlank = false): Member {
     const member = new Member(optionsOf(id, this.#random, this.#more), {
@@ -65,14 +66,17 @@ export class Quorum {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
   }
 
-  /** Takes what is to be done, and begins to write it. */
+  /**
+   * Takes the member's next `Ready` batch and begins to write it.
+   * @returns whether a write began.
+   */
   beginWrite(member: Member): boolean {
     if (!member.isAlive || member.writing !== undefined || !member.raft.hasReady) return false;
     member.writing = member.raft.ready();
     return true;
   }
 
-  /** The batch is on the disk: its messages leave, what it commits is applied. */
+  /** Completes the member's write, then sends the batch's messages and applies its committed entries. */
   endWrite(member: Member): void {
     const ready = member.written();
     for (const message of ready.messages) this.#send(member, message);
@@ -108,15 +112,15 @@ export class Quorum {
     this.tellOfLosses();
   }
 
-  /** A snapshot goes over a stream of its own: its sender knows when that breaks. */
+  /** Tells the sender of each lost snapshot that it failed, as the snapshot's own stream would in production. */
   tellOfLosses(): void {
     for (const { kind, from, to } of this.lost.splice(0))
       if (kind === "snapshot") this.member(from).raft.snapshotFailed(to);
   }
 
   /**
-   * Whether a dead member's log may go without anything that is committed: the others have it, and
-   * are enough to elect one of them. Whose disk knows nothing has no promises that could be left.
+   * Whether a dead member may lose its log without losing a committed entry: the others have their logs, and are
+   * enough to elect a leader. False if the member's disk is blank, since no term or vote could survive on it.
    */
   canLoseLog(member: Member): boolean {
     if (member.disk.isBlank === true) return false;
@@ -128,17 +132,14 @@ export class Quorum {
   }
 
   /**
-   * Whether one of so many voters may be removed: of two that are left neither can be missed, so
-   * both must have what they had.
+   * Whether one voter may be removed from a quorum of `voters`. Two or fewer remaining voters cannot spare any, so
+   * then every member must have its log.
    */
   canRemoveOneOf(voters: number): boolean {
     return voters > 3 || (voters > 1 && [...this.members.values()].every(({ hasItsLog }) => hasItsLog));
   }
 
-  /**
-   * It begins again without its log. What it had said before does not arrive any more, and its
-   * leader knows that it is another process.
-   */
+  /** Restarts a member without its log. Its messages in flight are dropped, and the others are told of the restart. */
   restartWithoutLog(member: Member): void {
     this.count("lost log");
     this.network = this.network.filter(({ from }) => from !== member.id);
@@ -148,7 +149,8 @@ export class Quorum {
   }
 
   /**
-   * It begins again with an empty disk, and knows nothing of itself. The same holds for what it had said.
+   * Restarts a member with a blank disk. Its messages in flight are dropped, and the others are told of the
+   * restart.
    * @param voters the configured voters; the initial ones by default.
    */
   restartWithoutDisk(member: Member, voters?: readonly NodeId[]): void {
@@ -185,7 +187,7 @@ export class Quorum {
     }
   }
 
-  /** @returns the leader, once there is one. */
+  /** Runs until there is exactly one leader, and returns it. Node `id`, if given, campaigns first. */
   elect(id?: NodeId): Member {
     if (id !== undefined) this.member(id).raft.campaign();
     this.settle();
@@ -197,7 +199,7 @@ export class Quorum {
     throw new Violation("liveness", "no leader is elected");
   }
 
-  /** It has won, and nothing of its term is committed yet. */
+  /** Runs an election only until node `id` has won, so that no entry of its term is committed yet. */
   electBarely(id: NodeId): Member {
     const member = this.member(id);
     member.raft.campaign();

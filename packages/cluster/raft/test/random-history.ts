@@ -1,4 +1,4 @@
-// One seed's history: which event comes next is drawn, and when it is over everything is healed and must work.
+// Runs one seed's history: random events on a quorum, after which all faults are healed and the quorum must work.
 
 import type { NodeId } from "@varve/model";
 import { Random } from "@varve/sim";
@@ -8,7 +8,7 @@ import { Quorum } from "./quorum.ts";
 
 export type HistoryCounts = ReadonlyMap<string, number>;
 
-/** The simulator's random numbers, as a member takes them. */
+/** Wraps the simulator's seeded random numbers as the `random` option of a Raft instance. */
 export function generator(seed: number): (bound: number) => number {
   const random = new Random(seed);
   return (bound) => random.below(bound);
@@ -17,14 +17,14 @@ export function generator(seed: number): (bound: number) => number {
 const membersMax = 7;
 
 /**
- * How often what happens, in one history: drawn once for each, so that histories differ in kind and
- * not only in order.
+ * How often each kind of event and fault happens in one history. Drawn anew for each history, so that histories
+ * differ in kind and not only in order.
  */
 interface Weather {
   readonly events: number;
   readonly weights: Readonly<Record<EventKind, number>>;
   readonly total: number;
-  /** Of a hundred messages. */
+  /** The percentage of messages that are lost. `repeated` and `overtaken` are percentages too. */
   readonly lost: number;
   readonly repeated: number;
   readonly overtaken: number;
@@ -100,14 +100,14 @@ function next(quorum: Quorum, random: (bound: number) => number, weather: Weathe
       if (member.stuckUntil > event) return;
       return work(quorum, member);
     case "stick":
-      // Its disk takes its time, over elections and snapshots of others.
+      // The member's disk stalls while the others hold elections and take snapshots.
       member.stuckUntil = event + random(1_500);
       return quorum.count("stuck");
     case "tick":
       if (member.isAlive && member.asleepUntil <= event) member.raft.tick();
       return quorum.check();
     case "ask":
-      // Mostly of one that may lead, and not only of one that does.
+      // Most requests go to a leader, and the rest to any member.
       return ask(
         quorum,
         members.find(({ isAlive, raft }) => isAlive && raft.isLeader && random(3) > 0) ?? member,
@@ -174,14 +174,14 @@ function ask(
     const members = [...quorum.members.keys()];
     if (random(2) === 0) raft.campaign();
     else raft.unreachable(members[random(members.length)]!);
-    // A guess, and often a wrong one.
+    // These hints name a random node, so they are often wrong.
     if (random(2) === 0) raft.leaderLost(members[random(members.length)]!);
     if (random(2) === 0) raft.restarted(members[random(members.length)]!);
   }
   quorum.check();
 }
 
-/** According to the node with the highest commit index. */
+/** Returns the committed voters, according to the node with the highest commit index. */
 function presentVoters(quorum: Quorum): readonly NodeId[] {
   const [first] = [...quorum.members.values()].sort(
     (one, other) => other.raft.log.commitIndex - one.raft.log.commitIndex,
@@ -218,7 +218,7 @@ function cutOrHeal(quorum: Quorum, member: Member, random: (bound: number) => nu
   if (random(2) === 0) return quorum.heal();
   for (const other of quorum.members.keys()) {
     if (other === member.id) continue;
-    // Of one direction only, now and then.
+    // Some links are cut in one direction only.
     if (random(3) > 0) quorum.cut.add(`${member.id}>${other}`);
     if (random(3) > 0) quorum.cut.add(`${other}>${member.id}`);
   }
@@ -251,7 +251,7 @@ function defect(quorum: Quorum, random: (bound: number) => number, { isBlank }: 
 function healed(quorum: Quorum, random: (bound: number) => number): void {
   quorum.heal();
   for (const member of quorum.members.values()) {
-    // Its configured voters may all be gone, so an operator lists the current ones.
+    // The member's configured voters may all be gone, so an operator lists the current ones.
     if (member.raft.isInquiring) {
       member.crash(false);
       quorum.restartWithoutDisk(member, presentVoters(quorum));

@@ -1,6 +1,6 @@
-// Random events over a quorum: messages lost, late, repeated, overtaken; writes that take long;
-// deaths before and after a write; links cut; members that come and go; snapshots. Every invariant
-// after every event, and when all is healed the quorum works.
+// Runs random histories on a quorum: lost, late, repeated and reordered messages, slow writes, crashes before and
+// after a write, cut links, membership changes and snapshots. Every invariant must hold after every event, and the
+// quorum must work once the faults are healed.
 
 import { expect, test } from "vitest";
 import { drawnHistory, type HistoryCounts } from "./random-history.ts";
@@ -37,6 +37,6 @@ test(`${seeds} random histories keep every invariant, and every kind of event ha
     "lost disk",
   ];
   for (const event of events) expect(total.get(event) ?? 0, event).toBeGreaterThan(20);
-  // Many things must come together for it.
+  // This event is rare, since it needs many conditions at once.
   expect(total.get("defect") ?? 0, "defect").toBeGreaterThan(0);
 });

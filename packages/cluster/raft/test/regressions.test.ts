@@ -310,7 +310,7 @@ test("learner-must-vote: a learner that knows no living leader gives its vote: i
   leader.raft.proposeChange({ kind: "promote", node: 3 });
   quorum.settle();
   expect(quorum.member(3).raft.log.configuration.learners).toEqual([3]);
-  // The leader dies; the other voter cannot win without the one that does not know yet that it is one.
+  // The leader dies. Node 2 cannot win without node 3, which does not know yet that it is a voter.
   leader.crash(false);
   quorum.heal();
   quorum.tick(60);

@@ -14,7 +14,7 @@ function three(): Quorum {
   return new Quorum([1, 2, 3], generator(1));
 }
 
-/** Member 1 alone, and what it says: entries as [index, term]. */
+/** Creates member 1 with no running peers, and with `entries` as [index, term]. `said` takes the messages it sends. */
 function alone(
   entries: readonly (readonly [number, number])[],
   term: number,

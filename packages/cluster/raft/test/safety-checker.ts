@@ -29,7 +29,10 @@ export class SafetyChecker {
     return this.#committed.length;
   }
 
-  /** @returns the read's context. */
+  /**
+   * Notes how many entries are committed when a read starts, for `checkRead`.
+   * @returns the read's context number.
+   */
   beginRead(member: Member): number {
     this.#contexts += 1;
     this.#reads.set(`${member.id}/${this.#contexts}`, this.#committed.length);
@@ -76,7 +79,10 @@ export class SafetyChecker {
     this.#checkApplied(member);
   }
 
-  /** I4, of all pairs, and the configurations: dear, so now and then. */
+  /**
+   * Checks I4 (log matching) for every pair of members, and each member's configurations. This is costly, so it
+   * does not run after every event.
+   */
   checkLogs(): void {
     const members = [...this.#members.values()];
     for (const member of members) this.#checkConfigurations(member);
@@ -186,7 +192,7 @@ export class SafetyChecker {
     }
   }
 
-  /** I2, I3: what a message says is on the disk by the time that it leaves. */
+  /** Checks I2 and I3: the term and the vote that a message states are on the sender's disk before it is sent. */
   checkMessage({ id, disk }: Member, message: Message): void {
     const { kind, term, to } = message;
     const isAhead = kind === "pre-vote-request" || (kind === "pre-vote-response" && message.granted);

@@ -1,5 +1,5 @@
-// Stories: each file in stories/ is commands with what came of them, as text to be read.
-// `VARVE_WRITE_STORIES=1` writes down what comes of them now, for a person to judge.
+// Runs the scenarios in stories/. Each file holds commands and their expected output as readable text.
+// `VARVE_WRITE_STORIES=1` rewrites the files with the current output, for a person to review.
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,10 @@ import { Story } from "./story.ts";
 const directory = join(import.meta.dirname, "stories");
 const ruler = "----";
 
-/** A heading in lines with "#", then blocks: commands, a ruler, what came of the last of them. */
+/**
+ * Runs a story and returns its text with the current output. A story has a heading in lines that start with "#",
+ * then blocks, each with commands, a ruler and the commands' output.
+ */
 function told(text: string): string {
   const story = new Story();
   const blocks = text.trimEnd().split("\n\n");

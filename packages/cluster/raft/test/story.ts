@@ -6,38 +6,38 @@ import { type Member, payload, textOf } from "./member.ts";
 import { Quorum } from "./quorum.ts";
 import { generator } from "./random-history.ts";
 
-/** The same for every story: an election is drawn, and always drawn the same way. */
+/** The random seed of every story, so that election timeouts are the same in each run. */
 const seed = 1;
 
 const commands: Readonly<Record<string, (story: Story, words: readonly string[]) => string | undefined>> = {
-  /** `quorum 1 2 3`: these voters, with empty disks. */
+  /** `quorum 1 2 3`: starts a quorum of these voters, with empty disks. */
   quorum: (story, words) => story.begin(words.map(Number)),
-  /** `add 4`: a node with an empty disk and no configuration. */
+  /** `add 4`: adds a node with an empty disk and no configuration. */
   add: ({ quorum }, [id]) => void quorum.add(Number(id)),
-  /** `campaign 1`: without waiting for a time-out. */
+  /** `campaign 1`: node 1 starts an election without waiting for a timeout. */
   campaign: (story, [id]) => story.member(id).raft.campaign() as undefined,
-  /** `led 1`: it campaigns and is elected, of which nothing is said. */
+  /** `led 1`: node 1 campaigns and is elected. The election is left out of the transcript. */
   led: (story, [id]) => story.elect(story.member(id)),
-  /** `tick 5` for all, `tick 5 1 3` for some. Nothing else happens meanwhile. */
+  /** `tick 5` ticks all live nodes five times, `tick 5 1 3` only nodes 1 and 3. Nothing else happens meanwhile. */
   tick: (story, [ticks, ...ids]) => story.tick(Number(ticks), ids),
   /** `settle`: persists, sends and applies until all nodes are idle. */
   settle: (story) => story.settle(),
-  /** `propose 1 a b`: one entry for each text. */
+  /** `propose 1 a b`: node 1 proposes one entry for each text. */
   propose: (story, [id, ...texts]) => story.propose(story.member(id), texts),
   read: (story, [id]) => story.quorum.read(story.member(id)) as undefined,
-  /** `cut 1`: nothing reaches it or leaves it. */
+  /** `cut 1`: drops all messages to and from node 1. */
   cut: ({ quorum }, [id]) => quorum.isolate(Number(id)) as undefined,
   heal: ({ quorum }) => quorum.heal() as undefined,
   crash: (story, [id]) => story.member(id).crash(false) as undefined,
   restart: (story, [id]) => story.member(id).restart() as undefined,
-  /** `snapshot 1`: of all that it has applied; older entries go. */
+  /** `snapshot 1`: node 1 takes a snapshot of all that it has applied, and drops older entries. */
   snapshot: (story, [id]) => story.member(id).saveSnapshot() as undefined,
-  /** `change 1 promote 4` */
+  /** `change 1 promote 4`: node 1 proposes a membership change, here to promote node 4. */
   change: (story, [id, kind, node]) =>
     story.member(id).raft.proposeChange({ kind: kind as "add-learner" | "promote" | "remove", node: Number(node) }),
-  /** `transfer 1 3`: to 3. */
+  /** `transfer 1 3`: node 1 transfers its leadership to node 3. */
   transfer: (story, [id, target]) => story.member(id).raft.transfer(Number(target)),
-  /** `state`: one line for each node. */
+  /** `state`: prints one line for each node. */
   state: (story) => story.state(),
 };
 
@@ -45,7 +45,10 @@ export class Story {
   quorum: Quorum = new Quorum([], generator(seed));
   #lines: string[] = [];
 
-  /** @returns what is said of one command: lines, or "ok". */
+  /**
+   * Runs one command.
+   * @returns its lines of the transcript, or "ok" if there are none.
+   */
   run(line: string): string {
     const [name, ...words] = line.split(" ");
     const command = commands[name!];
