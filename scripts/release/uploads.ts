@@ -48,7 +48,8 @@ export function ociUploads({ version, imageFile, chartFile }: Release, prefix: s
   const archive = `docker-archive:${pathOf(imageFile)}`;
   const digestAt = (location: string, pick: (manifest: OciManifest) => string | undefined) => {
     const args = ["inspect", "--raw", `--tls-verify=${needsTls}`, location];
-    const text = lookUp(/(?:manifest|name) unknown/, "skopeo", ...args);
+    // Harbor says "artifact … not found" or "repository … not found", where the specification has the other two.
+    const text = lookUp(/(?:manifest|name) unknown|(?:artifact|repository) \S+ not found/, "skopeo", ...args);
     return text && (pick(JSON.parse(text) as OciManifest) ?? "another kind of manifest");
   };
   // An upload compresses the layers, so only the image's configuration keeps its digest.

@@ -37,6 +37,7 @@ connections.max.idle.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)?
 console.oidc.ca.file: {}
 console.oidc.client.id: {}
 console.oidc.client.secret.file: {}
+console.oidc.discovery.url: {}
 console.oidc.endpoint.origins: {}
 console.oidc.group.principals: {}
 console.oidc.groups.claim.name: {}

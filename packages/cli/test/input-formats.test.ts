@@ -137,6 +137,12 @@ test.each<[string, string | Buffer, Flags, unknown[]]>([
     ["kg", "2", "2"],
   ],
   ["repetition of the header", "a,b\n1,2\na,b\n", csv, ['{"a":"1","b":"2"}']],
+  [
+    "2 lines (first: line 1): the key column is empty",
+    '{"k":""}\n{"k":null}',
+    { ...json, "key-column": "k" },
+    ['{"k":""}', '{"k":null}'],
+  ],
 ])("warns: %s", async (warning, content, flags, values) => {
   expect(await read(content, flags)).toMatchObject({
     values,

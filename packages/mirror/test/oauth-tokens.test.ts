@@ -15,7 +15,7 @@ const settings = {
 };
 const configOf = (changes = {}) => parseMirrorConfig("m", Object.entries({ ...settings, ...changes }), "given");
 
-/** `respond` returns a status and a body, or undefined to stall. */
+/** `respond` returns a status, a body and perhaps a wait to ask for, or undefined to stall. */
 function endpoint(respond, changes = {}) {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
@@ -27,10 +27,11 @@ function endpoint(respond, changes = {}) {
     },
   };
   let count = 0;
-  const post = async ({ headers, body: form, onBody }) => {
+  const post = async ({ headers, body: form, onBody, onRetryAfter }) => {
     const response = respond(++count, headers.authorization, new URLSearchParams(Buffer.from(form).toString()));
-    const [status, body] = response ?? (await new Promise(() => {}));
+    const [status, body, retryAfterMs] = response ?? (await new Promise(() => {}));
     onBody(Buffer.from(JSON.stringify(body)));
+    if (retryAfterMs !== undefined) onRetryAfter(retryAfterMs);
     return status;
   };
   return new OAuthTokens({ clock, post }, configOf(changes), () => {});
@@ -99,4 +100,20 @@ test.each([
   [{ principals: '{"Group:ops":["User:*"]}', acls: "true" }, "one or more users"],
 ])("the definition %j is rejected", (changes, problem) => {
   expect(() => configOf(changes)).toThrow(problem);
+});
+
+test("a provider that needs an audience gets it, and its error says so", async () => {
+  const respond = (_count, _authorization, form) =>
+    form.get("audience") === "kafka" ? [200, { access_token: "t" }] : [403, { error: "access_denied" }];
+  await expect(endpoint(respond).get()).rejects.toThrow("may need an audience (--source-oauth-audience)");
+  expect(await endpoint(respond, { "oauth.audience": "kafka" }).get()).toBe("t");
+});
+
+test("an endpoint that throttles a mirror gets no request for as long as it asks", async () => {
+  const tokens = endpoint((count) => (count === 1 ? [429, {}, 30_000] : [200, { access_token: `t${count}` }]));
+  await expect(tokens.get()).rejects.toThrow("status 429");
+  vi.advanceTimersByTime(29_000);
+  await expect(tokens.get()).rejects.toThrow("status 429");
+  vi.advanceTimersByTime(1_000);
+  expect(await tokens.get()).toBe("t2");
 });

@@ -236,6 +236,8 @@ async function start(
   if (metadataSource !== undefined) probes.admitScrapes();
   const clockWiring = { nodeId, voters, connect: peers?.connect, broker, image: () => latestImage };
   if (clocks) startComparingClocks(components.add(clocks, closeComponent), ports.metrics, clockWiring);
+  const keyFindings = ports.security?.verifyToken?.findings;
+  if (keyFindings !== undefined) broker?.addHealthSource(keyFindings);
 
   const health = new Health();
   const loadGateway = async () => (await gateways!.loadGrpc()).route;

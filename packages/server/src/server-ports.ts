@@ -1,5 +1,6 @@
 // The I/O that a server runs on: Node's or the simulator's.
 
+import type { LocalFinding } from "@varve/broker";
 import type { Gateway } from "@varve/gateway";
 import type { CreateGrpcGateway } from "@varve/gateway-grpc";
 import type { Mirrors } from "@varve/mirror";
@@ -22,7 +23,8 @@ export interface SecurityPorts {
   readonly hashing: Hashing;
   /** The TLS settings for the client and HTTP listeners, and for connections between nodes. */
   readonly tls?: { readonly clients: ServerTls; readonly cluster: ServerTls } | undefined;
-  readonly verifyToken?: VerifyToken | undefined;
+  /** Verifies a client's token. Its `findings` tell health whether the issuer's keys can be loaded. */
+  readonly verifyToken?: (VerifyToken & { readonly findings?: () => readonly LocalFinding[] }) | undefined;
   readonly oidc?: OidcLogins | undefined;
   readonly superUserPassword?: string | undefined;
   /** The logger for audit events. Defaults to the server's logger. */

@@ -173,6 +173,14 @@ describe("settings", () => {
     expect(urlOf({ "remote.storage.endpoint": "http://minio:9000" })).toBe("http://minio:9000/b/");
   });
 
+  test.each([
+    ["us-east-1", "amazonaws.com"],
+    ["cn-north-1", "amazonaws.com.cn"],
+    ["eusc-de-east-1", "amazonaws.eu"],
+  ])("Amazon's region %s is in the domain %s", (region, domain) => {
+    expect(bucketUrlOf(configOf({}), "b", region).href).toBe(`https://b.s3.${region}.${domain}/`);
+  });
+
   test("credentials come from the configured file, else the environment, else AWS's file", async () => {
     await using s3 = await startFakeS3();
     const file = join(temporaryDirectory(), "credentials");

@@ -209,6 +209,16 @@ test("an empty 200 is neither an upload nor an object", async () => {
   await expect(store.get("a", 0, 9)).rejects.toMatchObject(outage);
 });
 
+test.each([
+  [503, {}, 0],
+  [429, { "retry-after": "7" }, 7_000],
+  [500, { "retry-after": "7" }, undefined],
+])("status %i with %j gives a throttling wait of %s ms", async (status, headers, throttleMs) => {
+  await using s3 = await startFakeS3();
+  s3.override = (_, response) => response.writeHead(status, headers).end("<Error><Code>SlowDown</Code></Error>");
+  await expect((await storeOn(s3)).list("")).rejects.toMatchObject({ ...outage, throttleMs });
+});
+
 test("an error has S3's message, without secrets", async () => {
   await using s3 = await startFakeS3();
   s3.proxy = (_, response) => sendError(response, 400, "InvalidRequest", "Object Lock\nrejects hunter2");

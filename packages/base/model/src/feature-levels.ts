@@ -250,6 +250,8 @@ export const featureLevels = {
   packedJobs: 8,
   /** The feature level that adds records that cancel a job, with the header `varve.job.cancel`. */
   cancelRecords: 8,
+  /** From this feature level on, a mirror's OAuth login can name the audience of its tokens. */
+  mirrorAudiences: 8,
   /**
    * From this feature level on, the results, progress and logs of jobs are stored under record keys that later
    * jobs reuse.

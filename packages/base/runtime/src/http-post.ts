@@ -9,6 +9,8 @@ export interface HttpPostRequest {
   readonly ca?: string | undefined;
   /** Gets the part of the response's body that is read, before the call resolves. */
   readonly onBody?: ((chunk: Uint8Array) => void) | undefined;
+  /** Gets the wait that the response's `Retry-After` header asks for, if any, before the call resolves. */
+  readonly onRetryAfter?: ((waitMs: number) => void) | undefined;
 }
 
 /**

@@ -29,6 +29,7 @@ export * from "./object-store.ts";
 export * from "./ports.ts";
 export * from "./request-memory.ts";
 export * from "./retry.ts";
+export * from "./retry-after.ts";
 export * from "./semaphore.ts";
 export * from "./silence-detector.ts";
 export * from "./slab-pool.ts";

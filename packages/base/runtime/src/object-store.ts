@@ -10,16 +10,24 @@ import { byteLengthOf, type OutgoingMessage, partsOf } from "./outgoing-message.
  */
 export type ObjectStoreErrorKind = "not-found" | "unavailable";
 
+export interface ObjectStoreErrorOptions {
+  readonly cause?: unknown;
+  readonly throttleMs?: number | undefined;
+}
+
 export class ObjectStoreError extends Error {
   override readonly name = "ObjectStoreError";
   readonly kind: ObjectStoreErrorKind;
   /** The object's key, or the prefix of a listing. */
   readonly key: string;
+  /** Set if the store has throttled the request: how long it asks clients to wait, or 0 if it does not say. */
+  readonly throttleMs: number | undefined;
 
-  constructor(kind: ObjectStoreErrorKind, key: string, message: string, options?: { cause?: unknown }) {
+  constructor(kind: ObjectStoreErrorKind, key: string, message: string, options?: ObjectStoreErrorOptions) {
     super(`object ${key}: ${message}`, options);
     this.kind = kind;
     this.key = key;
+    this.throttleMs = options?.throttleMs;
   }
 }
 

@@ -1,7 +1,13 @@
 // A broker's memory budget for long-lived state. It adds up the estimates of each kind of state (an owner, such as
 // "queues"), and decides which may grow.
 
-import { type LastMemoryReport, type LedMemory, ledMemoryEntriesMax, type MemoryReport, type MemorySummary } from "@varve/api";
+import {
+  type LastMemoryReport,
+  type LedMemory,
+  ledMemoryEntriesMax,
+  type MemoryReport,
+  type MemorySummary,
+} from "@varve/api";
 import type { Failure, NodeId, PartitionId } from "@varve/model";
 import {
   type Allowance,

@@ -32,6 +32,8 @@ export class OAuthTokens {
   #current: Promise<string> | undefined;
   #renewMs = 0;
   #last: Token | undefined;
+  /** How long the endpoint's last response has asked its client to wait. */
+  #retryAfterMs = 0;
 
   constructor(
     ports: Pick<MirrorPorts, "clock" | "post">,
@@ -59,14 +61,17 @@ export class OAuthTokens {
     const { clock } = this.#ports;
     const startMs = clock.monotonicMs();
     this.#renewMs = Number.POSITIVE_INFINITY;
+    this.#retryAfterMs = 0;
     try {
       const { text, lifetimeMs } = await this.#request();
       this.#last = { text, expiresMs: startMs + lifetimeMs };
       this.#renewMs = startMs + Math.min(lifetimeMs / 2, reuseMsMax);
       return text;
     } catch (error) {
-      this.#renewMs = clock.monotonicMs() + retryMs;
-      if (this.#last === undefined || this.#last.expiresMs <= this.#renewMs) throw error;
+      const nowMs = clock.monotonicMs();
+      this.#renewMs = nowMs + Math.max(retryMs, this.#retryAfterMs);
+      if (this.#last === undefined || this.#last.expiresMs <= nowMs + retryMs) throw error;
+      this.#renewMs = Math.min(this.#renewMs, this.#last.expiresMs);
       return this.#last.text;
     }
   }
@@ -86,7 +91,7 @@ export class OAuthTokens {
     if (status !== 200) {
       // Any other part of the response could echo the secret.
       const code = errorCodes.find((known) => known === error);
-      const advice = status < 500 && status !== 429 ? "; check its URL, and the client's id, secret and scope" : "";
+      const advice = status < 500 && status !== 429 ? `; ${this.#adviceFor(code)}` : "";
       throw failed(`responded with status ${status}${code === undefined ? "" : ` (${code})`}${advice}`);
     }
     if (fields === undefined) throw failed("responded with a body that is incomplete, too long or not JSON");
@@ -95,11 +100,23 @@ export class OAuthTokens {
     return { text, lifetimeMs: Number(seconds) > 0 ? Number(seconds) * 1_000 : reuseMsMax };
   }
 
+  #adviceFor(code: string | undefined): string {
+    // Auth0 rejects a request in this way if it names no audience, or one that the client may not use.
+    if (code !== "access_denied") return "check its URL, and the client's id, secret and scope";
+    return this.#mirror["oauth.audience"] === ""
+      ? "the provider may need an audience (--source-oauth-audience); also check the client's id and secret"
+      : "check that the client is authorized for the audience, and its id and secret";
+  }
+
   async #send(url: URL): Promise<TokenResponse> {
     const { clock, post } = this.#ports;
     const { "oauth.client.id": clientId, "oauth.client.secret": secret, "oauth.scope": scope } = this.#mirror;
     if (post === undefined) throw new Error("this node makes no HTTP requests");
     const form = new URLSearchParams({ grant_type: "client_credentials", ...(scope !== "" && { scope }) });
+    if (this.#mirror["oauth.audience"] !== "") form.set("audience", this.#mirror["oauth.audience"]);
+    const onRetryAfter = (waitMs: number) => {
+      this.#retryAfterMs = waitMs;
+    };
     // The request serves every waiting login, so none of them cancels it.
     return attempt(clock, requestMsMax, new AbortController().signal, (within) =>
       this.#oauth.requestToken({ clientId, secret, form, firstMethod: "basic" }, async (headers, body) => {
@@ -109,6 +126,7 @@ export class OAuthTokens {
           headers: { ...headers, accept: "application/json", "content-type": "application/x-www-form-urlencoded" },
           body: new TextEncoder().encode(body),
           ca: this.#mirror["oauth.ca"] || undefined,
+          onRetryAfter,
           onBody(chunk: Uint8Array): void {
             // The fields that are read are ASCII, so a character that two chunks split does no harm.
             text += new TextDecoder().decode(chunk);
@@ -121,7 +139,7 @@ export class OAuthTokens {
   }
 }
 
-/** The error codes that an OAuth token endpoint may return (RFC 6749, section 5.2). */
+/** The error codes that an OAuth token endpoint may return (RFC 6749, section 5.2), and Auth0's own. */
 const errorCodes = [
   "invalid_request",
   "invalid_client",
@@ -129,6 +147,7 @@ const errorCodes = [
   "unauthorized_client",
   "unsupported_grant_type",
   "invalid_scope",
+  "access_denied",
 ];
 
 function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {

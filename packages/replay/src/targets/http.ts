@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import { successorEpochMin } from "@varve/client/tooling";
-import { sleep } from "@varve/runtime";
+import { parseRetryAfterMs, sleep } from "@varve/runtime";
 import { type Context, type ReplayPorts, withTimeout } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { checkPositive, type HttpTarget } from "../spec.ts";
@@ -23,6 +23,7 @@ export function httpTarget(context: Context, ports: ReplayPorts, target: HttpTar
   checkPositive({ attempts, timeoutMs });
   const url = parseUrl(target.url);
   const fixed = parseHeaders(target.headers ?? {});
+  const { clock } = context.varve.raw.ports;
   const timedOut = () => new Error(`no response within ${timeoutMs} ms`);
 
   async function post(
@@ -36,7 +37,7 @@ export function httpTarget(context: Context, ports: ReplayPorts, target: HttpTar
       await response.body?.cancel().catch(() => {});
       if (response.ok) return undefined;
       const { status } = response;
-      const retryAfterMs = Number(response.headers.get("retry-after")) * 1000 || 0;
+      const retryAfterMs = parseRetryAfterMs(response.headers.get("retry-after"), clock.wallMs());
       return {
         reason: `status ${status}`,
         isRetriable: status >= 500 || status === 408 || status === 429,
@@ -55,8 +56,8 @@ export function httpTarget(context: Context, ports: ReplayPorts, target: HttpTar
       const failure = await withTimeout(context, timeoutMs, timedOut, (signal) => post(headers, record.value, signal));
       if (failure === undefined) return;
       if (!failure.isRetriable || attempt >= attempts) throw new Error(`${failure.reason} (attempt ${attempt})`);
-      const delayMs = Math.max(failure.retryAfterMs, backoffMs * 2 ** (attempt - 1));
-      await sleep(context.varve.raw.ports.clock, Math.min(delayMs, backoffMsMax), context.signal);
+      const delayMs = Math.min(backoffMs * 2 ** (attempt - 1), backoffMsMax);
+      await sleep(clock, Math.max(delayMs, failure.retryAfterMs), context.signal);
     }
   }
 

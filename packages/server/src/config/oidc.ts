@@ -45,6 +45,10 @@ export function* oidcProblems(config: ServerConfig): Generator<string> {
     if (!isSecureUrl(origin) || new URL(origin).origin !== origin)
       yield `console.oidc.endpoint.origins: ${JSON.stringify(origin)} must be an https: origin without a path`;
   }
+  const discoveryUrl = config["console.oidc.discovery.url"];
+  const origins = [URL.parse(config[issuerKey])?.origin, ...config["console.oidc.endpoint.origins"]];
+  if (discoveryUrl !== "" && !origins.some((origin) => discoveryUrl.startsWith(`${origin}/`)))
+    yield "console.oidc.discovery.url must be at the issuer's origin, or at one in console.oidc.endpoint.origins";
   for (const rule of config[rulesKey]) {
     const { group, user } = parseGroupRule(rule);
     const problem = group === "" ? "a rule has the form GROUP=User:NAME" : userNameProblem(user);

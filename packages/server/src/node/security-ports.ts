@@ -90,6 +90,7 @@ async function loadOidcLogins(config: ServerConfig, { logger }: Observers): Prom
     readCa,
     readSecret,
     issuer: config["console.oidc.issuer"],
+    discoveryUrl: config["console.oidc.discovery.url"] || undefined,
     endpointOrigins: config["console.oidc.endpoint.origins"],
     clientId: config["console.oidc.client.id"],
     redirectUrl: config["console.oidc.redirect.url"],

@@ -86,6 +86,8 @@ test("while the provider is down, tokens are rejected without a request for each
   for (let at = 0; at < 5; at++)
     await expect(blind(await sign())).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });
   expect([requests.filter((url) => url === "/down").length, warnings.length]).toEqual([1, 1]);
+  expect(blind.findings()).toMatchObject([{ kind: "token-keys-unavailable", severity: "problem" }]);
+  expect(verify.findings()).toEqual([]);
 });
 
 test("the audience may be one of a list, or come from another claim", async () => {

@@ -162,7 +162,8 @@ test("an endpoint at another origin is called only if that origin is configured"
   const other = await serve();
   other.routes["/me"] = { sub: "ada", groups: ["dev"] };
   const metadata = { userinfo_endpoint: `${other.origin}/me` };
-  await expect((await setUp(metadata)).logIn({ groups: undefined })).rejects.toMatchObject(rejected('"groups"'));
+  const unlisted = (await setUp(metadata)).logIn({ groups: undefined });
+  await expect(unlisted).rejects.toMatchObject(rejected("list that origin in console.oidc.endpoint.origins"));
   expect(other.requests).toEqual([]);
   const { logIn } = await setUp(metadata, { endpointOrigins: [other.origin] });
   expect(await logIn({ groups: undefined })).toMatchObject({ user: "developer" });
@@ -189,5 +190,40 @@ test.each<[string, (response: ServerResponse) => void]>([
   expect(warnings).toEqual([expect.stringContaining(cause)]);
   routes[discovery] = healthy;
   time.ms += oidcDiscoveryMs / 10;
+  expect(await logIn()).toMatchObject({ person: "ada" });
+});
+
+test("a token that only points to a person's groups is rejected with the advice to use roles", async () => {
+  const { logIn } = await setUp();
+  const overage = { groups: undefined, _claim_names: { groups: "src1" }, roles: ["dev"] };
+  await expect(logIn(overage)).rejects.toMatchObject(rejected("console.oidc.groups.claim.name=roles"));
+  expect(await (await setUp({}, { groupsClaim: "roles" })).logIn(overage)).toMatchObject({ user: "developer" });
+});
+
+test.each(["invalid_scope", "invalid_client"])("the browser's error %s points to the scopes", async (error) => {
+  const { first } = await setUp();
+  const { url, verifier } = await first.start(false);
+  const query = `?error=${error}&state=${new URL(url).searchParams.get("state")}`;
+  await expect(first.finish(query, verifier)).rejects.toMatchObject(rejected("check console.oidc.scopes"));
+});
+
+test("the discovery document can be at a URL with a query", async () => {
+  const other = await serve();
+  const path = `${discovery}?appid=varve`;
+  const { logIn, routes } = await setUp({}, { discoveryUrl: other.origin + path, endpointOrigins: [other.origin] });
+  other.routes[path] = routes[discovery]!;
+  delete routes[discovery];
+  expect(await logIn()).toMatchObject({ person: "ada" });
+});
+
+test("a provider that throttles a node gets no request for as long as it asks", async () => {
+  const { logIn, routes, requests, time } = await setUp();
+  routes["/token"] = (response: ServerResponse) => response.writeHead(429, { "retry-after": "30" }).end();
+  await expect(logIn()).rejects.toMatchObject(unavailable);
+  delete routes["/token"];
+  time.ms += 29_000;
+  await expect(logIn()).rejects.toMatchObject(unavailable);
+  expect(requests.filter((path) => path === "/token")).toHaveLength(1);
+  time.ms += 1_000;
   expect(await logIn()).toMatchObject({ person: "ada" });
 });

@@ -44,6 +44,7 @@ interface Given {
   readonly "oauth.client.id": string;
   readonly "oauth.client.secret": string;
   readonly "oauth.scope": string;
+  readonly "oauth.audience": string;
   readonly "oauth.ca": string;
   readonly "oauth.extensions": string;
   readonly principals: string;
@@ -77,6 +78,7 @@ const loginTable = {
 } as const;
 const givenTable = {
   ...loginTable,
+  "oauth.audience": text,
   from: text,
   topics: { ...text, default: "*" },
   acls: flag,
@@ -120,8 +122,10 @@ export interface MirrorConfig extends Stored {
  * @throws {ClusterError} UNSUPPORTED_VERSION for a key that some node of the cluster may not know.
  */
 export function requireMirrorKeys(keys: Iterable<string>, clusterLevel: number): void {
-  for (const key of keys)
+  for (const key of keys) {
     if (Object.hasOwn(loginTable, key)) requireFeature(`a mirror's ${key}`, featureLevels.mirrorLogins, clusterLevel);
+    if (key === "oauth.audience") requireFeature(`a mirror's ${key}`, featureLevels.mirrorAudiences, clusterLevel);
+  }
 }
 
 /**
@@ -194,9 +198,9 @@ function isExtension(value: unknown, key: string): value is string {
 
 function oauthProblem(values: Given): string | undefined {
   const required = [values["oauth.token.url"], values["oauth.client.id"], values["oauth.client.secret"]];
-  const all = [...required, values["oauth.scope"], values["oauth.ca"], values["oauth.extensions"]];
+  const optional = [values["oauth.scope"], values["oauth.audience"], values["oauth.ca"], values["oauth.extensions"]];
   if (values["sasl.mechanism"] !== "OAUTHBEARER")
-    return all.join("") === "" ? undefined : "the OAuth settings need the OAUTHBEARER mechanism";
+    return [...required, ...optional].join("") === "" ? undefined : "the OAuth settings need the OAUTHBEARER mechanism";
   if (required.includes("")) return "an OAuth login needs a token endpoint, a client id and a client secret";
   if (values["sasl.username"] !== "") return "an OAuth login takes no user or password";
   if (!values.tls) return "an OAuth login needs TLS: without it, the token would be sent in the clear";

@@ -176,6 +176,12 @@ export const securityConfigTable = {
     restart: true,
     about: "Origins besides the issuer's at which the provider may have endpoints.",
   },
+  "console.oidc.discovery.url": {
+    type: "text",
+    default: "",
+    restart: true,
+    about: "URL of the provider's discovery document. If empty, the usual path below the issuer.",
+  },
   "console.oidc.ca.file": {
     type: "text",
     default: "",

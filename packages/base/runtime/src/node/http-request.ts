@@ -2,6 +2,7 @@
 // Node's `fetch` is not used, since it takes no CA and does not report interim responses.
 
 import type { HttpPost } from "../http-post.ts";
+import { parseRetryAfterMs } from "../retry-after.ts";
 
 export interface HttpRequest {
   /** The http or https URL to request. */
@@ -24,6 +25,8 @@ export interface HttpResponse {
   /** The HTTP status. An interim 102 counts as one, and has no body. */
   readonly status: number;
   readonly contentType: string;
+  /** How long the `Retry-After` header asks the client to wait; 0 without one. */
+  readonly retryAfterMs: number;
   /** The part of the body that was read. */
   readonly body: Uint8Array;
   /** How the body ended. It is interrupted by `bodyMsMax`, the signal or a broken connection. */
@@ -51,7 +54,7 @@ export async function nodeHttpRequest(options: HttpRequest, signal: AbortSignal)
     outgoing.on("close", () => reject(new Error("the connection closed without a response")));
     outgoing.on("information", ({ statusCode }) => {
       if (statusCode !== processing) return;
-      resolve({ status: statusCode, contentType: "", body: new Uint8Array(0), end: "complete" });
+      resolve({ status: statusCode, contentType: "", retryAfterMs: 0, body: new Uint8Array(0), end: "complete" });
       outgoing.destroy();
     });
     outgoing.on("response", (response) => {
@@ -61,7 +64,8 @@ export async function nodeHttpRequest(options: HttpRequest, signal: AbortSignal)
       const finish = (end: HttpResponse["end"]) => {
         clearTimeout(timer);
         const contentType = response.headers["content-type"] ?? "";
-        resolve({ status: response.statusCode!, contentType, body: Buffer.concat(chunks), end });
+        const retryAfterMs = parseRetryAfterMs(response.headers["retry-after"], Date.now());
+        resolve({ status: response.statusCode!, contentType, retryAfterMs, body: Buffer.concat(chunks), end });
       };
       response.on("data", (chunk: Buffer) => {
         bytes += chunk.length;
@@ -83,8 +87,9 @@ export async function nodeHttpRequest(options: HttpRequest, signal: AbortSignal)
  */
 const postLimits = { bodyBytesMax: 65_536, bodyMsMax: 1_000 };
 
-export const nodeHttpPost: HttpPost = async ({ onBody, ...request }, signal) => {
-  const { status, body } = await nodeHttpRequest({ ...request, ...postLimits }, signal);
+export const nodeHttpPost: HttpPost = async ({ onBody, onRetryAfter, ...request }, signal) => {
+  const { status, retryAfterMs, body } = await nodeHttpRequest({ ...request, ...postLimits }, signal);
   if (body.length > 0) onBody?.(body);
+  if (retryAfterMs > 0) onRetryAfter?.(retryAfterMs);
   return status;
 };

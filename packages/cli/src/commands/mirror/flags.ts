@@ -64,6 +64,7 @@ export const createFlags = {
   "source-oauth-client": { kind: "text", value: "id", about: "The OAuth client's id" },
   "source-oauth-secret-file": { kind: "text", value: "file", isPath: true, about: "The OAuth client's secret" },
   "source-oauth-scope": { kind: "text", value: "scope", about: "The scope to request" },
+  "source-oauth-audience": { kind: "text", value: "name", about: "The audience to request, which Auth0 needs" },
   "source-oauth-ca": {
     kind: "text",
     value: "file",

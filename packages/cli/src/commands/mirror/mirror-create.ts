@@ -83,7 +83,8 @@ async function specOf(invocation: Invocation<Flags>): Promise<MirrorSpec> {
 async function oauthOf({ flags, signal }: Invocation<Flags>): Promise<MirrorSpec["oauth"]> {
   const { "source-oauth-url": tokenUrl, "source-oauth-client": clientId, "source-oauth-scope": scope } = flags;
   const { "source-oauth-secret-file": secretFile, "source-oauth-ca": caFile, "source-oauth-extension": pairs } = flags;
-  if ((tokenUrl ?? clientId ?? secretFile ?? scope ?? caFile ?? pairs[0]) === undefined) return undefined;
+  const audience = flags["source-oauth-audience"];
+  if ((tokenUrl ?? clientId ?? secretFile ?? scope ?? audience ?? caFile ?? pairs[0]) === undefined) return undefined;
   if (tokenUrl === undefined || clientId === undefined || secretFile === undefined)
     throw new UsageError([
       "an OAuth login needs --source-oauth-url, --source-oauth-client and --source-oauth-secret-file",
@@ -99,6 +100,7 @@ async function oauthOf({ flags, signal }: Invocation<Flags>): Promise<MirrorSpec
     clientId,
     clientSecret: await readSecretFile(secretFile, signal),
     scope,
+    audience,
     ca: caFile === undefined ? undefined : await readPemFile(caFile, "certificate", signal),
     extensions: extensions.length > 0 ? Object.fromEntries(extensions) : undefined,
   };

@@ -52,12 +52,9 @@ export async function* readJson(
       }
       if (declared === undefined && parsed instanceof Object && ("value" in parsed || "key" in parsed))
         warnings.add(kind === "ambiguous" ? "jobFields" : "notEnvelope", line);
-      yield {
-        line,
-        inputBytes: bytes.length,
-        key: keyColumn === undefined ? undefined : keyMember(json, keyColumn, line),
-        value: json,
-      };
+      const key = keyColumn === undefined ? undefined : keyMember(json, keyColumn, line);
+      if (key === null || key === "") warnings.add("emptyKey", line);
+      yield { line, inputBytes: bytes.length, key, value: json };
     }
   }
 

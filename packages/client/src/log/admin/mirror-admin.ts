@@ -58,6 +58,8 @@ export interface MirrorSpec {
         readonly clientId: string;
         readonly clientSecret: string;
         readonly scope?: string | undefined;
+        /** The API for which the token is requested. Auth0 needs it. From feature level 8. */
+        readonly audience?: string | undefined;
         /** PEM text of the CAs to trust for `tokenUrl`, instead of the public ones. */
         readonly ca?: string | undefined;
         /** SASL extensions for a Kafka source, such as `logicalCluster`. */
@@ -205,7 +207,7 @@ function configOf(spec: MirrorSpec): Map<string, string> {
   const { name, from, topics, acls, schemas, discard, replicationFactor, principals, tls, auth, oauth, ...rest } = spec;
   const { ca, cert, key, serverName, ...otherTls } = typeof tls === "object" ? tls : {};
   const { mechanism, username, password, ...otherAuth } = auth ?? {};
-  const { tokenUrl, clientId, clientSecret, scope, ca: oauthCa, extensions, ...otherOauth } = oauth ?? {};
+  const { tokenUrl, clientId, clientSecret, scope, audience, ca: oauthCa, extensions, ...otherOauth } = oauth ?? {};
   const [unknown] = Object.keys({ ...rest, ...otherTls, ...otherAuth, ...otherOauth });
   if (unknown !== undefined) throw new ClusterError("INVALID_CONFIG", `mirror ${name}: there is no option ${unknown}`);
   const users = Object.entries(principals ?? {}).map(([principal, targets]) => [principal, [targets].flat()]);
@@ -228,6 +230,7 @@ function configOf(spec: MirrorSpec): Map<string, string> {
     "oauth.client.id": clientId,
     "oauth.client.secret": clientSecret,
     "oauth.scope": scope,
+    "oauth.audience": audience,
     "oauth.ca": oauthCa,
     "oauth.extensions": extensions && JSON.stringify(extensions),
     principals: users.length > 0 ? JSON.stringify(Object.fromEntries(users)) : undefined,

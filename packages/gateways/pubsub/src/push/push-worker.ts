@@ -34,6 +34,8 @@ export interface PushHost {
 }
 
 const ackStatuses: readonly number[] = [102, 200, 201, 202, 204];
+/** The statuses whose `Retry-After` header pauses the subscription on this node. */
+const throttlingStatuses: readonly number[] = [429, 503];
 /** How much longer a message is locked than its push request may take, so that the outcome can be stored. */
 const lockMarginMs = 5_000;
 /**
@@ -169,10 +171,17 @@ export class PushWorker {
     const { name, attributes } = this.#subscription;
     const deadline = new AbortController();
     const abort = () => deadline.abort();
-    const timer = registries.gateway.ports.clock.setTimer(1_000 * attributes.ackDeadlineSeconds, abort);
+    const { clock } = registries.gateway.ports;
+    let retryAfterMs = 0;
+    const onRetryAfter = (waitMs: number) => {
+      retryAfterMs = waitMs;
+    };
+    const timer = clock.setTimer(1_000 * attributes.ackDeadlineSeconds, abort);
     aborted.addEventListener("abort", abort);
     try {
-      const status = await post(pushRequest(name, this.#push, delivery), deadline.signal);
+      const status = await post({ ...pushRequest(name, this.#push, delivery), onRetryAfter }, deadline.signal);
+      if (throttlingStatuses.includes(status))
+        this.#resumeMs = Math.max(this.#resumeMs, clock.monotonicMs() + retryAfterMs);
       return ackStatuses.includes(status) ? undefined : `the endpoint responded with status ${status}`;
     } catch (error) {
       return deadline.signal.aborted

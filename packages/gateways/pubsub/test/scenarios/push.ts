@@ -62,6 +62,19 @@ export function pushScenarios(scene: Scene): void {
     expect(await scene.take(subscription)).toHaveLength(50);
   });
 
+  test("a node pushes nothing for as long as a throttling endpoint asks", async () => {
+    const requests = serve((count) => {
+      requests[count - 1]!.onRetryAfter?.(20_000);
+      return 429;
+    });
+    const { subscription } = await pushing(numbered(50), {});
+    await scene.pass(10_000);
+    expect(requests.length).toBeGreaterThan(0);
+    expect(requests.length).toBeLessThanOrEqual(3);
+    await scene.call("ModifyPushConfig", { subscription, pushConfig: {} });
+    await scene.pass(3_000);
+  });
+
   test("a node has at most 32 requests in flight for a subscription", async () => {
     const stalled = Promise.withResolvers<number>();
     const requests = serve((count) => (count <= 200 ? 200 : stalled.promise));

@@ -1,6 +1,6 @@
 // Creates the S3 store from the settings. Importing this module loads AWS's client.
 
-import type { StorageClass } from "@aws-sdk/client-s3";
+import { S3Client, type StorageClass } from "@aws-sdk/client-s3";
 import type { ServerConfig } from "@varve/model";
 import { ConfigError } from "../../config/config-error.ts";
 import { isRegion } from "../../config/object-store.ts";
@@ -66,7 +66,7 @@ function uploadSettingsOf(config: ServerConfig): UploadSettings {
 export function bucketUrlOf(config: ServerConfig, bucket: string, region: string): URL {
   const endpoint = config["remote.storage.endpoint"];
   const addressing = config["remote.storage.addressing"];
-  const url = new URL(endpoint || `https://s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`);
+  const url = endpoint === "" ? amazonUrlOf(region) : new URL(endpoint);
   const path = url.pathname.replace(/\/?$/, "/");
   // Amazon's wildcard certificate does not cover a bucket name with dots.
   if (addressing === "path" || (addressing === "auto" && (endpoint !== "" || bucket.includes("."))))
@@ -74,4 +74,10 @@ export function bucketUrlOf(config: ServerConfig, bucket: string, region: string
   const virtual = `${url.protocol}//${bucket}.${url.host}${path}`;
   if (URL.canParse(virtual)) return new URL(virtual);
   throw new ConfigError("remote.storage.addressing=virtual needs a host name in remote.storage.endpoint");
+}
+
+/** Asks AWS's resolver for S3's URL in a region, since the domain differs between its partitions. */
+function amazonUrlOf(region: string): URL {
+  // The default mode `auto` would ask the instance metadata service.
+  return new S3Client({ region, defaultsMode: "standard" }).config.endpointProvider({ Region: region }).url;
 }

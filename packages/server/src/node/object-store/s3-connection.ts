@@ -3,7 +3,7 @@
 
 import { S3Client, type S3ServiceException } from "@aws-sdk/client-s3";
 import type { NodeHttpHandlerOptions } from "@smithy/node-http-handler";
-import { ObjectStoreError, untilAborted } from "@varve/runtime";
+import { ObjectStoreError, parseRetryAfterMs, untilAborted } from "@varve/runtime";
 import type { CredentialCache, Credentials } from "./credential-cache.ts";
 import { s3Handler } from "./s3-handler.ts";
 
@@ -19,22 +19,30 @@ export interface S3ConnectionOptions {
 
 export type S3Call<Output> = (client: S3Client, options: { abortSignal?: AbortSignal }) => Promise<Output>;
 
+interface ErrorResponse {
+  readonly status: number;
+  readonly code: string | undefined;
+  readonly throttleMs: number | undefined;
+}
+
 export class S3Error extends ObjectStoreError {
   /** The HTTP status. Undefined if the store sent no error response. */
   readonly status: number | undefined;
   /** S3's error code, such as `NoSuchKey`. */
   readonly code: string | undefined;
 
-  constructor(key: string, message: string, status?: number, code?: string) {
-    super("unavailable", key, message);
-    this.status = status;
-    this.code = code;
+  constructor(key: string, message: string, response?: ErrorResponse) {
+    super("unavailable", key, message, { throttleMs: response?.throttleMs });
+    this.status = response?.status;
+    this.code = response?.code;
   }
 }
 
 type ClientError = Error & Partial<Pick<S3ServiceException, "$metadata" | "$response">> & { readonly Code?: unknown };
 
 const rejectedKeyCodes = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)$/;
+/** S3 responds with 503 while it scales a prefix, and R2 and Google's store with 429 above their request rates. */
+const throttlingStatuses: readonly number[] = [429, 503];
 const messageLengthMax = 300;
 const ignore = (): void => {};
 
@@ -93,8 +101,8 @@ export class S3Connection {
     }
   }
 
-  unavailable(key: string, reason: string, status?: number, code?: string): S3Error {
-    return new S3Error(key, `${this.#options.url} is unavailable: ${reason}`, status, code);
+  unavailable(key: string, reason: string, response?: ErrorResponse): S3Error {
+    return new S3Error(key, `${this.#options.url} is unavailable: ${reason}`, response);
   }
 
   /**
@@ -110,7 +118,9 @@ export class S3Connection {
     const code = typeof error.Code === "string" && /^\w{1,64}$/.test(error.Code) ? error.Code : undefined;
     const message = code === undefined || /^Unknown(Error)?$/.test(error.message) ? "" : `: ${quote(error, keys)}`;
     const reason = `status ${status}${code === undefined ? "" : ` ${code}`}${message}${adviceFor(status)}`;
-    return this.unavailable(key, reason, status, code);
+    const retryAfterMs = parseRetryAfterMs(error.$response?.headers["retry-after"], Date.now());
+    const throttleMs = throttlingStatuses.includes(status) ? retryAfterMs : undefined;
+    return this.unavailable(key, reason, { status, code, throttleMs });
   }
 }
 

@@ -156,14 +156,16 @@ export class S3Upload {
   async #retry<Output>(call: S3Call<Output>): Promise<Output> {
     const { connection, key, body, signal } = this.#options;
     for (let attempt = 1; ; attempt++) {
+      const backoffMs = firstBackoffMs * 2 ** (attempt - 1);
       try {
         body.onProgress?.();
         return await connection.send(key, call, signal);
       } catch (error) {
         const isFinal = !(error instanceof S3Error) || [403, 404, 413, 501].includes(error.status ?? 0);
-        if (isFinal || attempt === attemptsMax) throw error;
+        // The caller knows its deadline, so it is left to wait for a store that asks for more than this backoff.
+        if (isFinal || attempt === attemptsMax || (error.throttleMs ?? 0) > backoffMs) throw error;
       }
-      await untilAborted(delay(firstBackoffMs * 2 ** (attempt - 1)), signal);
+      await untilAborted(delay(backoffMs), signal);
     }
   }
 }

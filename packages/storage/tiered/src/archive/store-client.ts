@@ -18,7 +18,7 @@ import {
   partsOf,
   release,
   retain,
-  retry,
+  sleep,
   type Timer,
 } from "@varve/runtime";
 import { RemoteObjectError } from "../contract.ts";
@@ -38,6 +38,11 @@ type Operation = "put" | "get" | "list" | "delete";
  */
 const firstDeadlineMs = 5_000;
 const attemptsMax = 4;
+/**
+ * For how long a request is repeated while the store throttles it. Such attempts do not count against
+ * `attemptsMax`, since S3 takes tens of seconds to scale.
+ */
+const throttledMsMax = 60_000;
 /** An upload fails once the store has taken no chunk, or sent no response, for this long. */
 const uploadStallMs = 30_000;
 /**
@@ -59,6 +64,9 @@ export class StoreClient {
   readonly #store: ObjectStore;
   readonly #clock: Clock;
   readonly #backoff: Backoff;
+  readonly #throttleBackoff: Backoff;
+  /** The monotonic time until which the store has asked for no requests. */
+  #resumeMs = Number.NEGATIVE_INFINITY;
   readonly #requests: Counter<"operation" | "outcome">;
   readonly #bytes: Counter<"operation">;
 
@@ -68,6 +76,7 @@ export class StoreClient {
     this.#store = objectStore;
     this.#clock = clock;
     this.#backoff = new Backoff(entropy, 50, 1_000);
+    this.#throttleBackoff = new Backoff(entropy, 250, 5_000);
     this.#requests = metrics.counter({
       name: "varve_object_store_requests_total",
       help: "Requests to the object store, including retries.",
@@ -227,10 +236,21 @@ export class StoreClient {
     signal: AbortSignal,
     call: (deadline: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    const attempt = (failures: number) => this.#attempt(operation, key, firstDeadlineMs * 2 ** failures, signal, call);
-    const shouldRetry = (error: unknown, failures: number) =>
-      (error instanceof ObjectStoreError && error.kind === "unavailable" && failures < attemptsMax) || translate(error);
-    return retry(attempt, { clock: this.#clock, signal, backoff: this.#backoff, shouldRetry });
+    const clock = this.#clock;
+    const throttledUntilMs = clock.monotonicMs() + throttledMsMax;
+    for (let failures = 0, throttles = 0; ; ) {
+      try {
+        return await this.#attempt(operation, key, firstDeadlineMs * 2 ** failures, signal, call);
+      } catch (error) {
+        if (!(error instanceof ObjectStoreError) || error.kind !== "unavailable") translate(error);
+        const isThrottled = error.throttleMs !== undefined;
+        if (isThrottled) throttles += 1;
+        else failures += 1;
+        if (isThrottled ? clock.monotonicMs() >= throttledUntilMs : failures === attemptsMax) translate(error);
+        const backoffMs = isThrottled ? this.#throttleBackoff.delayMs(throttles) : this.#backoff.delayMs(failures);
+        await sleep(clock, backoffMs, signal);
+      }
+    }
   }
 
   async #attempt<Value>(
@@ -240,6 +260,8 @@ export class StoreClient {
     signal: AbortSignal,
     call: (deadline: AbortSignal, extend: () => void) => Promise<Value>,
   ): Promise<Value> {
+    while (this.#clock.monotonicMs() < this.#resumeMs)
+      await sleep(this.#clock, this.#resumeMs - this.#clock.monotonicMs(), signal);
     signal.throwIfAborted();
     const deadline = new AbortController();
     const abort = () => deadline.abort(signal.reason);
@@ -256,7 +278,10 @@ export class StoreClient {
       this.#requests.add(1, { operation, outcome: "ok" });
       return value;
     } catch (error) {
-      if (error instanceof ObjectStoreError) this.#requests.add(1, { operation, outcome: error.kind });
+      if (error instanceof ObjectStoreError) {
+        this.#requests.add(1, { operation, outcome: error.kind });
+        if (error.throttleMs) this.#resumeMs = Math.max(this.#resumeMs, this.#clock.monotonicMs() + error.throttleMs);
+      }
       throw error;
     } finally {
       timer.cancel();

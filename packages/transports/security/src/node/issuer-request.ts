@@ -21,6 +21,21 @@ export interface IssuerResponse {
   readonly text: string;
 }
 
+/** An issuer's response has a status that the caller does not want. */
+class StatusError extends Error {
+  readonly retryAfterMs: number;
+
+  constructor({ status, retryAfterMs }: HttpResponse) {
+    super(`the response has status ${status} instead of 200`);
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+/** How long the issuer has asked its client to wait after this failure of `requestIssuer`; otherwise 0. */
+export function advisedWaitMs(error: unknown): number {
+  return error instanceof StatusError ? error.retryAfterMs : 0;
+}
+
 const untrustedCodes = /SELF_SIGNED|UNABLE_TO_GET_ISSUER|UNABLE_TO_VERIFY_LEAF/;
 
 /**
@@ -28,9 +43,9 @@ const untrustedCodes = /SELF_SIGNED|UNABLE_TO_GET_ISSUER|UNABLE_TO_VERIFY_LEAF/;
  * @throws {Error} with the cause, for an operator.
  */
 export async function requestIssuer(url: URL, options: IssuerRequest): Promise<IssuerResponse> {
-  const { status, contentType, body, end } = await send(url, options);
-  if (status !== 200 && !options.errorStatuses?.includes(status))
-    throw new Error(`the response has status ${status} instead of 200`);
+  const response = await send(url, options);
+  const { status, contentType, body, end } = response;
+  if (status !== 200 && !options.errorStatuses?.includes(status)) throw new StatusError(response);
   if (end === "too-long") throw new Error(`the response is larger than ${jwksBytesMax} bytes`);
   if (end === "interrupted") throw new Error("the connection closed before the response was complete");
   return { status, contentType, text: Buffer.from(body).toString() };

@@ -42,7 +42,7 @@ const clockSkewSeconds = 30;
  * provider is down.
  * @throws {Error} if a file cannot be read as a JWKS.
  */
-export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
+export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken & Pick<SigningKeys, "findings">> {
   const { issuer, audience, audienceClaim, userClaim, readCa } = options;
   const { createLocalJWKSet, errors, jwtVerify } = await import("jose");
   const url = new URL(options.jwksUrl);
@@ -50,7 +50,7 @@ export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
   const keys = new SigningKeys({ ...options, load }, url.protocol === "file:" ? await load() : undefined);
   const checks = { algorithms, issuer, clockTolerance: clockSkewSeconds, requiredClaims: ["exp"] };
 
-  return async (token, nowMs = Date.now()) => {
+  const verify: VerifyToken = async (token, nowMs = Date.now()) => {
     const { payload } = await jwtVerify(token, keys.find, { ...checks, currentDate: new Date(nowMs) }).catch(
       (error: Error) => {
         if (error instanceof ClusterError) throw error;
@@ -74,6 +74,7 @@ export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
       expiresMs: Math.min(Math.floor((payload.exp! + clockSkewSeconds) * 1_000), Number.MAX_SAFE_INTEGER),
     };
   };
+  return Object.assign(verify, { findings: () => keys.findings() });
 }
 
 /** Parses a key set's JSON. `createLocalJWKSet` checks its shape. */

@@ -78,7 +78,12 @@ export class OidcClient implements OidcLogins {
     });
     const claims = tokens.claims()!;
     const isComplete = [personClaim, groupsClaim].every((name) => claimOf(claims, name) !== undefined);
-    if (isComplete || !this.#provider.isAllowed(client.serverMetadata().userinfo_endpoint)) return claims;
+    if (isComplete) return claims;
+    if (claimOf(claims, groupsClaim) === undefined && isOverage(claims, groupsClaim)) throw tooManyGroups(groupsClaim);
+    const { userinfo_endpoint: userInfoUrl } = client.serverMetadata();
+    if (userInfoUrl === undefined) return claims;
+    if (!this.#provider.isAllowed(userInfoUrl))
+      throw unlistedUserInfo(claimOf(claims, personClaim) === undefined ? personClaim : groupsClaim);
     return { ...(await openid.fetchUserInfo(client, tokens.access_token, claims.sub)), ...claims };
   }
 }
@@ -102,10 +107,33 @@ function missingClaim(name: string, setting: string): ClusterError {
   return loginFailure(`the identity provider sent no usable "${name}" claim; check console.oidc.scopes and ${setting}`);
 }
 
+/** Whether the token only points to a claim, as Entra's do for a person in over 200 groups (OIDC Core, 5.6.2). */
+function isOverage(claims: Claims, name: string): boolean {
+  return Object.hasOwn(Object(claims._claim_names), name);
+}
+
+function tooManyGroups(name: string): ClusterError {
+  return loginFailure(
+    `the identity provider left the "${name}" claim out of the token, as Entra does for a person in over 200 groups; ` +
+      "use app roles with console.oidc.groups.claim.name=roles, or send only the groups that are assigned to the application",
+  );
+}
+
+function unlistedUserInfo(name: string): ClusterError {
+  return loginFailure(
+    `the identity provider sent no usable "${name}" claim in the ID token, and its UserInfo endpoint is at another ` +
+      "origin; have it put the claim in the token, or list that origin in console.oidc.endpoint.origins",
+  );
+}
+
 function failureOf(error: Error): ClusterError {
   if (error instanceof openid.AuthorizationResponseError || error instanceof openid.ResponseBodyError) {
     const reason = [error.error, error.error_description].filter((text) => typeof text === "string").join(": ");
-    return loginFailure(`the identity provider rejected the login: ${reason.slice(0, 200)}`);
+    // The browser's request has no secret, and Entra rejects an unknown scope in it as `invalid_client`.
+    const isOfBrowser = error instanceof openid.AuthorizationResponseError;
+    const isOfScope = error.error === "invalid_scope" || (isOfBrowser && error.error === "invalid_client");
+    const advice = isOfScope ? "; check console.oidc.scopes" : "";
+    return loginFailure(`the identity provider rejected the login: ${reason.slice(0, 200)}${advice}`);
   }
   // The library wraps the specific error in a generic one.
   const cause = error.cause instanceof Error ? error.cause : error;

@@ -4,10 +4,12 @@ import { ClusterError } from "@varve/model";
 import { type Clock, type Logger, OAuthClient } from "@varve/runtime";
 import * as openid from "openid-client";
 import { oidcDiscoveryMs } from "../limits.ts";
-import { type IssuerResponse, requestIssuer } from "./issuer-request.ts";
+import { advisedWaitMs, type IssuerResponse, requestIssuer } from "./issuer-request.ts";
 
 export interface OidcProviderOptions {
   readonly issuer: string;
+  /** The URL of the provider's discovery document, if it is not the usual one below the issuer. */
+  readonly discoveryUrl?: string | undefined;
   /** Origins besides the issuer's at which the provider may have endpoints. */
   readonly endpointOrigins: readonly string[];
   readonly clientId: string;
@@ -28,6 +30,8 @@ export class OidcProvider {
   #metadata: Promise<openid.ServerMetadata> | undefined;
   /** When `#metadata` expires, in monotonic time. */
   #expiresMs = Number.NEGATIVE_INFINITY;
+  /** The monotonic time until which the provider has asked for no requests. */
+  #resumeMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: OidcProviderOptions) {
     this.#options = options;
@@ -83,8 +87,8 @@ export class OidcProvider {
    * the issuer check for some hosts.
    */
   async #discover(): Promise<openid.ServerMetadata> {
-    const { issuer } = this.#options;
-    const url = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
+    const { issuer, discoveryUrl } = this.#options;
+    const url = discoveryUrl ?? `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
     const response = responseOf(await this.#send(url, { accept: "application/json" }, undefined));
     const metadata = (await response
       .json()
@@ -96,7 +100,9 @@ export class OidcProvider {
   }
 
   async #send(url: string, headers: Record<string, string>, body: string | undefined): Promise<IssuerResponse> {
+    const { clock } = this.#options;
     this.#requireAllowed(url);
+    if (clock.monotonicMs() < this.#resumeMs) this.#fail("the provider has asked this node to wait (Retry-After)");
     try {
       return await requestIssuer(new URL(url), {
         headers,
@@ -107,6 +113,7 @@ export class OidcProvider {
         errorStatuses: body === undefined ? [] : [400, 401, 403],
       });
     } catch (error) {
+      this.#resumeMs = Math.max(this.#resumeMs, clock.monotonicMs() + advisedWaitMs(error));
       this.#fail(`${quoted(url)}: ${(error as Error).message}`);
     }
   }

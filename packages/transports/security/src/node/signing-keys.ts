@@ -1,10 +1,12 @@
 // Holds the token issuer's public keys. It refreshes them in the background, and keeps the last ones
 // for a bounded time while the issuer is down.
 
+import type { HealthFinding } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
 import type { JWTVerifyGetKey } from "jose";
 import { jwksAgeMsMax, jwksRefreshMs, jwksRetryMs } from "../limits.ts";
+import { advisedWaitMs } from "./issuer-request.ts";
 
 export interface SigningKeysOptions {
   /** Fetches and parses the current keys. */
@@ -19,8 +21,8 @@ export class SigningKeys {
   readonly #options: SigningKeysOptions;
   #keys: JWTVerifyGetKey | undefined;
   #loadedMs = Number.NEGATIVE_INFINITY;
-  /** The end of the last refresh that a token caused, or that failed. */
-  #attemptedMs = Number.NEGATIVE_INFINITY;
+  /** The earliest time at which a token with an unknown key may cause a refresh. */
+  #nextAttemptMs = Number.NEGATIVE_INFINITY;
   /** Why the last refresh failed, if it did. */
   #problem: string | undefined;
   #refreshing: Promise<void> | undefined;
@@ -58,13 +60,29 @@ export class SigningKeys {
     } catch (error) {
       if ((error as { readonly code?: string }).code !== "ERR_JWKS_NO_MATCHING_KEY") throw error;
     }
-    if (this.#refreshing !== undefined || performance.now() - this.#attemptedMs >= jwksRetryMs) {
+    if (this.#refreshing !== undefined || performance.now() >= this.#nextAttemptMs) {
       await this.#refresh();
-      this.#attemptedMs = performance.now();
+      this.#nextAttemptMs = Math.max(this.#nextAttemptMs, performance.now() + jwksRetryMs);
     }
     if (this.#problem === undefined && this.#remainingMs > 0) return this.#keys!(header, token);
     throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker cannot load the keys that sign tokens; see its log");
   };
+
+  /** The health finding while the keys cannot be loaded. It leaves out the cause, which may name internal addresses. */
+  findings(): Omit<HealthFinding, "brokerId">[] {
+    if (this.#problem === undefined) return [];
+    const minutes = Math.floor(this.#remainingMs / 60_000);
+    const effect = minutes === 0 ? "so logins with tokens fail" : `and uses the last ones for ${minutes} more minutes`;
+    return [
+      {
+        kind: "token-keys-unavailable",
+        severity: minutes === 0 ? "problem" : "warning",
+        what: `the broker cannot load the keys that sign tokens, ${effect}`,
+        next: "the broker's log has the cause, under `cannot load sasl.oauthbearer.jwks.endpoint.url`",
+        resources: [],
+      },
+    ];
+  }
 
   get #remainingMs(): number {
     return Math.max(0, this.#loadedMs + jwksAgeMsMax - performance.now());
@@ -87,14 +105,16 @@ export class SigningKeys {
     this.#scheduleRefresh(jwksRefreshMs);
   }
 
-  #fail({ message }: Error): void {
+  #fail(error: Error): void {
+    const { message } = error;
     if (message !== this.#problem) {
       const keysUsableMs = Math.round(this.#remainingMs);
       this.#options.logger.warn("cannot load sasl.oauthbearer.jwks.endpoint.url", { cause: message, keysUsableMs });
     }
     this.#problem = message;
-    this.#attemptedMs = performance.now();
-    this.#scheduleRefresh(jwksRetryMs);
+    const waitMs = Math.max(jwksRetryMs, advisedWaitMs(error));
+    this.#nextAttemptMs = performance.now() + waitMs;
+    this.#scheduleRefresh(waitMs);
   }
 
   #scheduleRefresh(delayMs: number): void {

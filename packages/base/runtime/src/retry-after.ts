@@ -1,0 +1,15 @@
+// Reads the time for which an HTTP server asks its client to wait (RFC 9110, section 10.2.3).
+
+/** The longest wait that a server can ask for, so that one wrong header does not stop a client for days. */
+export const retryAfterMsMax = 600_000;
+
+/**
+ * Parses a `Retry-After` header, which has a number of seconds or a date.
+ * @param nowMs the Unix time, from which the wait for a date is counted.
+ * @returns at most `retryAfterMsMax`; 0 if the header is missing or invalid.
+ */
+export function parseRetryAfterMs(header: string | null | undefined, nowMs: number): number {
+  const seconds = Number(header ?? 0);
+  const waitMs = Number.isNaN(seconds) ? Date.parse(header!) - nowMs : seconds * 1_000;
+  return waitMs > 0 ? Math.min(Math.ceil(waitMs), retryAfterMsMax) : 0;
+}

@@ -1,0 +1,48 @@
+// Requests to a store that throttles its clients, in simulated time.
+
+import { ObjectStoreError } from "@varve/runtime";
+import { StoreClient } from "@varve/tiered";
+import { expect, test } from "vitest";
+import { bucketWorld, signal } from "./bucket.ts";
+
+/** A client of a store whose deletions fail with `throttleMs` until the time `untilMs`. */
+function throttledClient(world, untilMs: number, throttleMs: number | undefined) {
+  const ports = world.node("a").boot();
+  const startMs = world.nowMs;
+  const requestsMs: number[] = [];
+  const objectStore = {
+    url: "s3://bucket",
+    async delete(key: string) {
+      requestsMs.push(world.nowMs - startMs);
+      if (world.nowMs - startMs < untilMs) throw new ObjectStoreError("unavailable", key, "slow down", { throttleMs });
+    },
+  };
+  return { client: new StoreClient({ ...ports, objectStore }), requestsMs };
+}
+
+test("a request outlasts 40 s of throttling, with few attempts", async () => {
+  using world = bucketWorld();
+  const { client, requestsMs } = throttledClient(world, 40_000, 0);
+  await world.run(client.delete("a", signal));
+  expect(requestsMs.length).toBeLessThan(16);
+});
+
+test("a request fails after a minute of throttling, and after four other failures", async () => {
+  using world = bucketWorld();
+  const throttled = throttledClient(world, Infinity, 0);
+  await expect(world.run(throttled.client.delete("a", signal))).rejects.toThrow("slow down");
+  expect(throttled.requestsMs.at(-1)).toBeGreaterThanOrEqual(60_000);
+  using other = bucketWorld();
+  const broken = throttledClient(other, Infinity, undefined);
+  await expect(other.run(broken.client.delete("a", signal))).rejects.toThrow("slow down");
+  expect(broken.requestsMs).toHaveLength(4);
+});
+
+test("all requests wait for as long as the store asks", async () => {
+  using world = bucketWorld();
+  const { client, requestsMs } = throttledClient(world, 1, 90_000);
+  const first = client.delete("a", signal);
+  await world.runFor(1_000);
+  await world.run(Promise.all([first, client.delete("b", signal)]));
+  expect(requestsMs.map((ms) => ms >= 90_000)).toEqual([false, true, true]);
+});
