@@ -27,8 +27,8 @@ const streamKeys = ["max-age", "stream-max-segment-size-bytes", "stream-filter-s
 const quorumKeys = ["delivery-limit", "dead-letter-strategy", "target-group-size"];
 const mirroringKeys = ["ha-mode", "ha-params", "ha-sync-mode"];
 /**
- * For each kind of target, the policy keys that belong to other queue types. RabbitMQ ignores a whole policy that
- * has one.
+ * For exchanges, classic queues and quorum queues, the policy keys that belong to other queue types. RabbitMQ
+ * ignores a whole policy that has such a key.
  */
 const foreignKeys: Readonly<Record<AmqpPolicyTarget, readonly string[]>> = {
   exchange: [],

@@ -23,7 +23,7 @@ export abstract class ByteReader {
   /** The format's own error for malformed input at `position`. */
   abstract error(problem: string): Error;
 
-  /** The error for a field that would pass the end. */
+  /** Builds the error for a field of `length` bytes that would pass the end of the input. */
   protected truncated(length: number): Error {
     return this.error(`a field needs ${length} bytes, but ${this.remaining} are left`);
   }

@@ -1,7 +1,7 @@
 // Why a broker that is up leads no partition and holds no ISR seat. See docs/decisions/0064-degraded-nodes.md.
 
 /**
- * The causes of a demotion, the most harmful first.
+ * The causes for demoting a running broker (removing it from leaderships and ISRs), the most harmful first.
  * - `silent`: the broker responds to nothing.
  * - `stall`: its disk makes no progress.
  * - `link`: it cannot exchange data with other brokers, in one direction or both.
@@ -13,14 +13,14 @@ export const demotionCauses = ["silent", "stall", "link", "operator", "disk", "c
 export type DemotionCause = (typeof demotionCauses)[number];
 
 /**
- * Whether a broker that was demoted for this cause would block the writes that wait for it, rather than just slow
- * them.
+ * Whether a broker with this fault would block the writes that wait for it, rather than just slow them. The fault
+ * is the cause of its demotion (its removal from leaderships and ISRs).
  */
 export function isBlockingCause(cause: DemotionCause): boolean {
   return cause === "silent" || cause === "stall" || cause === "link";
 }
 
-/** Orders the causes of a broker's demotion, the most harmful first. */
+/** Compares two causes for demoting a broker (removing it from leaderships and ISRs); the more harmful sorts first. */
 export function compareCauses(one: DemotionCause, other: DemotionCause): number {
   return demotionCauses.indexOf(one) - demotionCauses.indexOf(other);
 }
@@ -29,10 +29,16 @@ export const evidenceLengthMax = 500;
 
 export interface Demotion {
   readonly cause: DemotionCause;
-  /** What was observed when the broker was demoted, as text for an operator. */
+  /** What was observed when the broker was demoted (removed from leaderships and ISRs), as text for an operator. */
   readonly evidence: string;
-  /** How long the broker must be healthy before it is readmitted; 0 if an operator has demoted it. */
+  /**
+   * How long a demoted broker must be healthy before it may lead and join ISRs again; 0 if an operator has demoted
+   * it.
+   */
   readonly quietMs: number;
-  /** Whether the demoted broker is allowed in its ISRs for now, because another broker is about to stop. */
+  /**
+   * Whether a broker that was removed from its ISRs for a fault may rejoin them for now, because another broker is
+   * about to stop.
+   */
   readonly isRecalled: boolean;
 }

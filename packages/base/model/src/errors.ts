@@ -29,9 +29,9 @@ export type ErrorReason =
 /** What a program needs to know about an error beyond its code. A newer peer may send other reasons. */
 export interface ErrorDetails {
   readonly reason: ErrorReason;
-  /** The value of the violated config, in bytes or milliseconds. */
+  /** The value of the topic setting that the request has violated, in bytes or milliseconds. */
   readonly limit?: number;
-  /** The broker's time when it checked a timestamp. */
+  /** The broker's wall-clock time when it rejected a record's timestamp. */
   readonly nowMs?: number;
   /** Whether every broker of the cluster reads batches of any compression ratio. */
   readonly allowsAnyRatio?: boolean;

@@ -18,7 +18,10 @@ export const featureLevels = {
   namedListeners: 2,
   /** The feature level that adds manual replica assignments, and the Kafka topic settings that have no effect. */
   kafkaAdmin: 2,
-  /** The feature level that adds generations in broker records, which reveal a restored data directory. */
+  /**
+   * The feature level at which brokers register how often their data directory has been opened (its generation),
+   * which reveals a directory that was restored from a copy.
+   */
   brokerGenerations: 3,
   /** The feature level that adds users, ACLs and quotas. */
   security: 3,
@@ -47,7 +50,10 @@ export const featureLevels = {
   silenceReports: 5,
   /** From this feature level on, followers serve fetches, so leaders may redirect clients to them. */
   followerReads: 5,
-  /** The feature level that adds producer keys in the records of the transaction topic. */
+  /**
+   * The feature level at which the transaction topic stores a random key per producer, so that a delayed attempt
+   * of the producer's first init request cannot fence it.
+   */
   producerKeys: 5,
   /** From this feature level on, every broker reads batches of any compression ratio, so the SDK may write them. */
   anyCompressionRatio: 5,
@@ -63,7 +69,10 @@ export const featureLevels = {
    * duration, with their stored state.
    */
   jobs: 5,
-  /** The feature level that adds the catalog topic. */
+  /**
+   * The feature level that adds the catalog, an internal topic of key-value tables for schedules, gateways and
+   * more.
+   */
   catalog: 5,
   /** The feature level that adds schedules in the catalog. */
   schedules: 5,
@@ -87,11 +96,14 @@ export const featureLevels = {
   pulsarAdmin: 6,
   /** The feature level that adds the schema registry's settings `compatibilityPolicy` and `protobufMapEntries`. */
   registrySettings: 6,
-  /** The feature level that adds the size limit that a gateway gives its topic, which waits for queues. */
+  /**
+   * From this feature level on, a protocol gateway gives its topic a default size limit, which removes no job that
+   * a queue has yet to finish.
+   */
   defaultSizeLimits: 6,
   /**
-   * From this feature level on, the complete copies of a cancelled or replaced move count as added replicas that
-   * are no targets.
+   * From this feature level on, the complete copies that a cancelled or replaced reassignment leaves behind stay
+   * among the partition's adding replicas, although they are not in its target.
    */
   abandonedReplicas: 6,
   /** From this feature level on, the catalog records the purges of FIFO queues, which void deduplication ids. */
@@ -107,27 +119,33 @@ export const featureLevels = {
    * early accepts of jobs, and where dead letters are stored.
    */
   jobHandovers: 6,
-  /** From this feature level on, a tiered manifest in the object store says where the catalog's manifest began. */
+  /**
+   * From this feature level on, a tiered partition's list of segments in the object store also holds the offset at
+   * which the cluster's own list began.
+   */
   manifestOrigins: 6,
   /**
-   * From this feature level on, a queue stores ranges of offsets ahead of time, so that the first delivery of
-   * those jobs waits for no write.
+   * From this feature level on, a queue durably notes ranges of offsets before it delivers them, so that the first
+   * delivery of those jobs waits for no write.
    */
   queueReservations: 6,
   /** The feature level that adds the default delivery limit in the declaration of an AMQP quorum queue. */
   quorumDeliveryLimits: 6,
-  /** The feature level that adds priorities in the claims of a queue's AMQP consumers. */
+  /** The feature level at which a queue's AMQP consumers register with their priorities. */
   consumerPriorities: 6,
   /**
    * From this feature level on, the stored entry of a gateway's temporary queue says whether its share group is
    * yet to start.
    */
   temporaryQueueStarts: 6,
-  /** The feature level that adds a listing of only the locked jobs that no connection holds. */
+  /**
+   * The feature level at which a listing of locked jobs can leave out those that a gateway has delivered to a live
+   * connection.
+   */
   unheldJobs: 6,
   /**
-   * From this feature level on, every broker honours `ifOwner` in acquires, and the claims on the topics of
-   * deleted queues.
+   * From this feature level on, every broker honours an acquire request's `ifOwner` and `follows`, and gateways
+   * store whether a topic is to be deleted with the last queue that uses it.
    */
   queueOwners: 6,
   /**
@@ -157,18 +175,25 @@ export const featureLevels = {
   /** The feature level that adds mirrors, and their topic settings. */
   mirrors: 6,
   /**
-   * From this feature level on, the metadata remembers the ids of deleted topics, and a standby deletes its copies
-   * of them.
+   * From this feature level on, the metadata remembers the ids of deleted topics, and a standby (a mirror of a
+   * whole cluster) deletes its copies of them.
    */
   deletedTopics: 7,
   /**
-   * From this feature level on, a mirror copies a pipeline's changelog and repartition topics only up to
-   * consistent snapshots of its source, and a coordinator tells it when its commits are complete.
+   * From this feature level on, a mirror copies a stream pipeline's changelog and repartition topics only up to
+   * consistent snapshots of its source, and a coordinator tells the mirror when the pipeline's commits are
+   * complete.
    */
   mirroredPipelines: 7,
-  /** From this feature level on, a mirror gives a group the start of each log until its offsets can be copied. */
+  /**
+   * From this feature level on, a mirror sets a consumer group's offsets to the start of each log until the
+   * group's real offsets can be copied.
+   */
   provisionalOffsets: 7,
-  /** From this feature level on, a standby deletes the groups and offsets that its source has deleted. */
+  /**
+   * From this feature level on, a standby (a mirror of a whole cluster) deletes the groups and offsets that its
+   * source has deleted.
+   */
   deletedOffsets: 7,
   /**
    * From this feature level on, a former primary that returns as a mirror lowers the offsets of groups that have
@@ -188,13 +213,13 @@ export const featureLevels = {
    */
   importedSchemas: 7,
   /**
-   * From this feature level on, a queue's state has the deadlines of a fenced node's locks, and of those of
-   * reserved and cancelled jobs.
+   * From this feature level on, a queue stores when the job locks of a fenced node expire, and those of reserved
+   * and cancelled jobs, so that a leader change does not restart them.
    */
   orphanedLocks: 7,
   /**
-   * From this feature level on, the catalog notes that the topics of schedules were searched after a promotion or
-   * a restore.
+   * From this feature level on, the cluster records that it has searched the topics of schedules after a promotion
+   * or a restore. The search finds the scheduled records that exist already, so that none is produced twice.
    */
   copiedTicks: 7,
   /**
@@ -202,7 +227,10 @@ export const featureLevels = {
    * `backup.max.age.ms`.
    */
   backupTimes: 7,
-  /** From this feature level on, the cursors of pages and subscriptions hold leader epochs. */
+  /**
+   * From this feature level on, the cursors with which clients resume paged reads and subscriptions hold leader
+   * epochs.
+   */
   cursorEpochs: 7,
   /** From this feature level on, the receipts of deliveries over HTTP, SQS and Pub/Sub hold leader epochs. */
   receiptEpochs: 7,
@@ -211,11 +239,14 @@ export const featureLevels = {
   /** The feature level that adds the paused keys of a queue. */
   pausedKeys: 7,
   /**
-   * From this feature level on, a queue's state has the times that a job passes on to its replacement: a
-   * postponement and a longest wait.
+   * From this feature level on, a queue stores the times that a job passes on to a duplicate that replaces it: its
+   * postponement and its longest wait.
    */
   inheritedWaits: 7,
-  /** From this feature level on, a queue's state has one entry for a run of equal jobs, instead of one for each job. */
+  /**
+   * From this feature level on, a queue stores one entry for consecutive jobs in the same state, instead of one
+   * for each job.
+   */
   storedRuns: 7,
   /**
    * From this feature level on, with ACLs enforced, a user needs a right in its AMQP virtual host, and a new host
@@ -237,16 +268,22 @@ export const featureLevels = {
    * applied or rejected.
    */
   policyDenies: 7,
-  /** From this feature level on, the catalog lists the SNS copies that their queues have yet to take. */
+  /**
+   * From this feature level on, the cluster stores which SNS messages have yet to be copied to their subscribed
+   * queues.
+   */
   snsOutbox: 7,
   /**
-   * From this feature level on, the data directory has the marker that lets crash recovery skip the fsyncs of idle
-   * logs.
+   * From this feature level on, the data directory has a marker file that lets crash recovery skip the fsyncs of
+   * idle logs.
    */
   settledMarker: 7,
-  /** The feature level that adds demotions in broker records, and the cluster's setting `auto.demotion.enable`. */
+  /**
+   * The feature level that adds demotions, which remove a degraded broker from leaderships and ISRs, and the
+   * cluster's setting `auto.demotion.enable`.
+   */
   demotions: 8,
-  /** The feature level that adds blocks of queue state with packed delayed jobs. */
+  /** The feature level at which a queue's stored state has a compact encoding for delayed jobs. */
   packedJobs: 8,
   /** The feature level that adds records that cancel a job, with the header `varve.job.cancel`. */
   cancelRecords: 8,
@@ -259,9 +296,12 @@ export const featureLevels = {
   noteSlots: 8,
   /** From this feature level on, a queue remembers the names of its deleted topics. */
   deletedQueueTopics: 8,
-  /** From this feature level on, the schema registry packs the ids of erased schemas into pages. */
+  /** From this feature level on, the schema registry stores the ids of permanently deleted schemas many to an entry. */
   erasedSchemaPages: 8,
-  /** From this feature level on, the catalog stores the limits that its tables declare. */
+  /**
+   * From this feature level on, the catalog (the internal topic of key-value tables) stores each table's size
+   * limits.
+   */
   tableLimits: 8,
   /** The feature level that adds the topic setting `restore.origins`. */
   restoreOrigins: 8,
@@ -272,7 +312,10 @@ export const featureLevels = {
   memoryRounds: 8,
   /** From this feature level on, a consumer group stores the name of its dead-letter topic. */
   groupDeadLetters: 8,
-  /** From this feature level on, the catalog has the holds by which retention waits for absent MQTT sessions. */
+  /**
+   * From this feature level on, MQTT nodes store the offsets that offline sessions still need, and retention keeps
+   * the records from there on.
+   */
   sessionHolds: 8,
 } as const;
 

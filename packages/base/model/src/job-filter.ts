@@ -70,7 +70,10 @@ export function compileJobFilter(text: string): JobPredicate {
   return compile(filter, 1);
 }
 
-/** A filter that tests only whether a header has one value, or lists it. */
+/**
+ * A job filter that tests only whether one header equals `value`, or with `isListed` has it in a comma-separated
+ * list.
+ */
 export interface JobTag {
   readonly header: string;
   readonly value: string;

@@ -8,5 +8,5 @@ export const jobProgressBytesMax = 4_096;
 export const awaitedJobsMax = 1_000;
 /** The longest that a broker lets an `awaitJobs` request wait. */
 export const awaitJobsMsMax = 10_000;
-/** The most job ids that a partition's leader sends to the coordinator in one call. */
+/** The most job ids that a partition's leader registers with the queue coordinator in one call. */
 export const jobClaimsMax = 2_000;

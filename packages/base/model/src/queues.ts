@@ -17,7 +17,10 @@ export const queueHeaders = {
    * its deduplication window.
    */
   jobId: "varve.job.id",
-  /** The header with the id of a job to cancel. From `featureLevels.cancelRecords`, its record is not a job. */
+  /**
+   * The header by which a record cancels the job with the given id. From `featureLevels.cancelRecords` on, a
+   * record with this header is not a job itself.
+   */
   cancel: "varve.job.cancel",
   /** The header that is "1" if the job's result is to be kept. */
   keepResult: "varve.job.result",
@@ -180,11 +183,15 @@ export const redriveProgressSuffix = ".redrive";
 export const acquireRecordsMax = 10_000;
 /** The most offset ranges in one acknowledge request. */
 export const acknowledgementsMax = 10_000;
-/** The most held jobs for whose keys one acquire request may ask for further jobs (`AcquireRequest.follows`). */
+/**
+ * The most locked jobs that a worker may list in `AcquireRequest.follows`, to acquire later jobs with the same
+ * keys.
+ */
 export const followedJobsMax = 1_000;
 
 /**
- * The offset metadata that stops a pipeline whose state includes work that a mirror has discarded. It names
- * no real changelog, so that an SDK which does not know it reports a lost changelog.
+ * The metadata that a mirror puts on a stream pipeline's committed offsets if it has discarded records that the
+ * pipeline's state includes. It stops the pipeline. It names no real changelog, so that an SDK which does not know
+ * it reports a lost changelog.
  */
 export const discardedStateNote = 'varve-state {"changelog":"discarded"}';

@@ -16,7 +16,10 @@ export const scheduleLimits = {
   /** The most bytes in the key, value and headers of a schedule's record together. */
   recordBytesMax: 262_144,
   headersMax: 100,
-  /** The shortest grace period of a schedule. With less, an ordinary delay would count as a missed tick. */
+  /**
+   * The lowest value of a schedule's grace period, which is how late a record may still be produced. With less, an
+   * ordinary delay would count as a missed run.
+   */
   graceMsMin: 1_000,
   catchUpMax: 1_000,
   previewTicksMax: 100,

@@ -11,7 +11,7 @@ export interface SubjectFilter {
   readonly partial?: Subject | undefined;
   /** An extra test, run only on subjects that match the rest of the filter. It must take linear time. */
   readonly test?: ((subject: Subject) => boolean) | undefined;
-  /** The most steps that `test` takes per byte of a subject, if it searches the subject. */
+  /** The cost of `test`, if it searches the subject: the most steps that it takes per byte. */
   readonly stepsPerByte?: number | undefined;
   /**
    * If set, the filter reads only this topic, instead of those that `gateway.routes` selects. It must not come

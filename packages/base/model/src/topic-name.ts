@@ -16,7 +16,7 @@ export function validateTopicName(name: string): void {
   throw new ClusterError("INVALID_TOPIC_EXCEPTION", `topic name ${shown} ${problem}`);
 }
 
-/** Why the name is invalid, as in "is empty"; undefined if it is valid. */
+/** Explains why a topic name is invalid, as in "is empty"; undefined if it is valid. */
 export function topicNameProblem(name: string): string | undefined {
   if (name === "") return "is empty";
   if (name === "." || name === "..") return "is reserved";

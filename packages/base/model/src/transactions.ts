@@ -20,8 +20,8 @@ export const allocatedProducerIdsMax: number = rangeLength / transactionPartitio
  */
 export const producerIdMargin: number = 2 ** 24;
 /**
- * The distance by which `retiredProducerId` moves a producer id. It is far more than a controller ever allocates,
- * times `transactionPartitionsMax`.
+ * The amount by which `retiredProducerId` shifts a producer id to get one that no cluster issues. It is far more
+ * than a controller ever allocates, times `transactionPartitionsMax`.
  */
 const generationLength = 2 ** 40;
 

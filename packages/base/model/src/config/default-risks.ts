@@ -25,8 +25,8 @@ const losses: Partial<Record<TopicDefaultKey, readonly [Comparison, string]>> = 
 };
 
 /**
- * The changes of topic defaults that break what an application may rely on, although neither value is the safer
- * one.
+ * The changes of topic defaults that lose no data, but may break what an application relies on. Each setting has a
+ * test of its old and new value, and the warning's text.
  */
 const otherRisks: typeof losses = {
   "log.cleanup.policy": [(from, to) => addsPolicy(to, from), "stops a cleanup, so partitions can grow without limit"],

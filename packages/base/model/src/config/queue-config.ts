@@ -209,8 +209,8 @@ export const queueConfigTable = {
 queueConfigTable satisfies Table;
 
 /**
- * The `share.owner` of a gateway's temporary queue. It shows that the gateway, and not a user, has set
- * `share.retention.strict`.
+ * The value of the setting `share.owner` for a temporary queue that a protocol gateway has created. It shows that
+ * the gateway, and not a user, has set `share.retention.strict`.
  */
 export const temporaryQueueOwner = "temporary";
 /** The prefix of the `share.owner` of a group that only keeps the position of a deleted AMQP queue. */

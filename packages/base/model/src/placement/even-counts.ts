@@ -17,7 +17,7 @@ export interface CountRules {
 }
 
 /**
- * Moves partitions until the brokers' counts are as even as the rules allow.
+ * Moves partitions until the number that each broker holds or leads is as even as the rules allow.
  * @returns whether anything moved.
  */
 export function* evenCounts(rules: CountRules): Steps<boolean> {
@@ -79,8 +79,9 @@ function moveOne(rules: CountRules, from: number, to: number): boolean {
 }
 
 /**
- * A breadth-first search for a broker with at most `countMax` partitions.
- * @returns each broker that was reached, with its predecessor.
+ * Searches breadth-first for a chain of possible partition moves from the broker `start` to one with at most
+ * `countMax` partitions.
+ * @returns each broker that was reached, with its predecessor, and the chain's end if one was found.
  */
 function* search(
   rules: CountRules,

@@ -13,7 +13,7 @@ import { emptyLeavingBrokers, separateReplicas } from "./required-moves.ts";
 import { megabytes } from "./sizes.ts";
 import { evenBytes, spreadTopics } from "./swaps.ts";
 
-/** The most passes that the planner makes over its goals, which bounds its work. A handful is usual. */
+/** The most times that the placement planner repeats its balancing steps, which bounds its work. A handful is usual. */
 const passesMax = 50;
 
 /**

@@ -23,7 +23,7 @@ export function* spreadTopics(layout: Layout): Steps<boolean> {
   let hasMoved = false;
   for (const from of members) {
     const isCrowded = (partition: number) => holdings.topicCount(partition, from) > layout.topicLimit(partition);
-    /** The brokers that had no replica to swap back. */
+    /** The brokers that had no replica to give in exchange for one that they were to receive. */
     const exhausted = new Set<number>();
     yield;
     for (const partition of newFirst(layout, from, [...holdings.of(from)].filter(isCrowded))) {
