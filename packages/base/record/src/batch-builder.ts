@@ -47,8 +47,8 @@ export interface FinishOptions {
   /** Whether the batch is part of a transaction, which requires `producer`. Default: false. */
   readonly isTransactional?: boolean;
   /**
-   * A batch that compresses too well for older readers stays uncompressed, unless it is larger than
-   * this. Default: no limit.
+   * Brokers and clients before feature level 5 reject a batch with a very high compression ratio. Such a batch is
+   * left uncompressed, unless it is larger than this. Default: no limit.
    */
   readonly uncompressedBytesMax?: number | undefined;
 }
@@ -308,12 +308,12 @@ function fieldBound(field: RecordField): number {
   return varintBytesMax + (typeof field === "string" ? field.length * utf8BytesPerUnitMax : fieldUnits(field));
 }
 
-/** A field's size in bytes; a lower bound for a string. */
+/** Returns the size in bytes of a record's key or value; for a string, a lower bound. */
 function fieldUnits(field: RecordField): number {
   return field === null ? 0 : field.length;
 }
 
-/** A field's size including its length prefix. A length of -1 means null. */
+/** Returns the encoded size of a key or value of `length` bytes, with its length prefix. A length of -1 means null. */
 function fieldBytes(length: number): number {
   return length < 0 ? 1 : varintSize(length) + length;
 }

@@ -30,9 +30,9 @@ export interface TopicCopy {
  * Says how each header that a queue acts on is treated when its record is copied to another topic. The type forces
  * a new header to be listed. A "carried" header means the same in every topic, at any offset. A "translated" one
  * names the topic id or counts offsets, so the copy changes the record or keeps it in its batch. A "positional"
- * one acts on earlier records of its partition, so a copy that selects, divides or adds to those warns. A
- * "with-mark" one counts only beside the valid headers that reserve a redriven record for one queue, and is
- * handled with those.
+ * one acts on earlier records of its partition, so a copy that filters, splits or adds to those records gives a
+ * warning. A "with-mark" one belongs to the headers that address a redriven dead letter to one queue, and counts
+ * only while those are valid.
  */
 const headerRules: Readonly<Record<keyof typeof queueHeaders, "carried" | "translated" | "positional" | "with-mark">> =
   {
@@ -69,8 +69,8 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 /**
- * Returns the headers for a copy of a record in another topic. A header that reserves a redriven record for one
- * queue is rewritten to name the new topic.
+ * Returns the headers for a copy of a record in another topic. If they address a redriven dead letter to one
+ * queue, they are rewritten to name the new topic.
  */
 export function movedHeaders(record: Content, { from, to }: TopicCopy): readonly RecordHeader[] {
   const scope = ownScopeOf(record, from);
@@ -81,8 +81,9 @@ export function movedHeaders(record: Content, { from, to }: TopicCopy): readonly
 }
 
 /**
- * A job's place in its flow, whose jobs find each other by their distance in offsets. Undefined for a dead
- * letter or its redrive, which names its flow by the original offset instead.
+ * Reads from a job's headers its place in its flow (a tree of dependent jobs, which find each other by their
+ * distance in offsets). Undefined for a dead letter or its redrive, which names its flow by the original offset
+ * instead.
  */
 export function flowNodeOf({ headers }: Pick<Content, "headers">): FlowNode | undefined {
   const header = lastHeader(headers, queueHeaders.flow);
@@ -110,7 +111,7 @@ export function isOrphanedFlow(text: string): boolean {
 
 /**
  * Normalizes a record's headers for comparison with its copy in another topic. The results are equal, unless the
- * copy has lost a redrive's reservation for one queue.
+ * record is a redriven dead letter for only one queue and the copy has lost that restriction.
  */
 export function comparableHeaders(record: Content, topicId: TopicId): readonly RecordHeader[] {
   const scope = ownScopeOf(record, topicId);
@@ -170,8 +171,8 @@ export function* translateBatches(
 }
 
 /**
- * Returns the header that ties a redriven record's reservation for one queue to a topic, if the reservation is
- * valid in this topic.
+ * Returns the record's `varve.queue.scope` header, which confirms that a redriven dead letter is for only one
+ * queue. Undefined unless the header was written for this record in this topic.
  */
 function ownScopeOf(record: Content, topicId: TopicId): RecordHeader | undefined {
   const isInForce = record.headers.length > 1 && redriveMarkOf(record, topicId)?.isScoped === true;

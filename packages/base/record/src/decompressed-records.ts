@@ -9,7 +9,7 @@ export const wholeBatchBytesMax = 1_048_576;
 /**
  * Decompresses a batch's records.
  * @param section the bytes after the batch's header.
- * @returns the records, or a reader that yields them in runs if they exceed `wholeBatchBytesMax`.
+ * @returns the records, or a reader that yields them in pieces if they exceed `wholeBatchBytesMax`.
  * @throws {DecompressionError} if the bytes are corrupt.
  */
 export function decompressRecords(
@@ -44,7 +44,7 @@ export class WindowedRecords {
   }
 
   /**
-   * Decompresses the next run of whole records.
+   * Decompresses the next piece of the batch, which holds only whole records.
    * @returns undefined at the end of the data, once the codec has verified it.
    * @throws {DecompressionError}
    */

@@ -9,8 +9,8 @@ import { codecMask, recordsAt } from "./layout.ts";
 export const decompressedBytesMax = 67_108_864;
 
 /**
- * An upper bound on the size of the batch's records, found without decompressing them.
- * @returns 0 if the codec is unknown, and infinity if the framing is corrupt or the port cannot tell.
+ * Returns an upper bound on the size of the batch's records, found without decompressing them.
+ * @returns 0 if the codec is unknown, and infinity if the framing is corrupt or `compression` cannot tell.
  */
 export function recordsBytesBound(bytes: Uint8Array, at: number, compression: Compression): number {
   const codec = codecs[attributesOf(bytes, at) & codecMask];

@@ -169,8 +169,8 @@ function keyRule(reader: RecordReader): Failure | undefined {
 }
 
 /**
- * Returns a check of each record's timestamp, if the topic bounds the age of records. The header cannot serve,
- * since it does not hold the oldest timestamp.
+ * Returns a check of each record's timestamp, if the topic bounds the age of records. Checking the batch's header
+ * is not enough, since it does not hold the oldest timestamp.
  */
 function timeRule(bounds: ProduceBounds, nowMs: number): RecordRule | undefined {
   if (bounds.timestampType === "LogAppendTime" || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER)

@@ -1,4 +1,4 @@
-// Names a record in a way that outlasts its deliveries, its redrives and its cluster.
+// Builds a record's idempotency key, which stays the same across redeliveries, redrives and copies of its cluster.
 // Design: docs/decisions/0059-reused-offsets.md.
 
 import { murmur2 } from "./murmur2.ts";
@@ -15,11 +15,15 @@ export interface RecordOrigin {
 }
 
 /**
- * The header with the origin of a redriven record. It stays on the record through further dead letters and
- * redrives. Applications forward headers, so it starts with a scope, and means nothing on any other record.
+ * The header that says where a redriven dead letter was first stored. It stays on the record through further dead
+ * letters and redrives. Applications forward headers, so its value starts with the topic id and a hash of the
+ * record, and means nothing on any other record.
  */
 const originHeader = "varve.queue.origin";
-/** The header with the id of the database row that a record was sent from. After a loss, an outbox sends it again. */
+/**
+ * The header with the id of the PostgreSQL outbox row that a record was sent from. It identifies the record if the
+ * outbox sends the row again after data loss.
+ */
 const rowIdHeader = "varve.outbox.id";
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
@@ -39,7 +43,7 @@ export function idempotencyKeyOf(record: Content & RecordOrigin, topicId: string
 }
 
 /**
- * The header that gives the redrive of a dead letter the idempotency key of the record that failed.
+ * Builds the header by which a redriven dead letter keeps the idempotency key of the record that failed.
  * @returns no header if the letter has one already, since that record was itself a redriven copy.
  */
 export function originHeaders(letter: Content, topicId: string, origin: RecordOrigin): [string, string][] {

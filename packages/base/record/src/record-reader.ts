@@ -47,11 +47,14 @@ export class RecordReader {
   timestamp = 0;
   readonly #compression: Compression;
   readonly #onBuffer: ((bytes: Uint8Array) => void) | undefined;
-  /** Decompresses the open batch piece by piece, if it is large. The cursor then holds one run of whole records. */
+  /** Decompresses the open batch piece by piece, if it is large. The cursor then holds one piece, of whole records. */
   #windows: WindowedRecords | undefined;
   #decompressedBytes = 0;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
-  /** The buffer under the cursor's bytes, once `#view` has needed it. */
+  /**
+   * The cached `ArrayBuffer` of the bytes being read, from which `#view` creates views. Undefined until first
+   * needed.
+   */
   #buffer: ArrayBufferLike | undefined;
   #recordAt = 0;
   #fieldsAt = 0;
@@ -66,7 +69,7 @@ export class RecordReader {
   #baseOffset = 0;
   #lastOffset = 0;
   #baseTimestamp = 0;
-  /** If set, every record has `#baseTimestamp`, which is then the append time. */
+  /** Whether the open batch uses LogAppendTime. Every record then has `#baseTimestamp`, which is the append time. */
   #isLogAppendTime = false;
 
   /**
@@ -97,7 +100,7 @@ export class RecordReader {
     return this.#keyLength < 0 ? null : this.#view(this.#keyAt, this.#keyLength);
   }
 
-  /** Where the current record's key starts in `window`. */
+  /** The position of the current record's key in `window`, the buffer of uncompressed records. */
   get keyAt(): number {
     return this.#keyAt;
   }
@@ -135,12 +138,12 @@ export class RecordReader {
     return this.#cursor.bytes;
   }
 
-  /** Where the current record starts in `window`. */
+  /** The position at which the current record starts in `window`, the buffer of uncompressed records. */
   get recordAt(): number {
     return this.#recordAt;
   }
 
-  /** Where the current record ends in `window`. */
+  /** The position at which the current record ends in `window`, the buffer of uncompressed records. */
   get recordEnd(): number {
     return this.#cursor.end;
   }
@@ -274,8 +277,9 @@ export class RecordReader {
   }
 
   /**
-   * Passes over records below `offset` by their lengths, without checking their fields. It may stop early, as in a
-   * compacted batch or at the end of a window. No record is current until the caller has called `next`.
+   * Skips the records below `offset` by their lengths, without checking their fields. It may stop early, as in a
+   * compacted batch or at the end of a decompressed piece. No record is current until the caller has called
+   * `next`.
    */
   skipBelow(offset: number): void {
     // Only without gaps does a record's position give its offset.
@@ -325,7 +329,7 @@ export class RecordReader {
   }
 
   /**
-   * Decompresses the next run of records.
+   * Decompresses the next piece of a large batch.
    * @returns undefined at the end of the data, once the codec has verified it.
    */
   #pull(): Uint8Array | undefined {

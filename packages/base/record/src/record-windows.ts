@@ -19,9 +19,9 @@ export function* piecesOf(
 }
 
 /**
- * Yields runs of whole records, and an empty array for each piece that completes none. A record
- * above `decompressedBytesMax` comes alone, cut to its first bytes. A malformed length is passed on
- * for the reader to report.
+ * Regroups the decompressed pieces of a batch into buffers of whole records. Yields an empty array for each piece
+ * that completes no record. A record above `decompressedBytesMax` comes alone, truncated to its first bytes. A
+ * malformed length is passed on for the reader to report.
  * @throws {DecompressionError} if the pieces end inside a record.
  */
 export function* recordWindows(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void> {

@@ -34,8 +34,8 @@ export function redriveHeaders(record: Content, topicId: TopicId, groupId: strin
 }
 
 /**
- * Reads the headers that reserve a redriven record for one queue. Undefined if the record has none, or they were
- * written for another record.
+ * Reads the headers that address a redriven dead letter to the one queue in which it failed. Undefined if the
+ * record has none, or they were written for another record.
  */
 export function redriveMarkOf(record: Content & Pick<LogRecord, "headers">, topicId: TopicId): RedriveMark | undefined {
   const header = (name: string) => record.headers.findLast(({ key }) => key === name)?.value;

@@ -5,7 +5,7 @@ const encoder = new TextEncoder();
 // Preserves a leading byte order mark.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Up to these lengths, a loop is faster than TextEncoder and TextDecoder. */
+/** The longest strings for which a loop is faster than TextEncoder and TextDecoder. */
 const encodeLoopLengthMax = 40;
 const decodeLoopLengthMax = 16;
 export const utf8BytesPerUnitMax = 3;

@@ -27,7 +27,7 @@ export function checkStoredBatch(bytes: Uint8Array, at: number, compression: Com
   return undefined;
 }
 
-/** Where a walk over back-to-back batches ended, and why. */
+/** Where `walkBatches` stopped iterating over concatenated record batches, and why. */
 export interface WalkEnd {
   /** The position after the last complete batch. */
   readonly at: number;

@@ -36,7 +36,7 @@ export interface EnvelopeOptions {
   /** Requires a value, and checks the range of timestamp and partition instead of leaving that to the producer. */
   readonly isStrict: boolean;
   readonly ignoresPartition: boolean;
-  /** Called if the envelope has a `topic` or `offset` that may be data. Neither is ever stored. */
+  /** Called if the JSON object has a member `topic` or `offset` that may be the user's data. Neither is ever stored. */
   readonly onDroppedField: () => void;
 }
 
