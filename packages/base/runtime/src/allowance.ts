@@ -6,7 +6,7 @@
  */
 export class Allowance {
   held = 0;
-  /** How many streams or loops divide the limit between them, if the owner uses `share`. */
+  /** How many streams or loops divide this limit equally. `share` is the part of each. */
   sharers = 0;
   readonly #max: number;
   readonly #available: (() => number) | undefined;

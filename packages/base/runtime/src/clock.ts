@@ -15,8 +15,8 @@ export interface Clock {
   /** Runs `callback` after ready I/O has been handled, like `setImmediate`. */
   defer(callback: () => void): void;
   /**
-   * Reads the machine's uncorrected wall time. Only a server's clock has this method, since only it corrects its
-   * machine's.
+   * Reads the machine's own wall time, without the correction that a server applies to `wallMs` if the machine's
+   * clock is wrong. Only a server's clock has this method.
    */
   machineMs?(): number;
   /**

@@ -1,4 +1,4 @@
-// Shares a full memory budget between the users who have connections.
+// Counts connections per user, to decide whose connections a node rejects first when its memory budget is full.
 
 import { ClusterError } from "@varve/model";
 import type { MemoryGate } from "./state-memory.ts";
@@ -12,9 +12,10 @@ export function isLargeShare(held: number, total: number): boolean {
 }
 
 /**
- * Counts connections per user, so that a full memory budget rejects the heaviest users first. A listener accepts
- * any connection as essential, since it may belong to existing work, such as a consumer whose node has failed. The
- * connection counts as growth if its login then shows a user who already has a large share.
+ * Counts connections per user, so that a node that is short of memory rejects the heaviest users first. A listener
+ * accepts a new connection even then, since existing work may need it, such as a consumer whose node has failed.
+ * Its login is rejected if the user already has a large share of the connections, and the memory budget allows no
+ * more growth.
  */
 export class ConnectionShares<Connection> {
   readonly #gate: MemoryGate;

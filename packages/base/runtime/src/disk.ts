@@ -46,8 +46,8 @@ export const syncWriteBytesMax = 1_048_576;
 /** The pages of an open file in the page cache. No call waits for the disk. */
 export interface CachedPages {
   /**
-   * The shortest range that is worth mapping; shorter ones are cheaper to copy. It exceeds every chunk that an
-   * encoder copies into its message.
+   * The shortest file range that is worth memory-mapping; shorter ones are cheaper to copy. It exceeds every chunk
+   * that an encoder copies into its message.
    */
   readonly mappedBytesMin: number;
   /** When any process last wrote to the file, as wall-clock milliseconds; NaN if unknown. */

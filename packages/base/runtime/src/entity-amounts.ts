@@ -1,22 +1,26 @@
-// Tracks how much of a limit each entity uses, so that a scrape finds the fullest one without a walk.
+// Tracks how much each entity, such as a topic or a group, uses of a limit, so that a metrics scrape finds the
+// fullest one without visiting them all.
 
 import { SortedList } from "@varve/model";
 import { type LimitUse, type PerEntityLimitName, stateLimits } from "./state-limits.ts";
 import type { Holder } from "./state-memory.ts";
 
 export class EntityAmounts {
-  /** How much of the limit each entity uses. Entities whose amount is 0 are left out. */
+  /**
+   * For each entity, such as a topic or a group, how much it uses of a limit that applies to each one separately.
+   * Entities whose amount is 0 are left out.
+   */
   readonly #amounts = new Map<string, number>();
-  /** How many entities have each amount. */
+  /** For each amount of use, the number of entities (such as topics or groups) that use exactly that much. */
   readonly #counts = new Map<number, number>();
-  /** The keys of `#counts`, largest first. */
+  /** The distinct amounts that entities use, largest first. */
   readonly #distinct = new SortedList<number>((one, other) => one > other);
 
   get size(): number {
     return this.#amounts.size;
   }
 
-  /** Sets how much of the limit an entity uses. An amount of 0 forgets the entity. */
+  /** Sets how much an entity, such as a topic or a group, uses of its limit. An amount of 0 forgets the entity. */
   set(entity: string, amount: number): void {
     const before = this.#amounts.get(entity) ?? 0;
     if (amount === before) return;

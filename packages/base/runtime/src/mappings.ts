@@ -16,8 +16,9 @@ export function isMapped(bytes: Uint8Array): boolean {
 }
 
 /**
- * Gives a mapped view its content, for a transport that cannot send from a file. Only the kernel may
- * then read it: in user space, a page that fails to load ends the process.
+ * Fills a view that so far only stands for a file range, by memory-mapping that range. It is for a transport that
+ * cannot use sendfile. Only the kernel may then read the view: in user space, a page that fails to load ends the
+ * process.
  * @returns false if the view is unusable.
  */
 export function loadMapped(bytes: Uint8Array): boolean {

@@ -1,8 +1,8 @@
 // The memory that requests in flight may hold across all transports, and each client's fair share.
 
 /**
- * Clients within their share may take the memory pool up to this multiple of its size, since one request can
- * exceed a share.
+ * The multiple of its size up to which the pool of request memory may fill, for clients that are within their fair
+ * share. The excess is needed since one request can exceed a share.
  */
 export const overdraftFactor = 2;
 
@@ -101,13 +101,13 @@ export class MemoryShare {
     return true;
   }
 
-  /** Takes bytes even from a full pool. The caller must bound how many clients do so at once. */
+  /** Reserves memory for a request even if the pool is full. The caller must bound how many clients do so at once. */
   overdraw(bytes: number): void {
     this.#heldBytes += bytes;
     this.#account.hold(bytes);
   }
 
-  /** Returns memory that `take` has reserved to the pool. */
+  /** Returns to the pool the request memory that `take` has reserved. */
   give(bytes: number): void {
     this.#heldBytes -= bytes;
     this.#account.hold(-bytes);

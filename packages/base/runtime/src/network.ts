@@ -69,11 +69,11 @@ export * from "./outgoing-message.ts";
 
 interface StreamEnd {
   /**
-   * Queues a message; ignored once closed. Leased parts are retained or copied, so the caller may
-   * release them on return. The transport may read any part late, so the bytes must not change:
-   * leased ones until their last release, others on a client until the peer responds or the stream
-   * closes, and on a server ever.
-   * @returns false on backpressure. The message is still queued, but wait for `room` to write more.
+   * Queues a message; ignored once closed. Reference-counted parts are retained or copied, so the caller may
+   * release them on return. The transport may read any part late, so the bytes must not change: reference-counted
+   * ones until their last release, others on a client until the peer responds or the stream closes, and on a
+   * server ever.
+   * @returns false on backpressure. The message is still queued, but wait for the `room` event to write more.
    */
   write(message: OutgoingMessage): boolean;
   /** Stops `message` events until `resume`. One in-flight message may still arrive. */
@@ -169,8 +169,9 @@ export interface ListenOptions {
   /** Called once per connection, before its first stream. */
   readonly onConnection?: ((connection: IncomingConnection) => ConnectionOwner) | undefined;
   /**
-   * Takes over a connection whose first bytes are those of HTTP/1.1, after its owner was told that it has closed.
-   * It also gets each HTTP/2 request that is not gRPC, as a connection of its own. The simulator ignores it.
+   * Serves HTTP/1.1 on the gRPC port. It takes over a connection whose first bytes are HTTP/1.1, after the
+   * `ConnectionOwner` was told that the connection has closed. It also gets each HTTP/2 request that is not gRPC,
+   * as a connection of its own. The simulator ignores it.
    */
   readonly onHttp1?: ((socket: TcpSocket) => TcpEvents) | undefined;
   /**

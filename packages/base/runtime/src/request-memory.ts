@@ -6,20 +6,23 @@ import type { MemoryCapacity } from "./state-memory.ts";
 const mebibyte = 1_048_576;
 
 /**
- * The memory for caches and requests, per byte of the budget for long-lived state. State takes half of a
- * container, and up to 115% of that; this is the rest.
+ * The memory for caches and requests, as a fraction of the node's budget for long-lived state. That budget is half
+ * of a container's memory, and state may reach 115% of it; this is what remains.
  */
 const outsideShare = 0.85;
 /** The memory of all caches and fixed buffers: `fixed`, plus `scaled` times `cacheScale`. A test adds them up. */
 const cacheBytes = { fixed: 96 * mebibyte, scaled: 380 * mebibyte };
 /**
- * The heap budget for state in a process with a heap of 1 GiB, rounded down. With less, limits shrink in
- * proportion.
+ * The heap budget for long-lived state from which a node gets the full limits on request memory. With less, they
+ * shrink in proportion. It is that of a process with a heap of 1 GiB, rounded down.
  */
 const largeHeapBytes = 640 * mebibyte;
-/** A size into which the largest message fits. */
+/** The default for the lowest limit on requests in progress, which is enough for the largest message. */
 const messageBytes = 16 * mebibyte;
-/** The bytes that each limit on requests keeps, however much the others hold, so that small requests go on. */
+/**
+ * The bytes that each limit on requests in progress always allows, however much memory the other limits have in
+ * use, so that small requests go on.
+ */
 const assuredBytes = mebibyte;
 
 /** The factor for the size of a cache: 1 in a container of 2 GiB or more, and 1/5 in one of 768 MiB. */
@@ -28,9 +31,9 @@ export function cacheScale({ totalBytes }: MemoryCapacity): number {
 }
 
 /**
- * Divides a node's memory between its limits on bytes in progress. They add up to several GiB, but few are ever
- * reached at once. So they share one space, of which each may hold half of what the others leave. That also covers
- * the owners that go up to twice their limit before they stop a client.
+ * Divides a node's memory between its various limits on the bytes of requests in progress. The limits add up to
+ * several GiB, but few are ever reached at once. So they draw on the same memory, and each may use half of what
+ * the others leave. That also covers the components that go up to twice their limit before they stop a client.
  */
 export class RequestMemory {
   readonly #capacity: MemoryCapacity;
@@ -43,8 +46,8 @@ export class RequestMemory {
   }
 
   /**
-   * Creates a limit on bytes in progress, between `bytesMin` and `bytesMax` by the node's size. It shrinks while
-   * other limits hold the memory.
+   * Creates a limit on the bytes of requests in progress, between `bytesMin` and `bytesMax` by the node's size. It
+   * shrinks while the node's other such limits have the memory in use.
    */
   allowance(bytesMax: number, bytesMin: number = messageBytes): Allowance {
     const scaledBytes = Math.floor((bytesMax * this.#capacity.heapBytes) / largeHeapBytes);

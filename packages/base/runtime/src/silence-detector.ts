@@ -6,13 +6,13 @@ import type { Clock, Timer } from "./clock.ts";
 const ticksPerTimeout = 10;
 /** A timer tick that comes after more than this many intervals shows that this process was stalled. */
 const stalledTicks = 2.5;
-/** A probe of a peer is overdue after this many timer ticks. */
+/** After this many timer ticks without a response, a liveness request to a peer is overdue. */
 const overdueTicks = 2;
-/** The number of timer ticks between probes of an idle peer. */
+/** The number of timer ticks between liveness requests to an idle peer. */
 const idleTicks = 8;
-/** A peer's silence that ends within this many timeouts counts as only a pause. */
+/** A peer that responds again within this many timeouts counts as having paused, and not as having failed. */
 const pauseTimeouts = 3;
-/** A node's earlier pauses are forgotten after this many timeouts without one. */
+/** How long an observed stall of a node extends the timeouts for other nodes, as a multiple of the timeout. */
 const calmTimeouts = 60;
 
 /**
@@ -52,7 +52,7 @@ export class PauseHistory {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** A timeout for `peer` that outlasts the recent pauses of the other nodes; 0 without any. */
+  /** Returns a liveness timeout for `peer` that outlasts the recent stalls of the other nodes; 0 if there were none. */
   backoffMs(peer?: number): number {
     let longestMs = 0;
     for (const [paused, { backoffMs, atMs }] of this.#pauses) {
@@ -63,8 +63,9 @@ export class PauseHistory {
   }
 
   /**
-   * Records a silence that has ended. One that was too short for an alarm, or too long for a pause, is ignored.
-   * @param peer omit for a pause of the observer.
+   * Records that a node has responded again after `silentMs`. A silence that was too short for an alarm, or too
+   * long for a mere pause, is ignored.
+   * @param peer omit for a pause of the observing node.
    */
   record(silentMs: number, peer?: number): void {
     if (silentMs < this.#timeoutMs) return;
@@ -82,14 +83,14 @@ export interface SilenceOptions {
   readonly pauses: PauseHistory;
   /** Recent pauses and a slow link extend the timeout up to this. */
   readonly timeoutMsMax: number;
-  /** Makes a call that the peer serves from memory. Rejects if no response arrives. */
+  /** Checks that the peer is alive, with a call that it serves from memory. Rejects if no response arrives. */
   readonly probe: () => Promise<unknown>;
 }
 
 /**
- * How closely a peer is watched for hangs. An "awaited" peer has something waiting for it, and is probed as soon
- * as it is quiet. A "watched" one is probed at a low rate. With "none", only a silence that has begun is followed
- * to its end.
+ * How closely a peer is watched for hangs. An "awaited" peer has something waiting for it, and gets a liveness
+ * request as soon as it is quiet. A "watched" one gets them at a low rate. With "none", only a silence that has
+ * begun is followed to its end.
  */
 export type PeerInterest = "awaited" | "watched" | "none";
 
@@ -103,9 +104,9 @@ export class SilenceDetector {
   #isProbing = false;
   /** The time since the peer was last heard from. */
   #quietMs = 0;
-  /** The time since the first probe that the peer has not answered; undefined if there is none. */
+  /** The time since the first liveness request that the peer has not responded to; undefined if there is none. */
   #silentMs: number | undefined;
-  /** The duration of the last probe, if it was overdue; otherwise 0. */
+  /** The duration of the last liveness request, if it was overdue; otherwise 0. */
   #latencyMs = 0;
 
   constructor(options: SilenceOptions) {
@@ -132,7 +133,7 @@ export class SilenceDetector {
   }
 
   /**
-   * Advances the detector's time, and probes the peer if that is due.
+   * Advances the detector's time, and sends the peer a liveness request if one is due.
    * @param awakeMs from `tickWhileAwake`.
    */
   tick(awakeMs: number, interest: PeerInterest): void {
@@ -150,7 +151,7 @@ export class SilenceDetector {
     if (this.#silentMs !== undefined) void this.#probe();
   }
 
-  /** Records the peer's pause, if one has just ended. Call it before discarding the detector. */
+  /** Adds the peer's stall to the `PauseHistory`, if one has just ended. Call it before discarding the detector. */
   close(): void {
     if (this.#isHeard) this.#endSilence();
   }

@@ -88,8 +88,8 @@ export class SlabPool {
   }
 
   /**
-   * Allocates a bulk copy's buffers in one step, since V8 marks a small heap whenever its buffers have grown by a
-   * few of them. A buffer is not resident until it is used.
+   * Fills the pool with `#reserveBytes` of buffers in one step, since V8 starts a full collection of a small heap
+   * whenever its buffers have grown by a few of them. A buffer is not resident until it is used.
    */
   #reserve(spares: SpareSlab[], size: number): void {
     while (this.#hold !== undefined && spares.length * size < this.#reserveBytes)
@@ -123,8 +123,8 @@ export function isSliver(bytes: Uint8Array): boolean {
 }
 
 /**
- * Holds borrowed bytes for a queue that limits only their length. They are retained, or copied if they would pin a
- * much larger buffer.
+ * Makes borrowed bytes safe to keep in a queue that counts only their length. A view of a pooled buffer is
+ * retained, or copied if it would pin a much larger buffer.
  * @returns the bytes to use, and to release afterwards.
  */
 export function keep(bytes: Uint8Array): Uint8Array {
@@ -138,7 +138,7 @@ export function keep(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Copies the parts into one buffer, which may be leased, and releases them. */
+/** Copies the parts into one buffer, which may be reference-counted, and releases the parts. */
 export function joinAndRelease(parts: readonly Uint8Array[]): Uint8Array {
   const whole = copyParts(parts, slabs.take(byteLengthOf(parts)));
   releaseAll(parts);

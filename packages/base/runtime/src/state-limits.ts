@@ -9,12 +9,12 @@ export const limitWarningRatio = 0.8;
 export interface StateLimit {
   /** What the limit counts, in the plural. */
   readonly counts: string;
-  /** The kind of entity that has this limit to itself, if there can be many: "topic". */
+  /** If the limit applies separately to each entity of some kind, that kind, such as "topic". */
   readonly per?: string;
   /** What happens at the limit. */
   readonly effect: string;
   readonly remedy: string;
-  /** Set if the limit's owner reports its own kind of health finding, from `limitWarningRatio` on. */
+  /** Set if the component with this limit reports its own kind of health finding, from `limitWarningRatio` on. */
   readonly hasOwnFinding?: true;
 }
 
@@ -286,7 +286,7 @@ export type PerEntityLimitName = {
   [Name in StateLimitName]: (typeof stateLimits)[Name] extends { readonly per: string } ? Name : never;
 }[StateLimitName];
 
-/** The use of a limit in one of the places to which it applies, such as a shard. */
+/** How much of a limit is used in one of the places to which it applies, such as a partition of an internal topic. */
 export interface LimitUse {
   /** Where the limit applies, as health reports print it: "__consumer_offsets-3", "the cluster". */
   readonly place: string;
@@ -309,7 +309,7 @@ export interface LimitWatcher {
   watch(limit: StateLimitName, read: () => Iterable<LimitUse>): void;
 }
 
-/** The text of the error at a limit. */
+/** Builds the error message for a request that is rejected because `place` has reached a limit. */
 export function limitMessage(limit: StateLimitName, place: string, max: number): string {
   const { counts, remedy }: StateLimit = stateLimits[limit];
   return `${place} is at its limit of ${max} ${counts}; ${remedy}`;

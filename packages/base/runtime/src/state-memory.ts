@@ -17,8 +17,8 @@ export const memoryOwners = [
 export type MemoryOwner = (typeof memoryOwners)[number];
 
 /**
- * The thresholds for telling other brokers how much state they may inherit. A broker that leads less than both
- * does not report it. Tests scale them down.
+ * The thresholds from which a broker reports the memory of the partitions that it leads to the brokers that may
+ * take them over. A broker below both does not report it. Tests scale them down.
  */
 export const memoryReporting = { ledBytesMin: 4_194_304, ledShareMin: 0.02 } as const;
 
@@ -30,7 +30,7 @@ export interface MemoryUse {
   readonly bufferBytes?: number;
 }
 
-/** An entity that holds part of a budget or a limit. */
+/** An entity, such as a group or a topic, that uses part of the memory budget or of a limit. */
 export interface Holder {
   /** The entity's name as health reports print it: `group "billing"`. */
   readonly name: string;
@@ -58,12 +58,13 @@ export interface MemorySource {
 }
 
 /**
- * Decides whether one owner's state may grow. Loads, reads, acks, deletions and overwrites never ask.
- * `what` names the addition in the error: `group "billing"`. A failure has the code POLICY_VIOLATION.
+ * Decides whether one component's long-lived state may grow within the node's memory budget. Loads, reads, acks,
+ * deletions and overwrites never ask. `what` names the addition in the error: `group "billing"`. A failure has the
+ * code POLICY_VIOLATION.
  */
 export interface MemoryGate {
   /**
-   * Returns a failure if the memory budget has no space for a new entity.
+   * Returns a failure if the memory budget has no space for a new entity, such as a group.
    * @param use the entity's memory, if it can take megabytes.
    */
   rejectionOfNew(what: string, use?: MemoryUse): Failure | undefined;
@@ -74,14 +75,14 @@ export interface MemoryGate {
   rejectionOfGrowth(what: string): Failure | undefined;
   /**
    * Returns a failure if the memory budget rejects even an addition without which existing work would stall or
-   * repeat. The owner must have grown by a good part of a full budget first, so this stops only a flood of such
-   * additions.
+   * repeat. The component must have grown by a good part of a full budget first, so this stops only a flood of
+   * such additions.
    */
   rejectionOfEssential(what: string): Failure | undefined;
   /**
-   * Returns a failure if the memory budget rejects a new entity that existing work may depend on. Nothing tells it
-   * from a flood of such names. So it counts as growth, and where that is rejected, as essential until the user
-   * has added a small share.
+   * Returns a failure if the memory budget rejects a new entity that existing work may depend on. Such an entity
+   * cannot be told from one of a flood of new names. So it is checked as by `rejectionOfGrowth`, and if that
+   * fails, as by `rejectionOfEssential` until the user has added a small share of the budget.
    * @param user may be any name under which such additions are counted together.
    */
   rejectionOfDependency(what: string, user: string, use: MemoryUse): Failure | undefined;
@@ -99,21 +100,23 @@ export interface StateMemory {
   add(owner: MemoryOwner, source: MemorySource): void;
   gate(owner: MemoryOwner): MemoryGate;
   /**
-   * A limit on bytes in progress, which live outside the budget. It counts for the rest of the node's lifetime.
+   * Creates a limit on the bytes of requests in progress, which are outside the budget for long-lived state. It
+   * counts for the rest of the node's lifetime.
    * @param bytesMax the limit on a large node.
-   * @param bytesMin the limit on the smallest node while it is otherwise idle. The default holds the largest message.
+   * @param bytesMin the limit on the smallest node while it is otherwise idle. The default holds the largest
+   * message.
    */
   allowance(bytesMax: number, bytesMin?: number): Allowance;
   /** The size on this node of a cache that takes `bytesMax` on a large one. */
   cacheBytes(bytesMax: number): number;
   /**
-   * Scales to this node a bound on state that the memory budget counts and can drop, which is `bytesMax` on a
-   * large node.
+   * Scales a size limit, which is `bytesMax` on a large node, to this node's memory. It is for state that the
+   * memory budget counts, and can drop when memory is short.
    */
   sheddableBytes(bytesMax: number): number;
   /**
-   * The heap that state which can be dropped and reloaded may still take on this node. It is negative in a full
-   * budget.
+   * Returns how many more heap bytes this node can spend on state that can be dropped and reloaded. It is negative
+   * if the memory budget is full.
    * @param use "lasting" stops where the budget starts to drop state; "brief" may take half of the reserve for
    * existing work.
    */

@@ -28,7 +28,10 @@ export function runInSteps<Result>(clock: Clock, steps: Steps<Result>): Result |
   return first.done === true ? first.value : finishInSteps(clock, steps);
 }
 
-/** Waits for a turn, then runs the remaining steps and yields to the event loop between them. */
+/**
+ * Waits until fewer than `steppedTasksMax` stepwise computations are running, then runs this one's remaining
+ * steps, yielding to the event loop between them.
+ */
 export async function finishInSteps<Result>(clock: Clock, steps: Steps<Result>): Promise<Result> {
   const lanes = lanesByClock.get(clock) ?? { free: steppedTasksMax, waiting: [] };
   lanesByClock.set(clock, lanes);

@@ -4,12 +4,12 @@ import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
 export interface TcpEvents {
   /**
-   * Called with each chunk of input. It belongs to the receiver, unless it lies in a leased buffer from
+   * Called with each chunk of input. It belongs to the receiver, unless it lies in a reference-counted buffer from
    * `nextBuffer`: then it is borrowed. Chunk boundaries are unrelated to those of the writes.
    */
   data(chunk: Uint8Array): void;
   /**
-   * Memory for the next read, not empty, which saves a copy. A socket may ask after each `data`
+   * Offers the socket a non-empty buffer for its next read, which saves a copy. A socket may ask after each `data`
    * event. If it does, the next chunk is the start of this buffer or a chunk of its own.
    */
   nextBuffer?(): Uint8Array | undefined;
@@ -33,7 +33,8 @@ export interface TcpSocket {
   readonly remoteAddress: string;
   readonly security: ConnectionSecurity;
   /**
-   * Sends the chunks with one vectored write, without copying them. It retains leased ones, which may map a file.
+   * Sends the chunks with one vectored write, without copying them. It retains reference-counted ones, which may
+   * map a file.
    * @param done called once, asynchronously, when the kernel has taken them or the socket has closed.
    */
   write(chunks: readonly Uint8Array[], done: () => void): void;

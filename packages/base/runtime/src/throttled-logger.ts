@@ -9,11 +9,11 @@ export interface LogThrottle {
   /** The most lines that may be logged in an interval under one key, which groups similar lines. Default 1. */
   readonly linesMax?: number;
   /**
-   * How many keys may log in an interval, which all keys then share. Set it if clients choose the keys: without it,
-   * no key is ever forgotten.
+   * How many different keys (groups of similar lines) may log in an interval. If set, all keys have the same
+   * interval. Set it if clients choose the keys: without it, no key is ever forgotten.
    */
   readonly keysMax?: number;
-  /** Whether a key's next line has the field `omittedLines`, if any were dropped. */
+  /** Whether the next line that is logged after similar ones were dropped counts them in the field `omittedLines`. */
   readonly reportsOmitted?: boolean;
 }
 
@@ -23,8 +23,8 @@ interface ThrottlePorts {
 }
 
 /**
- * A logger that drops the lines beyond a budget. Lines with the same `key` share one, whatever their level and
- * message.
+ * A logger that drops repeated lines beyond a rate limit. Lines with the same `key` count against the same limit,
+ * whatever their level and message.
  */
 export class ThrottledLogger {
   readonly #ports: ThrottlePorts;

@@ -14,11 +14,11 @@ export const foldedBytesMin = 49_152;
 const wordBytes = 16;
 const lowerExponents = [0, 14, 39, 54, 144];
 /**
- * The size of the last 209 words, which can still affect later ones. The WebAssembly memory holds them first, and
- * then a block of input.
+ * The bytes of earlier input that the CRC-32C speed-up keeps between blocks: the last 209 words, which can still
+ * affect later ones. The WebAssembly memory holds them first, and then a block of input.
  */
 const historyBytes = 209 * wordBytes;
-/** How much input is processed at a time. With the history, it fits a first-level cache. */
+/** How much input the CRC-32C speed-up processes at a time. With `historyBytes`, it fits a first-level CPU cache. */
 const blockBytes = 24_576;
 /** The bytes that one iteration of the WebAssembly loop processes. */
 const stepBytes = 4 * wordBytes;
@@ -30,7 +30,10 @@ const stepBytes = 4 * wordBytes;
 export type Fold = (bytes: Uint8Array) => Uint8Array;
 
 interface FoldExports {
-  /** XORs five words of the history into each word of [start, start + length). Word i gets words i + exponent. */
+  /**
+   * XORs five earlier 16-byte words into each word of [start, start + length) in the WebAssembly memory. Word i
+   * gets the words i + e, for each of the polynomial's `lowerExponents` e.
+   */
   xor(start: number, length: number): void;
   readonly memory: { readonly buffer: ArrayBuffer };
 }

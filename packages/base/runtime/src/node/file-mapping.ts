@@ -16,14 +16,14 @@ import { SystemCallError, type SystemCalls } from "./unsupported/system-calls.ts
 const mappedMsMax = 500;
 /** The age after which a file mapping's range is looked up in the page cache again before it is used. */
 const cachedMsMax = 5;
-/** The most reserved address ranges of each size that are kept for reuse. */
+/** The most unused ranges of virtual address space, of each size, that are kept for later file mappings. */
 const spareBuffersMax = 32;
 /** How sendfile reports that the kernel, a filter or the file system does not support it. */
 const unsupportedCodes = new Set(["EINVAL", "ENOSYS", "ENOTSUP", "EPERM", "EACCES"]);
 
 /**
- * Reserved address ranges by size. They are reused because V8 counts each new buffer as allocated
- * memory, and would collect garbage for it.
+ * The unused ranges of virtual address space for file mappings, by size. They are reused because V8 counts each
+ * new buffer as allocated memory, and would collect garbage for it.
  */
 const spareBuffers = new Map<number, ArrayBuffer[]>();
 const mappings = new WeakMap<ArrayBufferLike, FileMapping>();
@@ -84,7 +84,10 @@ export class FileMapping {
     lease(buffer, () => this.#free());
   }
 
-  /** Sends what precedes this mapping's bytes. @returns the bytes that the socket took. */
+  /**
+   * Sends to the socket the bytes that go before the mapped range, such as a frame header.
+   * @returns the bytes that the socket took.
+   */
   sendPrefix(socket: number, prefix: Uint8Array): number {
     return this.#calls.sendMore(socket, prefix);
   }

@@ -7,8 +7,8 @@ let markAsUntransferable: ((buffer: object) => void) | undefined;
 
 export const nodeHeap = {
   /**
-   * Reports the bytes of fetched records that a client has consumed, to pace garbage collection. See
-   * `YoungPadding.consumed`.
+   * Reports the bytes of fetched records that a client has consumed, so that V8 can be made to free them in cheap
+   * young collections. See `YoungPadding.consumed`.
    */
   consumed(bytes: number, aliveBytes: number): void {
     reportConsumed(bytes, aliveBytes);

@@ -1,7 +1,10 @@
 // Waits for other programs to close a file. Windows cannot rename or remove a file while a virus
 // scanner, an indexer or a backup tool holds it open.
 
-/** How long a file operation is retried on Windows. A missing permission has the same error codes, and fails then. */
+/**
+ * How long a file operation is retried on Windows while another program may have the file open. A missing
+ * permission has the same error codes, and so fails only after this time.
+ */
 const heldMsMax = 30_000;
 const backoffMsMin = 10;
 const backoffMsMax = 500;

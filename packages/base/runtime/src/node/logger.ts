@@ -34,7 +34,7 @@ export interface NodeLogger extends Logger {
  * exhaustion, when loading would fail.
  */
 const loadDelayMsMax = 500;
-/** Buffering more lines than this loads pino early. */
+/** The most log lines that are buffered before pino is loaded. One more loads it at once. */
 const waitingLinesMax = 100;
 
 interface Line {

@@ -29,7 +29,7 @@ const nodeShareMin = 0.02;
 /** The latest memory use of each node in this process. */
 const nodes = new Map<MeasureCapacity, Required<MemoryUse> & { readonly atMs: number }>();
 
-/** The part of a process's memory limits that state may fill. */
+/** Returns the part of a process's memory limits that long-lived state, such as groups and queues, may fill. */
 export function stateCapacity({ heapBytes, totalBytes }: MemoryCapacity): MemoryCapacity {
   const part = (limit: number, base: number, share: number) => Math.floor(Math.max(limit / 8, share * (limit - base)));
   return {

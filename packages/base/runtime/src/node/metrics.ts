@@ -26,22 +26,22 @@ export interface NodeMetrics extends Metrics {
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Options common to all instruments. */
+/** The name, help text and label names of a counter, gauge or histogram. */
 interface Description {
   readonly name: string;
   readonly help: string;
   readonly labels?: readonly string[];
 }
 
-/** One line of a scrape. */
+/** One line of a Prometheus scrape: a value with its labels. */
 interface Sample {
   readonly labels: Labels;
   readonly value: number;
-  /** Overrides the instrument's name, as for `_bucket` lines. */
+  /** Overrides the metric's name for this line, as for a histogram's `_bucket` lines. */
   readonly metricName?: string;
 }
 
-/** An instrument as prom-client's registry reads it. */
+/** A counter, gauge or histogram in the form that prom-client's registry reads. */
 interface Collector {
   readonly name: string;
   get(): Promise<{

@@ -10,14 +10,23 @@ const usesMax = 256;
 
 interface Source {
   useCount: number;
-  /** The stand-in that is combined in place of this signal. Undefined while the signal itself is used. */
+  /**
+   * The controller of the short-lived signal that is passed to `AbortSignal.any` in place of this long-lived one,
+   * which would leak. Undefined while the signal itself is used.
+   */
   relay: AbortController | undefined;
-  /** The signal's current stand-in, and the earlier ones that combined signals may still follow. */
+  /**
+   * The controllers of the short-lived signals that have replaced this one in `AbortSignal.any`: the current one,
+   * and the earlier ones that combined signals may still follow.
+   */
   relays: WeakRef<AbortController>[];
 }
 
 const sources = new WeakMap<AbortSignal, Source>();
-/** Keeps alive the stand-in signals that a combined signal follows, directly or through other combined signals. */
+/**
+ * For each result of `AbortSignal.any`, the short-lived substitute signals that it follows, directly or through
+ * other combined signals. The entry keeps them alive.
+ */
 const followed = new WeakMap<AbortSignal, readonly (AbortSignal | AbortController)[]>();
 
 /**

@@ -1,10 +1,10 @@
-// Makes the process reuse its slabs.
+// Makes the process reuse the buffers (slabs) that are released to a `SlabPool`.
 
 import { type SlabPool, type SpareSlab, slabs } from "../slab-pool.ts";
 
 /** After this long without a released buffer, a bulk copy is taken to have ended or stalled. */
 const idleMs = 5_000;
-/** The pools for which `keepSlabs` overrides later calls of `reuseSlabs`. */
+/** The buffer pools that `keepSlabs` protects from garbage collection. Later calls of `reuseSlabs` skip them. */
 const keeping = new WeakSet<SlabPool>();
 
 /**

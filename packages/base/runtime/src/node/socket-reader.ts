@@ -17,7 +17,10 @@ export interface SocketInput extends Pick<TcpEvents, "data" | "nextBuffer"> {
 let scratch: Uint8Array | undefined;
 /** The reader that changed its read buffer last. */
 let switched: SocketReader | undefined;
-/** The open sockets that have read into a receiver's buffer. The process is monitored while there are any. */
+/**
+ * The open sockets that have read into a receiver's buffer. While there are any, the process's uncaught exceptions
+ * are monitored, since one can keep Node from switching to the next buffer.
+ */
 const direct = new Set<SocketReader>();
 
 export class SocketReader {

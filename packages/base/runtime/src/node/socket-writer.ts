@@ -46,8 +46,8 @@ export class SocketWriter {
   }
 
   /**
-   * Sends the chunks, and calls `done` once the kernel has taken them or the socket has closed. Leased chunks are
-   * retained until then.
+   * Sends the chunks, and calls `done` once the kernel has taken them or the socket has closed. Reference-counted
+   * chunks are retained until then.
    */
   write(chunks: readonly Uint8Array[], done: () => void): void {
     if (!this.isOpen || chunks.length === 0) return queueMicrotask(done);

@@ -15,8 +15,8 @@ export interface SystemCalls {
   /** Replaces the content of a reserved buffer with writable zeros, which cost no memory until written. */
   mapZeros(reserved: ArrayBuffer): void;
   /**
-   * Creates a probe that tells which of a file's first `length` bytes are in the page cache. The file may be
-   * shorter than that. The probe costs only address space.
+   * Creates an object that tells which of a file's first `length` bytes are in the page cache. The file may be
+   * shorter than that. The object costs only address space.
    */
   probe(descriptor: number, length: number): CacheProbe;
   /** Sends bytes that should share a packet with the next ones. @returns the bytes taken, 0 on any error. */

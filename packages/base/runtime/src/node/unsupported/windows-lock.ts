@@ -9,7 +9,10 @@ import { isDisabled } from "./switch.ts";
 
 /** UV_FS_O_EXLOCK, which Node passes on but does not export. Source: libuv's include/uv/win.h. */
 const withoutSharing = 0x1000_0000;
-/** A virus scanner that opens the file looks like a holder for a moment, so the open is repeated. */
+/**
+ * How often opening the lock file is tried, since a virus scanner that has it open looks like a lock holder for a
+ * moment.
+ */
 const attemptsMax = 10;
 const backoffMs = 50;
 

@@ -16,24 +16,27 @@ const pieceBytes = 8 * mebibyte;
 /** The bytes of new buffers after which V8 is made to run a young collection, while the caller holds few buffers. */
 const earlyBytes = 8 * mebibyte;
 /**
- * Replaces `earlyBytes` as the trigger of a young collection while the caller holds more than that, since a buffer
- * that survives two collections is promoted.
+ * The bytes of new buffers after which V8 is made to run a young collection, while the caller holds more than
+ * `earlyBytes`. It is higher since a buffer that survives two collections is promoted.
  */
 const lateBytes = 32 * mebibyte;
 /**
- * The consumed bytes after which the padding buffers are made young again, as they must be between any two
- * collections.
+ * The consumed bytes after which the padding (empty buffers that make V8 run young collections sooner) is moved to
+ * new objects. It must be young again between any two collections.
  */
 const renewAfterBytes = mebibyte / 2;
 /**
- * The padding buffers, which hasten young collections, are allocated or kept when this many bytes are consumed
- * within `busyMsMax`.
+ * The padding (empty buffers that make V8 run young collections sooner) is allocated or kept when this many bytes
+ * are consumed within `busyMsMax`.
  */
 const periodBytes = 64 * mebibyte;
 const busyMsMax = 2_000;
 const idleMs = 10_000;
 
-/** A padding buffer: an ArrayBuffer with `transfer`, which Node has from version 22 on. */
+/**
+ * An empty buffer that exists only to make V8 run young collections sooner. It is an ArrayBuffer with `transfer`,
+ * which Node has from version 22 on.
+ */
 interface Piece {
   transfer(length?: number): Piece;
 }
@@ -42,8 +45,8 @@ export class YoungPadding {
   readonly #limitBytes: number | undefined;
   readonly #pieces: Piece[] = [];
   /**
-   * How many of the padding buffers are kept young. The others are left to be promoted, and then do not count
-   * towards V8's limit on young buffers.
+   * How many of the padding buffers, which make V8 run young collections sooner, are kept in the young generation.
+   * The others are left to be promoted, and then do not count towards V8's limit on young buffers.
    */
   #youngCount = 0;
   #idleTimer: NodeJS.Timeout | undefined;
@@ -59,7 +62,7 @@ export class YoungPadding {
   }
 
   /**
-   * Reports bytes that will soon be garbage.
+   * Reports bytes of buffers that will soon be garbage, so that V8 is made to free them in a young collection.
    * @param aliveBytes the buffers that the caller holds, including these.
    */
   consumed(bytes: number, aliveBytes: number): void {
@@ -87,7 +90,10 @@ export class YoungPadding {
     }, idleMs).unref();
   }
 
-  /** Makes the padding buffers young again: `transfer` moves each one's memory to a new object without copying it. */
+  /**
+   * Keeps the padding buffers in V8's young generation: `transfer` moves each one's memory to a new object without
+   * copying it.
+   */
   #renew(): void {
     this.#unrenewedBytes = 0;
     // V8 subtracts a piece before it adds it again, which would lower the low point.
@@ -117,7 +123,7 @@ let shared: YoungPadding | undefined;
 
 /**
  * Reports bytes that will soon be garbage, so that V8 frees them in a young collection; see
- * `YoungPadding.consumed`. All clients of a thread use one padding, since they share its heap.
+ * `YoungPadding.consumed`. All clients of a thread use one `YoungPadding`, since they share its heap.
  */
 export function reportConsumed(bytes: number, aliveBytes: number): void {
   shared ??= new YoungPadding();
