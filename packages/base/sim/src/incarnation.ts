@@ -80,7 +80,7 @@ export class Incarnation {
   }
 }
 
-/** The result of a port call after a crash: a promise that never settles. */
+/** Returns a promise that never settles, as the result of an I/O call by a simulated process that has crashed. */
 export function never<Value>(): Promise<Value> {
   return new Promise(() => {});
 }

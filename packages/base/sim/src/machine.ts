@@ -15,7 +15,10 @@ import type { Random } from "./random.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { SimStores } from "./store.ts";
 
-/** The simulated cost of reading the clock: 100 reads use up `stepBudgetMs`. */
+/**
+ * The simulated time that one read of the clock takes. After 100 reads, a time-sliced loop must yield
+ * (`stepBudgetMs`).
+ */
 const clockReadCostMs = 0.02;
 
 export interface MachineOptions {

@@ -71,7 +71,7 @@ export class SimNode {
     return ports;
   }
 
-  /** The world's object store, for the current process. It is not in `ports`, since most servers have none. */
+  /** The current process's client of the simulated object store. It is not in `ports`, since most servers have none. */
   get objectStore(): ObjectStore {
     const incarnation = this.#machine.incarnation;
     invariant(incarnation !== undefined, `node ${this.name} has not booted`);

@@ -138,7 +138,7 @@ export class FileContent {
   }
 
   /**
-   * An interrupted fsync: a random subset of the changes up to `sequence` becomes durable, and some
+   * Simulates an interrupted fsync: a random subset of the changes up to `sequence` becomes durable, and some
    * sectors of the others.
    */
   syncPartly(sequence: number, random: Random, countFault: CountFault): void {

@@ -23,7 +23,10 @@ class SharingViolation extends DiskError {}
 export class HeldFiles {
   /** The probability that another program, such as a virus scanner, opens a file when the process closes it. */
   scanChance = 0.05;
-  /** The longest time for which another program keeps a file open. Most holds are far shorter. */
+  /**
+   * The longest time for which another program, such as a virus scanner, keeps a file open. Most times are far
+   * shorter.
+   */
   scanMsMax = 2_000;
   readonly #random: Random;
   readonly #scheduler: Scheduler;
@@ -57,8 +60,8 @@ export class HeldFiles {
   }
 
   /**
-   * Checks that no other program holds the file.
-   * @throws {DiskError} which `retry` waits out.
+   * Checks that no other program has the file open.
+   * @throws {DiskError} if one has; `retry` repeats the operation until it closes the file.
    */
   requireOpenable(path: string, entry: Entry): void {
     if ((this.#heldUntilMs.get(entry) ?? 0) <= this.#scheduler.nowMs) return;
@@ -67,8 +70,8 @@ export class HeldFiles {
   }
 
   /**
-   * Checks that no program holds the entry, or a file below it, open.
-   * @throws {DiskError} which `retry` waits out.
+   * Checks that no program has the file or directory, or a file below it, open.
+   * @throws {DiskError} if one has; `retry` repeats the operation until it closes the file.
    */
   requireClosed(path: string, entry: Entry): void {
     if (this.#handleCounts.has(entry)) throw new SharingViolation("io", path, "this process holds the file open");
@@ -77,7 +80,10 @@ export class HeldFiles {
       for (const name of entry.names()) this.requireClosed(`${path}/${name}`, entry.get(name)!);
   }
 
-  /** Repeats an operation while its file is held, as the real port does. Time in a stalled disk does not count. */
+  /**
+   * Repeats an operation while another program has its file open, as the real disk does on Windows. Time in a
+   * stalled disk does not count.
+   */
   async retry<Value>(operation: () => Promise<Value>): Promise<Value> {
     let waitedMs = 0;
     for (let backoffMs = retries.backoffMsMin; ; backoffMs = Math.min(2 * backoffMs, retries.backoffMsMax)) {

@@ -32,7 +32,7 @@ export interface SimDiskOptions {
   readonly openFilesMax?: number;
 }
 
-/** One mutation of the disk. */
+/** One mutation of the simulated disk, such as a write or a rename, at which a test can inject a crash. */
 export interface Effect<Value> {
   readonly kind: string;
   readonly path: string;
@@ -43,7 +43,7 @@ export interface Effect<Value> {
   tear?(random: Random): void;
 }
 
-/** What a stalled directory blocks: only mutations, or file reads too. */
+/** What an injected I/O stall of a directory blocks: only mutations, or file reads too. */
 export type StallScope = "changes" | "all";
 
 /** An asynchronous disk mutation that was requested and is not yet applied. */

@@ -38,7 +38,7 @@ export interface SideOwner {
   lost(side: Side): void;
 }
 
-/** A machine as the network sees it. */
+/** A simulated machine as the simulated network sees it. */
 export interface Host {
   readonly name: string;
   readonly isPowered: boolean;
@@ -198,7 +198,7 @@ export class Side implements Carrier {
     this.#tearDown(status);
   }
 
-  /** Breaks the connection. Both sides notice shortly or, if it is silent, by ping timeout. */
+  /** Breaks the connection. Both ends notice shortly or, with "silent", only at their ping timeout. */
   break(how: "heard" | "silent"): void {
     const other = this.#other;
     if (other === undefined || this.#isBroken) return;
