@@ -175,8 +175,8 @@ class Comparison {
   }
 
   /**
-   * Whether no value satisfies both the condition and the writer's constraint, as when the condition tests for a
-   * new property, or a new value of a tag.
+   * Whether no value satisfies both the subschema `condition` and the writer schema's constraint, as when the
+   * condition tests for a new property, or a new value of a discriminator property.
    */
   #excludes(condition: Term, writer: Term, isNested = false): boolean {
     this.#budget.spend(4);

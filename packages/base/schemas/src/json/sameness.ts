@@ -10,7 +10,10 @@ const assertion =
   /^(type|enum|const|required|dependentRequired|pattern|multipleOf|uniqueItems|(exclusiveM|m)(in|ax)imum|m(in|ax)(Length|Items|Properties|Contains))$/;
 
 interface Shape {
-  /** An id that subschemas share if their own keywords are equal, so that their children correspond. */
+  /**
+   * An id that subschemas share if their own keywords are equal, ignoring nested subschemas. Their nested
+   * subschemas can then be compared by position.
+   */
   readonly id: number;
   readonly children: readonly JsonSchemaNode[];
 }
@@ -84,7 +87,10 @@ export class Sameness {
     return shape;
   }
 
-  /** The node's validating keywords as text, with a 0 for each subschema, which it adds to `children`. */
+  /**
+   * Returns a subschema's validating keywords as text, with a 0 in place of each nested subschema. Adds those to
+   * `children`.
+   */
   #outline(node: JsonObject, children: JsonSchemaNode[]): string {
     const placeholder = (value: Json | undefined): Json => {
       if (isJsonArray(value)) return value.map(placeholder);

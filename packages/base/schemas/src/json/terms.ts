@@ -180,7 +180,7 @@ export class Terms {
   }
 }
 
-/** The schema of all the properties or items that the node does not name. */
+/** Returns the subschema that applies to all the properties or array items that `node` does not declare. */
 function restOf(node: JsonObject, keyword: Closure["keyword"]): Json | undefined {
   if (keyword === "unevaluatedProperties") return node.additionalProperties;
   return isJsonArray(node.items) ? node.additionalItems : node.items;

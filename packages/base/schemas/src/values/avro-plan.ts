@@ -10,7 +10,7 @@ import { type Budget, getField, isObject, setField, type Value, valueLength } fr
 interface Named {
   /** The Avro type's full name, including its namespace. */
   readonly name: string;
-  /** The name and its aliases, without namespaces, as schema resolution compares them. */
+  /** The Avro type's name and aliases without their namespaces, as Avro's schema resolution compares them. */
   readonly shortNames: readonly string[];
 }
 

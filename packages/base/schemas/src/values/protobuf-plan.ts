@@ -70,8 +70,8 @@ export class ProtobufPlan {
   readonly #enums = new Map<string, EnumPlan>();
 
   /**
-   * The ways in which a serializer may have numbered nested messages for a record's message indexes. Writes use
-   * the first.
+   * The ways in which a serializer may have numbered nested messages, for the message indexes of Confluent's wire
+   * format. Writes use the first.
    */
   readonly #countings: readonly [Counting, ...Counting[]];
 

@@ -4,7 +4,10 @@
 export type Value = null | boolean | number | bigint | string | Uint8Array | Value[] | { [name: string]: Value };
 
 export const valueDepthMax = 100;
-/** A decoded value may be this many characters of JSON, plus `decodedLengthPerByte` for each encoded byte. */
+/**
+ * The size limit of a decoded value, in characters of JSON, is this plus `decodedLengthPerByte` for each encoded
+ * byte.
+ */
 export const decodedLengthBase = 16_384;
 export const decodedLengthPerByte = 128;
 export const decodedLengthMax = 16_777_216;
