@@ -35,13 +35,16 @@ export { errorStatus, failedStatus, okStatus, toClusterError } from "./wire/stat
 export { WireReader } from "./wire/wire-reader.ts";
 export { lengthSize, uint32Size } from "./wire/wire-writer.ts";
 
-/** Loads the network on demand, which saves 40 ms in processes that do not use it. */
+/** Loads the gRPC network on demand, which saves 40 ms in processes that do not use it. */
 export async function loadGrpcNetwork(): Promise<MessageNetwork> {
   const { grpcNetwork } = await import("./node/network.ts");
   return grpcNetwork();
 }
 
-/** The network without grpc-js, which costs 40 ms to load, for a process that makes no control calls. */
+/**
+ * Loads a gRPC network that uses only HTTP/2 directly, for a process that makes no admin or other control calls.
+ * It avoids grpc-js, which costs 40 ms to load.
+ */
 export async function loadHttp2Network(): Promise<MessageNetwork> {
   const { http2Network } = await import("./node/http2/network.ts");
   return http2Network();

@@ -16,13 +16,13 @@ export const topicConfigEntriesMax = 100;
 // Produce
 
 /**
- * The bytes that may be sent on a new produce or fetch stream before any credit is granted. Fixed by the protocol
- * (data.proto).
+ * The bytes that may be sent on a new produce or fetch stream before the receiver grants any flow-control credit.
+ * Fixed by the protocol (data.proto).
  */
 export const initialCreditBytes = 65_536;
 /**
- * Maximum credit per stream, including its requests in flight. It must cover the bytes being fsynced and
- * those that arrive meanwhile, or the disk and the client take turns.
+ * The most flow-control credit of one produce stream, including its requests in flight. It must cover the bytes
+ * being fsynced and those that arrive meanwhile, or the disk and the client take turns.
  */
 export const produceWindowBytesMax = 16_777_216;
 /** Pending requests per stream at which the server pauses reading. */
@@ -51,7 +51,7 @@ export const fetchBytesUnderPressureMax = 65_536;
 export const fetchRunStreamsMax = 500;
 /** The fewest entries in a fetch request for which the client asks to omit repeated ones (use runs). */
 export const fetchRunEntriesMin = 16;
-/** A stream's accumulated credit is clamped to this. */
+/** The most flow-control credit, in bytes, that a fetch stream can accumulate. */
 export const fetchCreditBytesMax = 1_073_741_824;
 
 // Consumer groups
@@ -80,9 +80,15 @@ export const acquireWaitMsMax = 30_000;
  * subscription; further ones fail with THROTTLING_QUOTA_EXCEEDED.
  */
 export const subscriptionRequestsMax = 300;
-/** The most bytes of the acknowledgements and holds in progress on one job subscription. */
+/**
+ * The most bytes of the acknowledgements and holds (requests that keep a worker's jobs locked) in progress on one
+ * job subscription.
+ */
 export const subscriptionBytesMax = 12_582_912;
-/** The most numbers with which a hold request lists a worker's jobs, three for each range. */
+/**
+ * The most numbers in a request that keeps a worker's jobs locked (a hold). It lists the jobs with three numbers
+ * for each range.
+ */
 export const heldNumbersMax = 3_000_000;
 
 // Fair shares
@@ -109,8 +115,8 @@ export const unaryCallMsMax = 60_000;
  */
 export const sessionlessStreamsMax = 100;
 /**
- * The quota delay above which even a user's admitted requests wait: those within granted credit, and reads already
- * begun.
+ * When a user's quota delay exceeds this, even the requests that were already admitted wait: produce requests
+ * within granted flow-control credit, and reads already begun.
  */
 export const quotaDebtMsMax = 1_000;
 /** A throttled fetch without a rack gets an empty response this long past its wait, before the client would time out. */
@@ -185,7 +191,10 @@ export const callerProduceInFlightMax = 512;
 export const callerResponseGraceMs = 10_000;
 /** Timeouts allow for a link as slow as this (200 kbit/s) while a request is uploaded. */
 export const uploadBytesPerMsMin = 25;
-/** A client pings a connection after this long without input, and probes its broker after as long again. */
+/**
+ * A client pings a connection after this long without input. After as long again, it tests on a new connection
+ * whether the broker is alive.
+ */
 export const callerQuietMs = 1_750;
 /** How long past its timeout a response is awaited while data keeps arriving on its connection. */
 export const callerDownloadMsMax = 600_000;
@@ -220,9 +229,12 @@ export const controllerRequestBytesMax = 2_097_152;
  * which matches broker.session.timeout.ms.
  */
 export const peerSilenceMsMax = 12_000;
-/** A node pings a connection after this long without input, and probes its peer after as long again. */
+/**
+ * A node pings a connection after this long without input. After as long again, it tests on a new connection
+ * whether the peer is alive.
+ */
 export const peerQuietMs = 750;
-/** Deadline for the `Hello` on a new stream. */
+/** The time limit for the first message (`Hello`) on a new stream between nodes, which identifies the caller. */
 export const handshakeMsMax = 10_000;
 /** How long a locally closed stream may take to flush and end before it is cancelled. */
 export const peerCloseMsMax = 30_000;

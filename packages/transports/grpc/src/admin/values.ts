@@ -117,7 +117,7 @@ export function onePerItem<Result>(items: readonly unknown[], results: readonly 
   return results;
 }
 
-/** The `error` field of a failed item. */
+/** Converts a failure to the `error` field of an item in a response. */
 export function fromFailure(failure: Failure): contract.ErrorInput {
   return { code: errorTable[failure.code].code, message: failure.message };
 }

@@ -81,8 +81,8 @@ export interface GrpcCaller {
   readonly exchanges: ExchangeApi;
   readonly schemas: SchemaServiceApi;
   /**
-   * Opens a stream for acquiring and acknowledging jobs. Its requests reject as those of `admin` do, but have no
-   * timeout.
+   * Opens a stream for acquiring and acknowledging jobs. Requests on it reject as the calls of `admin` do, but
+   * have no timeout.
    */
   subscribe(ended: SubscriptionEnded): JobSubscription;
   openProduce(events: DataCallEvents): ProduceCall;

@@ -119,12 +119,15 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
     return this.#state === "open" && this.#hasCapacity;
   }
 
-  /** Whether the server has credit to respond. Timeouts are suspended while it has none. */
+  /**
+   * Whether the server has flow-control credit, which it needs to send a response. Timeouts are suspended while it
+   * has none.
+   */
   protected get canRespond(): boolean {
     return true;
   }
 
-  /** Sends what waited for the transport. */
+  /** Called when the transport is writable again, to send what backpressure has held back. */
   protected resumeSending(): void {}
 
   /** Writes a message to the stream. Call it after everything else that can make `isReady` false. */

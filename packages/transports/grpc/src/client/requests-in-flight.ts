@@ -16,13 +16,19 @@ export interface RequestsInFlightOptions {
   readonly address: string;
   /** Called when a response is overdue or matches no request. */
   readonly cancel: (cause: ClusterError) => void;
-  /** Whether the server has credit to respond. Timeouts are suspended while it has none. */
+  /**
+   * Whether the server has flow-control credit, which it needs to send a response. Timeouts are suspended while it
+   * has none.
+   */
   readonly canRespond: () => boolean;
   /** Returns how many bytes the connection has received so far. See `MessageConnection`. */
   readonly receivedBytes: () => number;
 }
 
-/** Bytes between two checks that indicate a download, rather than pings and metadata lookups. */
+/**
+ * If a connection has received this many bytes between two timeout checks, a response is taken to be downloading.
+ * Fewer may be only pings and metadata lookups.
+ */
 const downloadBytesMin = 32_768;
 const correlationMax = 0xffff_ffff;
 
@@ -70,8 +76,8 @@ export class RequestsInFlight<Done> {
   }
 
   /**
-   * Removes the request and returns its callback. On a mismatch, cancels the stream and returns
-   * undefined.
+   * Removes the request that a response is for, and returns its callback. If the correlation id or the number of
+   * results does not match, cancels the stream and returns undefined.
    */
   take(correlation: number, resultCount: number): Done | undefined {
     const pending = this.#pending.get(correlation);

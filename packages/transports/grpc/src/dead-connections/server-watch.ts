@@ -4,17 +4,20 @@ import type { MessageConnection } from "@varve/runtime";
 import { tickMs, type WatchedConnection } from "./watched-connection.ts";
 
 /**
- * The method that probes whether a server is alive. No server has it, so every release rejects it from memory, and
- * without a login.
+ * The gRPC method that is called to test whether a server is alive. No server implements it, so every release
+ * rejects it from memory, and without a login.
  */
 const probeMethod = "/varve.v1.Probe/Connection";
-/** A probe without a response is repeated after this time, which avoids the kernel's SYN backoff. */
+/**
+ * A call that tests whether a server is alive is repeated after this time without a response, which avoids the
+ * kernel's SYN backoff.
+ */
 const probeMsMax = 1_000;
 
 interface Probe {
   readonly connection: MessageConnection;
   ageMs: number;
-  /** The probe's age when the server responded. */
+  /** How long the server took to respond to this liveness test; undefined until it has. */
   latencyMs: number | undefined;
 }
 

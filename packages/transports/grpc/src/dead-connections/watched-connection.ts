@@ -5,8 +5,8 @@ import { uploadBytesPerMsMin } from "../limits.ts";
 import { type StreamWatcher, WatchedStream } from "./watched-stream.ts";
 
 /**
- * The interval of the checks for dead connections. Silence is counted in these ticks, not in elapsed time, so that
- * a blocked event loop blames no server.
+ * The interval of the checks for dead connections. Silence is counted in checks, not in elapsed time, so that a
+ * blocked event loop blames no server.
  */
 export const tickMs = 250;
 
@@ -27,7 +27,10 @@ export class WatchedConnection implements MessageConnection {
   #sampledBytes = 0;
   /** How long streams have waited for input. It keeps counting if their callers give up, since they may return. */
   #quietMs = 0;
-  /** A ping after which no byte has arrived. Any byte counts, since an ack queues behind a download. */
+  /**
+   * The pending ping, after which no byte has arrived. Any byte counts as its response, since its ack may queue
+   * behind a download.
+   */
   #ping: { ageMs: number; readonly dueMs: number } | undefined;
 
   constructor(first: MessageConnection, options: WatchedConnectionOptions) {
@@ -96,7 +99,7 @@ export class WatchedConnection implements MessageConnection {
     if (this.#ping === undefined) this.#sendPing(this.#options.quietMs);
   }
 
-  /** Fails the open streams. The next stream dials again. */
+  /** Gives up the connection as dead, and fails its open streams. The next stream dials again. */
   replace(): void {
     const dead = this.#current;
     for (const stream of this.#streams) stream.isOnDeadConnection = true;
@@ -114,7 +117,7 @@ export class WatchedConnection implements MessageConnection {
     this.#ping = { ageMs: 0, dueMs: waitMs + uploadBytes / uploadBytesPerMsMin };
   }
 
-  /** @returns whether input has arrived since the last call. */
+  /** Whether input has arrived on the connection since the last call. */
   #sampleInput(): boolean {
     if (this.receivedBytes === this.#sampledBytes) return false;
     this.#sampledBytes = this.receivedBytes;

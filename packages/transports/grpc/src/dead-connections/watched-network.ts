@@ -7,8 +7,9 @@ import { ServerWatch } from "./server-watch.ts";
 import { tickMs, WatchedConnection } from "./watched-connection.ts";
 
 /**
- * After this long without a tick, the process was idle or frozen, as a serverless function is. A NAT gateway
- * may have forgotten its connections. This is wall time, since a freeze can stop the monotonic clock.
+ * After this long without a check for dead connections, the process was idle or frozen, as a serverless function
+ * is. A NAT gateway may have forgotten its connections. This is wall time, since a freeze can stop the monotonic
+ * clock.
  */
 const dormantMs = 60_000;
 

@@ -28,11 +28,11 @@ export class WatchedStream implements OutgoingStream, StreamEvents {
   readonly #stream: OutgoingStream;
   readonly #events: StreamEvents;
   readonly #watcher: StreamWatcher;
-  /** The output that the slowest supported link has not carried yet. */
+  /** The written bytes that would still be unsent on the slowest supported link. */
   #backlogBytes = 0;
-  /** The largest message since the backlog was last empty. */
+  /** The size of the largest message written since `#backlogBytes` was last 0. */
   #largestBytes = 0;
-  /** The output that the server may need before its next response. */
+  /** How many written bytes the server may have to receive before it sends its next response. */
   #awaitedBytes = 0;
 
   constructor(
@@ -52,7 +52,7 @@ export class WatchedStream implements OutgoingStream, StreamEvents {
     return Math.min(this.#backlogBytes, this.#awaitedBytes);
   }
 
-  /** Records that even the slowest link has carried `bytes` more. */
+  /** Records that enough time has passed for even the slowest supported link to send `bytes` more of this stream. */
   uploaded(bytes: number): void {
     this.#backlogBytes = Math.max(0, this.#backlogBytes - bytes);
     if (this.#backlogBytes === 0) this.#largestBytes = 0;

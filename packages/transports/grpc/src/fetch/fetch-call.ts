@@ -10,8 +10,8 @@ import { decodeFetchResponse, encodeFetchRequest, type FetchResponse } from "./f
 import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./runs.ts";
 
 /**
- * Called once per request, with one result per entry or the error that closed the stream.
- * @param heldBytes window bytes that the response occupies until passed to `release`; 0 on error.
+ * Called once per fetch request, with one result per entry or the error that closed the stream.
+ * @param heldBytes the flow-control credit that the response uses up until it is passed to `release`; 0 on error.
  */
 export type FetchDone = (outcome: readonly FetchResult[] | ClusterError, heldBytes: number) => void;
 
@@ -22,7 +22,7 @@ export interface FetchCall extends DataCall {
    * `borrowsMessages`.
    */
   send(request: FetchRequest, done: FetchDone): void;
-  /** Returns the bytes of consumed responses to the server as credit. */
+  /** Reports the bytes of consumed responses, which gives the server flow-control credit to send as many more. */
   release(heldBytes: number): void;
 }
 
@@ -52,11 +52,14 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implement
   readonly #windowBytes: number;
   /** Response bytes received but not yet released. */
   #heldBytes = 0;
-  /** Credit not yet sent to the server. */
+  /** The flow-control credit, in bytes, that is due to the server and has not been sent yet. */
   #ungrantedBytes: number;
   readonly #requests = new RunPacker(repeatableEntries);
   readonly #responses = new RunUnpacker(repeatableResults);
-  /** Whether a response has shown that the server keeps the previous request. */
+  /**
+   * Whether a response has shown that the server remembers the previous request, so that the next one may omit the
+   * entries that repeat.
+   */
   #hasRuns = false;
 
   constructor(
@@ -92,7 +95,7 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implement
     if (this.isWritable && this.#ungrantedBytes * 2 >= this.#windowBytes) this.#write(0, grantOnly);
   }
 
-  /** Whether the server has credit, without which it cannot respond. */
+  /** Whether the server has flow-control credit, without which it cannot respond. */
   protected override get canRespond(): boolean {
     return this.#heldBytes + this.#ungrantedBytes < this.#windowBytes;
   }

@@ -19,8 +19,8 @@ import { decodeResult, encodeResult, resultSize } from "./fetch-result-codec.ts"
 import { type Run, readRun, runsSize, runsTag, writeRuns } from "./runs.ts";
 
 /**
- * A decoded message of a fetch stream's client: a credit grant, a valid request, or an invalid request whose
- * entries all fail. The entries lack those that `runs` repeat from the previous request.
+ * A decoded message of a fetch stream's client: a grant of flow-control credit, a valid request, or an invalid
+ * request whose entries all fail. Entries that repeat the previous request are left out, and `runs` says which.
  */
 export type DecodedFetch =
   | { readonly kind: "credit"; readonly creditBytes: number }
@@ -42,7 +42,10 @@ export type DecodedFetch =
 
 export interface FetchResponse {
   readonly correlation: number;
-  /** One result per entry, in request order, except for those that `runs` repeat from the previous response. */
+  /**
+   * One result per entry, in request order. Results that repeat the previous response are left out, and `runs`
+   * says which.
+   */
   readonly results: readonly FetchResult[];
   readonly runs?: readonly Run[];
 }

@@ -10,7 +10,7 @@ export function batchBytes(response: FetchResponse): number {
   return response.results.reduce((bytes, result) => (result.kind === "batches" ? bytes + result.byteLength : bytes), 0);
 }
 
-/** Gives up the references that the broker passed with the batches. */
+/** Releases the reference-counted buffers that hold a fetch response's batches. */
 export function releaseBatches({ results }: FetchResponse): void {
   for (const result of results) if (result.kind === "batches") releaseAll(result.chunks);
 }

@@ -14,15 +14,18 @@ import { batchBytes, fetchBytesMaxNow, releaseBatches } from "./fetch-responses.
 import { ServedRuns } from "./served-runs.ts";
 
 /**
- * How often throttled fetches are checked for being overdue. It is well below the second that the SDK gives a
- * follower beyond a fetch's wait.
+ * How often fetches that wait for a quota are checked for having waited too long. It is well below the second that
+ * the SDK gives a follower beyond a fetch's wait.
  */
 const overdueCheckMs = 500;
 
 interface PendingFetch {
   readonly correlation: number;
   readonly request: FetchRequest;
-  /** The monotonic time from which the quota no longer delays this fetch's response, but empties it. */
+  /**
+   * The monotonic time from which this fetch, if its user is over the quota, gets an empty response instead of
+   * waiting longer.
+   */
   readonly overdueMs: number;
 }
 
@@ -33,7 +36,10 @@ interface HeldResponse {
 }
 
 export class FetchStream extends DataStream {
-  /** Requests not yet passed to the API, because sending is blocked or this turn already read one. */
+  /**
+   * The fetch requests that have not been started, because sending is blocked or one was already read in this
+   * event loop turn.
+   */
   #queued: PendingFetch[] = [];
   /** Requests whose results were dropped while sending was blocked. They are reread without waiting. */
   #rereads: PendingFetch[] = [];
@@ -45,7 +51,7 @@ export class FetchStream extends DataStream {
   #heldBatchesSinceMs: number | undefined;
   /** Size of the response that filled the transport's buffer. */
   #unsentBytes = 0;
-  /** Batch bytes in `#held`. */
+  /** The bytes of batches in the unsent responses. */
   #heldBytes = 0;
   #overdueCheck: Timer | undefined;
   readonly #runs = new ServedRuns(this.context.fetches);
@@ -136,7 +142,7 @@ export class FetchStream extends DataStream {
     return this.isWritable && this.creditBytes > 0 && !this.isFinished;
   }
 
-  /** Sends held responses and starts reads, as far as credit, backpressure and the quota allow. */
+  /** Sends waiting responses and starts reads, as far as flow control, backpressure and the quota allow. */
   #advance(hasQuota = false): void {
     while (this.#canSend) {
       const held = this.#held.shift();
@@ -220,7 +226,7 @@ export class FetchStream extends DataStream {
 
   readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.context, this.throttle.quota);
 
-  /** Sends or holds a response, and takes over the references to its batches. */
+  /** Sends a fetch response, or queues it if sending is blocked. Takes over the references to its batches. */
   #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
     if (this.isFinished) return releaseBatches(response);
     const bytes = batchBytes(response);
@@ -245,7 +251,10 @@ export class FetchStream extends DataStream {
     this.#rereads.push(pending);
   }
 
-  /** Frees the memory held for a client that withholds credit. The request is reread later. */
+  /**
+   * Drops the batches of an unsent response, to free memory while the client grants no flow-control credit. The
+   * request is read again later.
+   */
   #dropHeldBatches(): void {
     const index = this.#held.findIndex(({ response }) => batchBytes(response) > 0);
     const [dropped] = this.#held.splice(index, 1);

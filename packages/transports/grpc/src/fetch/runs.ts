@@ -17,7 +17,7 @@ export interface Run {
   count: number;
 }
 
-/** Which items of a list may be repeated. */
+/** Decides which entries or results of a fetch message may be omitted from the next one if they repeat. */
 interface Repeatable<Item> {
   /** Whether an item may be remembered for comparison with the next list. */
   mayKeep(item: Item): boolean;
@@ -48,8 +48,8 @@ function isIdle(result: FetchResult): result is FetchResult & { readonly kind: "
 }
 
 /**
- * Replaces the items that repeat a stream's previous fetch message with runs. Every list that it packs must be
- * sent, in order.
+ * Shrinks a stream's fetch messages, by replacing the items that repeat the previous message with references to it
+ * ({@link Run}). Every list that it packs must be sent, in order.
  */
 export class RunPacker<Item> {
   readonly #repeatable: Repeatable<Item>;
@@ -93,7 +93,10 @@ export class RunPacker<Item> {
   }
 }
 
-/** Restores the full lists of fetch messages whose repeated items a `RunPacker` has replaced with runs. */
+/**
+ * Restores the full lists of fetch messages in which a `RunPacker` has replaced the items that repeat the previous
+ * message with references to it.
+ */
 export class RunUnpacker<Item> {
   readonly #repeatable: Repeatable<Item>;
   #items: readonly (Item | undefined)[] = [];
@@ -138,7 +141,10 @@ function invalidRun(problem: string): ClusterError {
   return new ClusterError("INVALID_REQUEST", `a run in a fetch message ${problem}`);
 }
 
-/** Protobuf tags. Requests and responses use the same field numbers. */
+/**
+ * The Protobuf tags of the fields that refer to repeated items of the previous fetch message. Requests and
+ * responses use the same field numbers.
+ */
 export const runsTag = { usesRuns: 80, runs: 90 } as const;
 const runTag = { at: 8, from: 16, count: 24 } as const;
 

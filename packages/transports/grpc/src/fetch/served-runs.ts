@@ -1,5 +1,5 @@
-// The server's side of runs on one fetch stream. The stream must keep its last request and response
-// for them, so only a limited number of streams get to use them.
+// The server's side of omitting the items that repeat a fetch stream's previous message (see runs.ts). The stream
+// must keep its last request and response for that, so only a limited number of streams may do it.
 
 import type { FetchEntry } from "@varve/api";
 import { fetchRunStreamsMax } from "../limits.ts";
@@ -24,8 +24,9 @@ export class ServedRuns {
   }
 
   /**
-   * Restores the entries that a request repeats. Pass every request, in order.
-   * @throws {ClusterError} INVALID_REQUEST for a wrong run.
+   * Restores the entries that a fetch request has omitted because they repeat the previous one. Pass every
+   * request, in order.
+   * @throws {ClusterError} INVALID_REQUEST for a reference that does not fit the previous request.
    */
   unpack(decoded: DecodedFetch): DecodedFetch {
     if (decoded.kind === "credit" || decoded.runs === undefined) return decoded;

@@ -92,8 +92,8 @@ export class HeartbeatStream implements ServedStream {
   }
 
   /**
-   * Ends the stream without awaiting held heartbeats. They would only delay the shutdown, since their members must
-   * find another coordinator.
+   * Ends the stream without awaiting the heartbeats whose responses the coordinator is delaying. They would only
+   * slow the shutdown, since their members must find another coordinator.
    */
   drain(status: StreamStatus = drainingStatus): void {
     this.#finish(status);

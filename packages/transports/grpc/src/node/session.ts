@@ -27,7 +27,10 @@ export interface Http2StreamEvents {
   headers?(headers: Headers): void;
   /** Receives the stream's next bytes. The chunk is borrowed. */
   data(chunk: Uint8Array): void;
-  /** Where the next bytes belong. A later chunk may be the start of this buffer, which saves a copy. */
+  /**
+   * Returns the buffer into which the stream's next bytes should be read. A later chunk may be the start of this
+   * buffer, which saves a copy.
+   */
   nextBuffer?(): Uint8Array | undefined;
   /** The peer has half-closed the stream. */
   ended(): void;
@@ -44,7 +47,7 @@ export interface Http2Stream {
    * @param sent called when the socket has taken them. It may not be called after a reset.
    */
   write(chunks: Uint8Array[], sent: () => void): void;
-  /** Stops granting credit. What the peer may already send can still arrive. */
+  /** Stops renewing the stream's receive window. What the peer may already send can still arrive. */
   pause(): void;
   resume(): void;
   /** Resets the stream, and drops its unsent data. Does nothing on a closed stream. */
@@ -73,16 +76,19 @@ export interface ServerSessionOptions {
 export interface ServerSession {
   /** Whether a GOAWAY was sent or received, or the socket has closed. */
   readonly isClosing: boolean;
-  /** What the peer may still send on the whole connection. */
+  /** The bytes that the peer may still send within the connection's HTTP/2 receive window. */
   readonly creditBytes: number;
-  /** Until `releaseCredit`, the connection's window is renewed only by `grantCredit`. */
+  /**
+   * Stops renewing the connection's receive window automatically. Until `releaseCredit`, only `grantCredit` renews
+   * it.
+   */
   holdCredit(): void;
   grantCredit(bytes: number): void;
   releaseCredit(): void;
   limitStreams(streamsMax: number): void;
   /** Enlarges the receive windows, also of open streams. */
   widen(streamBytes: number, connectionBytes: number, onAcked: () => void): void;
-  /** Makes the peer send something. */
+  /** Sends an HTTP/2 PING, which makes a live peer send something. */
   ping(): void;
   /** Sends GOAWAY, and closes the connection after its last stream. */
   goAway(): void;

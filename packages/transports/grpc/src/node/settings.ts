@@ -14,11 +14,14 @@ export const sessionMegabytesMax = 64;
  */
 export const connectMsMaxDefault = 5_000;
 
-/** Receive window per stream of a control connection's client, and so the memory that an unread stream can hold. */
+/**
+ * The HTTP/2 receive window of each stream on a client's connection for admin and other control calls, and so the
+ * memory that an unread stream can hold.
+ */
 export const controlWindowBytes = 1_048_576;
 /**
- * The receive window per stream on both ends of a data connection. It holds several of the largest batches, so the
- * sender keeps sending while the receiver is busy.
+ * The HTTP/2 receive window of each stream on both ends of a produce, fetch or replication connection. It holds
+ * several of the largest batches, so the sender keeps sending while the receiver is busy.
  */
 export const dataWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
@@ -47,7 +50,7 @@ export const streamResets = { burst: 10_000, perSecond: 1_000 } as const;
 export const unauthenticatedStreamResets = { burst: 700, perSecond: 30 } as const;
 /** The size that a compressed message may reach before its connection has logged in. */
 export const unauthenticatedInflatedBytesMax = 512;
-/** How long a connection that failed TLS stays open so that its first calls learn why. */
+/** How long a connection that failed TLS stays open, so that its first calls can be told why. */
 export const explainMsMax = 1_000;
 
 /** A finished stream is reset if its peer reads no whole message for this long. */

@@ -12,7 +12,7 @@ export interface TlsDial {
   readonly closing: AbortSignal;
 }
 
-/** `startTls` for HTTP/2, with the connect timeout. */
+/** Runs the TLS handshake for an HTTP/2 connection, within the connect timeout. */
 export async function secureSocket(raw: Socket, { address, tls, connectMsMax, closing }: TlsDial): Promise<Socket> {
   const attempt = new AbortController();
   const timer = setTimeout(

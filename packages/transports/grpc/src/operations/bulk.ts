@@ -25,8 +25,8 @@ export function argumentsOf(operation: Operation, request: Uint8Array, stream: I
 }
 
 /**
- * Encodes an operation's response, and takes over the result's lease, if it has one: the writer releases the
- * message's parts.
+ * Encodes an operation's response. If the result is in a reference-counted buffer, the message takes over that
+ * reference, and its writer releases it.
  */
 export function responseOf(operation: Operation, result: unknown): OutgoingMessage {
   if (operation.bulk?.in !== "response") return operation.encodeResult(result);

@@ -36,7 +36,10 @@ export interface ResultConversion<Result, Input, Value> {
   readonly encode: (result: Result) => Input;
 }
 
-/** Which message of a call has a `batches` field that travels in leased memory, and that field's number. */
+/**
+ * Which message of a call has a `batches` field that is passed in pooled buffers without a copy, and that field's
+ * number.
+ */
 export interface Bulk {
   readonly in: "request" | "response";
   readonly fieldNumber: number;
@@ -49,15 +52,18 @@ interface Behaviour<Args extends readonly unknown[], Result> {
   readonly send?: (call: (...args: Args) => Promise<Result>, ...args: Args) => Promise<Result>;
   /** For a long poll: how much longer than other calls a client waits. */
   readonly waitMs?: (...args: Args) => number;
-  /** Between nodes: the broker for which the call speaks. Over TLS, it must be the caller. */
+  /**
+   * For a call between nodes: returns the id of the broker on whose behalf it is made. Over TLS, that must be the
+   * caller.
+   */
   readonly actsAs?: (...args: Args) => NodeId;
   /**
-   * Which message of the call may exceed the size limit of other calls. Between nodes, the two kinds must not
-   * share a connection.
+   * Which message of the call may exceed the size limit of other calls. Between nodes, calls with large requests
+   * and calls with large responses must not share a connection.
    */
   readonly large?: "request" | "response";
   /**
-   * Set if the call carries batches in leased memory on the client listener. They are the call's result, or a
+   * Set if the call carries batches in pooled buffers on the client listener. They are the call's result, or a
    * field of its only argument.
    */
   readonly bulk?: Bulk;
@@ -159,7 +165,10 @@ function resultField(name: string): ResultConversion<unknown, unknown, Fields> {
   return { decode: (response) => response[name], encode: (result) => ({ [name]: result }) };
 }
 
-/** The operations with a "forward to" route, at their paths in a service of the cluster listener. */
+/**
+ * Returns the operations that a broker forwards to another node, with their paths in a service of the cluster
+ * listener.
+ */
 export function forwarded<Table extends object, Service>(
   operations: Table,
   service: Service,
@@ -174,7 +183,7 @@ export function forwarded<Table extends object, Service>(
 /** Sends one request and decodes its result. */
 export type CallOperation = (operation: Operation, args: readonly unknown[], signal: AbortSignal) => Promise<unknown>;
 
-/** The caller's side: an `Api` whose methods send their operations. */
+/** Builds the caller's side of a service: an `Api` whose methods send their operations as RPCs. */
 export function callerOf<Api>(operations: Operations<Api>, call: CallOperation): Api {
   return mapValues(operations, (_, operation: Operation) => (...args: unknown[]) => {
     const signal = args.pop() as AbortSignal;
@@ -183,7 +192,7 @@ export function callerOf<Api>(operations: Operations<Api>, call: CallOperation):
   });
 }
 
-/** The server's side: calls the operation's method of `api`. */
+/** Serves an operation, by calling its method of `api`. */
 export function invoke(
   api: object,
   { name }: Operation,

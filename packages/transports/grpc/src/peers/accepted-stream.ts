@@ -18,7 +18,7 @@ export type AcceptPeerStream<Up, Down> = (from: PeerIdentity, stream: PeerStream
 
 export interface AcceptedStreamContext extends CallContext {
   /**
-   * Verifies a peer's `Hello`, and returns its identity.
+   * Verifies the first message (`Hello`) of a stream from another node, and returns that node's identity.
    * @throws {ClusterError} if it is invalid or does not match the connection's certificate.
    */
   identify(hello: contract.Hello | null, connection: IncomingConnection): PeerIdentity;

@@ -15,7 +15,10 @@ const entryTag = { position: 42, progress: 50, leave: 58 } as const;
 const positionTag = { lastEpoch: 8, logEnd: 16, durableEnd: 24, logStart: 32, cleanedOffset: 40 } as const;
 const progressTag = { logEnd: 8, durableEnd: 16, logStart: 24, cleanedOffset: 32 } as const;
 
-/** Splits a message at `replicationEntriesMax` entries. The first part carries the credit. */
+/**
+ * Splits a follower's replication message into parts of at most `replicationEntriesMax` entries. The first part
+ * carries the flow-control credit.
+ */
 export function splitFollowerMessage(message: FollowerMessage): readonly FollowerMessage[] {
   const { entries, creditBytes } = message;
   if (entries.length <= replicationEntriesMax) return [message];

@@ -8,7 +8,7 @@ import { invalidRequest, toUuid } from "../admin/values.ts";
 
 /** How much of a foreign cluster id an error message quotes. */
 const clusterIdCharactersShown = 40;
-/** The longest address in a `Hello`: the longest DNS name, a colon and a port. */
+/** The longest address in a node's handshake message (`Hello`): the longest DNS name, a colon and a port. */
 const addressLengthMax = 261;
 
 export function helloTo(nodeId: NodeId, self: PeerIdentity): contract.HelloInput {
@@ -17,9 +17,9 @@ export function helloTo(nodeId: NodeId, self: PeerIdentity): contract.HelloInput
 }
 
 /**
- * Validates a `Hello` and returns the caller's identity.
- * @throws {ClusterError} INCONSISTENT_CLUSTER_ID for the wrong cluster, BROKER_NOT_AVAILABLE for
- * the wrong node, INVALID_REQUEST for a missing or invalid `Hello`.
+ * Validates the first message (`Hello`) of a stream from another node, and returns that node's identity.
+ * @throws {ClusterError} INCONSISTENT_CLUSTER_ID for the wrong cluster, BROKER_NOT_AVAILABLE for the wrong node,
+ * INVALID_REQUEST for a missing or invalid `Hello`.
  */
 export function verifyHello(hello: contract.Hello | null, self: PeerIdentity): PeerIdentity {
   if (hello === null) throw invalidRequest("a call to the cluster listener must start with a Hello");

@@ -23,8 +23,8 @@ export interface CallConnections {
   /** The connection for calls between gateways, which clients cause in any number. Undefined until the first call. */
   links?: MessageConnection;
   /**
-   * The connection for link probes, which block it on a path that loses large packets. Undefined until the first
-   * probe.
+   * A separate connection for the calls that test the network path to the node, since they block it on a path that
+   * loses large packets. Undefined until the first test.
    */
   probes?: MessageConnection;
   readonly connectAnother: () => MessageConnection;

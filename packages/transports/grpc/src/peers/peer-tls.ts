@@ -51,7 +51,10 @@ export function diallerTls(
   };
 }
 
-/** @returns why a TLS caller may not act as the node that its `Hello` names, or undefined. */
+/**
+ * Explains why a caller's TLS certificate does not let it act as the node that its handshake names; undefined if
+ * it does.
+ */
 export function checkCaller(
   { isTls, certificate }: IncomingConnection,
   { nodeId, clusterId }: PeerIdentity,

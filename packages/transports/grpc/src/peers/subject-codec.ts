@@ -52,7 +52,10 @@ export class SubjectReader {
     this.generation = 0;
   }
 
-  /** Reads the field if it belongs to the subject, and returns whether it did. */
+  /**
+   * Reads the field if it is one of those that name the entry's partition, epoch and generation, and returns
+   * whether it did.
+   */
   readField(reader: WireReader, tag: number): boolean {
     switch (tag) {
       case subjectTag.topicId:
@@ -74,7 +77,7 @@ export class SubjectReader {
 
   /**
    * Returns the partition once the entry is read.
-   * @throws {ClusterError} INVALID_REQUEST if any subject field is invalid.
+   * @throws {ClusterError} INVALID_REQUEST if the entry's partition, epoch or generation is invalid.
    */
   id(): PartitionId {
     if (this.#topicId === undefined) throw malformed("a topic id must have 16 bytes");

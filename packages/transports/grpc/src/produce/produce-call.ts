@@ -15,7 +15,10 @@ import { decodeProduceResponse, type ProduceResponse } from "./response-codec.ts
  */
 export type ProduceDone = (outcome: readonly ProduceResult[] | ClusterError) => void;
 
-/** The client's side of a produce stream. It is ready while it has credit and is below `callerProduceInFlightMax`. */
+/**
+ * The client's side of a produce stream. It is ready while it has flow-control credit, and fewer than
+ * `callerProduceInFlightMax` requests in flight.
+ */
 export interface ProduceCall extends DataCall {
   /** How long the oldest request may take to upload on a slow link; 0 if there is none. */
   readonly uploadMsMax: number;

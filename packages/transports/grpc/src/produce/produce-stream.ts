@@ -80,8 +80,8 @@ export class ProduceStream extends DataStream {
   }
 
   /**
-   * Called when the quota lets this stream continue. Runs a waiting request, or grants the credit that was
-   * withheld.
+   * Called when the quota lets this stream continue. Runs a waiting request, or grants the flow-control credit
+   * that was withheld.
    */
   readonly #onQuota = (): void => {
     this.touch();
@@ -148,7 +148,7 @@ export class ProduceStream extends DataStream {
     this.#flush();
   };
 
-  /** Sends all completed responses and the credit they free. */
+  /** Sends all completed responses, with the flow-control credit that they free. */
   #flush(): void {
     if (this.#completedRequests === 0 || !this.isWritable || this.isFinished) return;
     this.touch();
@@ -168,7 +168,10 @@ export class ProduceStream extends DataStream {
     this.finishIfComplete();
   }
 
-  /** Tops the credit up to the stream's share of memory, or to one second of its quota. */
+  /**
+   * Returns the flow-control credit to grant, which tops the client up to the stream's share of memory, or to one
+   * second of its quota.
+   */
   #grant(): number {
     const targetBytes = Math.min(
       this.#share.windowBytes - this.#share.heldBytes,
@@ -179,7 +182,7 @@ export class ProduceStream extends DataStream {
     return grantedBytes;
   }
 
-  /** Sends messages of bounded size. The last one carries the credit. */
+  /** Sends produce results in messages of bounded size. The last one carries the flow-control credit. */
   #writeInParts(answers: readonly ProduceAnswer[], creditBytes: number): void {
     let begin = 0;
     for (let index = 0, results = 0; index < answers.length; index += 1) {

@@ -1,4 +1,5 @@
-// The client's end of a Subscribe stream. With a released broker, which lacks it, each request is a unary call.
+// The client's end of a Subscribe stream, on which a worker acquires and acknowledges jobs. With an older broker,
+// which lacks that stream, each request is a unary call.
 
 import type {
   AcknowledgeRequest,
@@ -115,7 +116,10 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
     }
   }
 
-  /** Ignores the transport's capacity. The owner bounds the requests in flight, so writes need no backpressure. */
+  /**
+   * Ignores the event that the transport is writable again. The owner bounds the requests in flight, so writes
+   * need no backpressure.
+   */
   room(): void {}
 
   ended(): void {}

@@ -28,8 +28,8 @@ export type Hold = Pick<HoldRequest, "generation" | "received" | "onlyReturns">;
 export interface SubscriptionRequest {
   correlation: number;
   /**
-   * The stream's new acquire parameters. Like `acknowledge` and `hold`, they are still encoded, so that an invalid
-   * value fails only this request.
+   * The stream's new acquire parameters. Like the fields `acknowledge` and `hold`, they are still encoded, so that
+   * an invalid value fails only this request.
    */
   terms: Uint8Array | undefined;
   credit: Credit | undefined;
@@ -163,8 +163,9 @@ function decodeCredit(reader: WireReader): Credit {
 }
 
 /**
- * Decodes the hold's fields when one is first read, which is after the permission check: a hold may have millions of
- * numbers. Reading one throws INVALID_REQUEST if the hold is malformed.
+ * Builds a hold (a request that keeps a worker's jobs locked) that is decoded when a field is first read. That is
+ * after the permission check, since a hold may have millions of numbers. Reading a field throws INVALID_REQUEST if
+ * the hold is malformed.
  */
 export function lazyHold(terms: AcquireRequest, bytes: Uint8Array, onlyReturns: boolean): HoldRequest {
   let hold: Hold | undefined;

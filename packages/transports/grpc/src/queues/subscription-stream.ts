@@ -36,7 +36,7 @@ export class SubscriptionStream implements ServedStream {
   readonly #closing = new AbortController();
   #terms: AcquireRequest | undefined;
   #credits = 0;
-  /** The number of acknowledgements and holds that have no response yet. */
+  /** The number of acknowledgements and holds (requests that keep a worker's jobs locked) that have no response yet. */
   #changes = 0;
   #changeBytes = 0;
   #hasHold = false;
@@ -44,7 +44,10 @@ export class SubscriptionStream implements ServedStream {
   #unsentBytes = 0;
   #activeAtMs: number;
   #fullSinceMs: number | undefined;
-  /** The status with which the stream finishes after its last acknowledgement or hold. */
+  /**
+   * The status with which the stream finishes, once the requests that acknowledge jobs or keep them locked have
+   * their responses.
+   */
   #finalStatus: StreamStatus | undefined;
   #isFinished = false;
 
@@ -170,7 +173,7 @@ export class SubscriptionStream implements ServedStream {
   }
 
   /**
-   * Applies a request's acknowledgements or hold.
+   * Applies a request that acknowledges jobs or keeps them locked.
    * @throws {ClusterError}
    */
   #change({ acknowledge, hold, onlyReturns }: SubscriptionRequest, terms: AcquireRequest | undefined) {

@@ -26,7 +26,10 @@ export abstract class DataStream implements ServedStream {
   protected readonly labels: { readonly method: "produce" | "fetch" };
   /** The correlation ids of the requests that await a response. */
   protected correlations: Set<number> = new Set();
-  /** What the sender of batches may still send; negative if its last message overdrew it. */
+  /**
+   * The flow-control credit: the bytes that the sender of batches may still send. Negative if its last message
+   * exceeded it.
+   */
   protected creditBytes: number = initialCreditBytes;
   protected isWritable = true;
   protected isFinished = false;
@@ -56,9 +59,12 @@ export abstract class DataStream implements ServedStream {
    * @throws {ClusterError} if the stream must end.
    */
   protected abstract handleRequest(bytes: Uint8Array): void;
-  /** Sends what waited for the transport. */
+  /** Called when the transport is writable again, to send what backpressure has held back. */
   protected abstract resumeSending(): void;
-  /** Frees memory that a quiet stream does not need. Called by each sweep that leaves the stream open. */
+  /**
+   * Frees memory that a quiet stream does not need. Called by each periodic check for idle streams that leaves
+   * this one open.
+   */
   protected abstract trim(nowMs: number): void;
   /** Drops all requests. Called once, when the stream finishes or closes. */
   protected abstract dispose(): void;

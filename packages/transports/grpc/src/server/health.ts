@@ -127,7 +127,7 @@ export class HealthWatch implements ServedStream {
     this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
   }
 
-  /** Does nothing, since a health watch has no idle timeout. */
+  /** Ignores the periodic check for idle streams, since a health watch has no idle timeout. */
   sweep(): void {}
 
   #finish(status: StreamStatus): void {

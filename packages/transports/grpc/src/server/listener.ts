@@ -1,5 +1,5 @@
-// The client-facing gRPC server: gives each connection a gate, sweeps the open streams, and drains
-// them on shutdown.
+// The client-facing gRPC server: sets up the login of each connection, closes idle and stalled streams, and drains
+// the open ones on shutdown.
 
 import { TopicIds } from "@varve/model";
 import { gatewayMethods, healthMethods, securityMethods } from "@varve/proto";
@@ -146,7 +146,10 @@ export async function serveGrpcProtocol(
 type ServerOptions = GrpcListenerOptions &
   Partial<Pick<GrpcProtocolOptions, "unavailable" | "admit" | "onHttp1">> & { readonly protocol?: GrpcProtocol };
 
-/** A pool whose shares match the credit that produce streams are granted. */
+/**
+ * Creates the memory pool for requests in flight. A client's share of it has the same bounds as a produce stream's
+ * flow-control credit.
+ */
 export function requestPool(poolBytesMax: number): MemoryPool {
   return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
 }

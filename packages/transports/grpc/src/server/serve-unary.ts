@@ -18,8 +18,8 @@ import { drainingStatus, type ServedContext, type ServedStream } from "./served-
 import type { ServedMethod } from "./transport-metrics.ts";
 
 /**
- * Handles a unary call. Returns the encoded response, whose leased parts the call releases, or a failure status. A
- * thrown `ClusterError` becomes a status.
+ * Handles a unary call. Returns the encoded response, whose reference-counted parts the call releases, or a
+ * failure status. A thrown `ClusterError` becomes a status.
  */
 export type UnaryHandler = (
   request: Uint8Array,
@@ -79,7 +79,7 @@ export class UnaryCall implements ServedStream {
     }
   }
 
-  /** Does nothing, since a single response needs no backpressure. */
+  /** Ignores the event that the transport is writable again, since a single response needs no backpressure. */
   room(): void {}
 
   ended(): void {
@@ -103,7 +103,7 @@ export class UnaryCall implements ServedStream {
     if (this.#state === "open") this.finish(status);
   }
 
-  /** Does nothing, since the deadline already covers idle and stalled calls. */
+  /** Ignores the periodic check for idle and stalled streams, since the call's deadline covers both. */
   sweep(): void {}
 
   /**

@@ -28,7 +28,7 @@ export interface ServedStream extends StreamEvents {
   sweep(nowMs: number): void;
 }
 
-/** What a session gives access to. A missing service is UNIMPLEMENTED. */
+/** The APIs that a logged-in gRPC client can call. The methods of a missing one fail with UNIMPLEMENTED. */
 export interface GrpcServices {
   readonly api: ClusterApi;
   readonly groups?: GroupApi | undefined;

@@ -5,8 +5,8 @@ import type { Gate } from "@varve/security";
 import { fetchBytesUnderPressureMax, type GrpcLimits, unsentBytesMax } from "../limits.ts";
 
 /**
- * How many produce and fetch streams of a connection the memory budget rejects last, unless its user has a large
- * share of the connections.
+ * When a node is short of memory, it still admits this many produce and fetch streams per connection for as long
+ * as it can, unless the user has a large share of the connections.
  */
 const essentialStreamCount = 8;
 

@@ -22,17 +22,23 @@ export class Throttle {
     return this.#waiting.size > 0;
   }
 
-  /** Whether a stream must wait before it grants credit or starts a read. */
+  /** Whether the user's quota makes a stream wait before it grants flow-control credit or starts a read. */
   get isBlocked(): boolean {
     return this.hasWaiters || this.quota.delayMs() > 0;
   }
 
-  /** Whether even requests that were already admitted must wait, because many ran at once. */
+  /**
+   * Whether the user is so far over the quota that even requests that were already admitted must wait. That
+   * happens if many ran at once.
+   */
   get isOverdrawn(): boolean {
     return this.quota.delayMs() > quotaDebtMsMax;
   }
 
-  /** Calls `resume` once, in its turn, when the user is within the quota. Waiting again keeps its place. */
+  /**
+   * Queues a stream that waits for the quota, and calls `resume` once when it is first in line and the user is
+   * within the quota. Waiting again keeps its place.
+   */
   wait(resume: () => void): void {
     this.#waiting.add(resume);
     this.#schedule();

@@ -66,7 +66,7 @@ export class LoginStream implements ServedStream {
     this.#finish(drainingStatus);
   }
 
-  /** Does nothing, since the deadline covers idle logins. */
+  /** Ignores the periodic check for idle streams, since the login deadline covers them. */
   sweep(): void {}
 
   async #step(bytes: Uint8Array): Promise<void> {

@@ -68,6 +68,6 @@ export class PendingStream implements ServedStream {
     this.#stream.finish(status);
   }
 
-  /** Does nothing, since the verification that the stream waits for always settles. */
+  /** Ignores the periodic check for idle streams, since the verification that the stream waits for always settles. */
   sweep(): void {}
 }

@@ -18,7 +18,7 @@ import type { LocalStatus } from "../wire/status.ts";
 import type { HeldToken, TokenSource } from "./token-source.ts";
 
 /**
- * The most tokens that a stream tries: the held one, another connection's newer one, and one from this
+ * The most session tokens that a stream tries: the current one, another connection's newer one, and one from this
  * connection's own login.
  */
 const tokensMax = 3;

@@ -16,7 +16,7 @@ export interface HeldToken extends SessionToken {
   isRevoked: boolean;
 }
 
-/** What the connections to one broker address share. */
+/** The latest session token or rejected login, which all connections to one broker address share. */
 export interface BrokerLogin {
   token?: HeldToken;
   rejection?: { readonly status: LocalStatus; readonly untilMs: number };

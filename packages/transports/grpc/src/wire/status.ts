@@ -5,7 +5,10 @@ import { ClusterError, CorruptionError, type ErrorCode, errorTable, InvariantErr
 import type { StatusName, StreamStatus } from "@varve/runtime";
 import { ConnectionQuotaError, ProxyDenialError, TlsError } from "./access-errors.ts";
 
-/** A status that this process may have made up, and so can carry the error behind it. */
+/**
+ * A stream's final status that may come from this process rather than the peer, and then carries the error that
+ * caused it.
+ */
 export interface LocalStatus extends StreamStatus {
   readonly cause?: unknown;
 }

@@ -10,17 +10,17 @@ export const attachedBytesMin = 2_048;
 const twoTo32 = 0x1_0000_0000;
 const utf8 = new TextEncoder();
 
-/** Bytes that `uint32` writes. */
+/** Returns the size in bytes of a uint32 as a Protobuf varint. */
 export function uint32Size(value: number): number {
   return value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : value < 0x1000_0000 ? 4 : 5;
 }
 
-/** Bytes that `int32` writes: ten for a negative number. */
+/** Returns the size in bytes of an int32 as a Protobuf varint: ten for a negative number. */
 export function int32Size(value: number): number {
   return value < 0 ? 10 : uint32Size(value);
 }
 
-/** Bytes that `int64` writes. */
+/** Returns the size in bytes of an int64 as a Protobuf varint. */
 export function int64Size(value: number): number {
   if (value < 0) return 10;
   let size = 1;
@@ -37,7 +37,7 @@ export function utf8Bytes(text: string): Uint8Array {
   return utf8.encode(text);
 }
 
-/** How many of these bytes `attach` copies. */
+/** Returns how many bytes `WireWriter.attach` copies of an input of this length. It copies none of a large one. */
 export function copiedSize(length: number): number {
   return length < attachedBytesMin ? length : 0;
 }

@@ -6,8 +6,8 @@ import { wastedFrames } from "../settings.ts";
 import { ProtocolError } from "./frames.ts";
 
 /**
- * Limits a peer's frames that do no work. Work refills the budget, so that a proxy's occasional spare frame never
- * ends a long connection.
+ * Limits the HTTP/2 frames that a peer may send without doing any work, against floods. Useful frames refill the
+ * budget, so that a proxy's occasional spare frame never ends a long connection.
  */
 export class FrameBudget {
   #frames: number = wastedFrames.atFirst;

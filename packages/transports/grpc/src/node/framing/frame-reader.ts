@@ -26,7 +26,7 @@ export interface FrameEvents {
   data(chunk: Uint8Array, length: number): void;
   dataEnded(isEndOfStream: boolean): void;
   headers(streamId: number, headers: Headers, isEndOfStream: boolean): void;
-  /** RST_STREAM, SETTINGS, PING, GOAWAY or WINDOW_UPDATE, of a valid length. */
+  /** Called with a complete RST_STREAM, SETTINGS, PING, GOAWAY or WINDOW_UPDATE frame, whose length is valid. */
   control(type: number, flags: number, streamId: number, payload: Uint8Array): void;
   /** A PRIORITY frame or one of an unknown type begins. */
   ignored(): void;

@@ -15,7 +15,10 @@ const nothing: readonly Uint8Array[] = [];
 
 export class FrameWriter {
   #chunks: Uint8Array[] = [];
-  /** The bytes from `#start` to `#end` follow `#chunks`. Earlier ones may still be on their way to the socket. */
+  /**
+   * The buffer into which frames are written. Its bytes from `#start` to `#end` follow `#chunks` in the output.
+   * Earlier ones may still be on their way to the socket.
+   */
   #buffer = empty;
   #start = 0;
   #end = 0;
@@ -54,7 +57,7 @@ export class FrameWriter {
     }
   }
 
-  /** Removes and returns everything so far. */
+  /** Removes and returns the bytes of all frames written so far. */
   take(): readonly Uint8Array[] {
     this.#seal();
     const chunks = this.#chunks;

@@ -6,11 +6,11 @@ import { writeInt16, writeInt32 } from "@varve/model";
 import { errorCodes } from "../session.ts";
 
 export const frameHeaderBytes = 9;
-/** The payload that every peer must accept. */
+/** The size of an HTTP/2 frame's payload that every peer must accept. */
 export const payloadBytesDefault = 16_384;
-/** The largest payload that a peer may allow. */
+/** The largest HTTP/2 frame payload that a peer may allow. */
 export const payloadBytesMax = 16_777_215;
-/** The largest window and stream id. */
+/** The largest HTTP/2 flow-control window, and the largest stream id. */
 export const int31Max = 2_147_483_647;
 
 export const frameTypes = {
@@ -33,7 +33,10 @@ export const settingIds = {
   streamsMax: 3,
   initialWindow: 4,
   payloadBytesMax: 5,
-  /** The setting that marks Varve's own HTTP/2 framing. Other servers ignore it, as they must every unknown setting. */
+  /**
+   * The HTTP/2 setting by which a client asks for Varve's own HTTP/2 implementation instead of Node's. Other
+   * servers ignore it, as they must every unknown setting.
+   */
   ownFraming: 0xf5a1,
 } as const;
 
@@ -42,7 +45,7 @@ export const settingBytes = 6;
 
 export const clientPreface: Uint8Array = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
-/** The peer has broken the protocol. It ends the connection. */
+/** The error for a peer's violation of HTTP/2. It ends the connection. */
 export class ProtocolError extends Error {
   override readonly name = "ProtocolError";
   readonly errorCode: number;
@@ -79,14 +82,17 @@ export function settingsPayload(settings: Settings): Uint8Array {
   return payload;
 }
 
-/** The payload of RST_STREAM, WINDOW_UPDATE and GOAWAY. */
+/** Encodes 32-bit integers as the payload of an RST_STREAM, WINDOW_UPDATE or GOAWAY frame. */
 export function int32Payload(...values: readonly number[]): Uint8Array {
   const payload = new Uint8Array(4 * values.length);
   for (const [index, value] of values.entries()) writeInt32(payload, 4 * index, value);
   return payload;
 }
 
-/** Whether a connection's first read holds the preface, and a SETTINGS frame with Varve's marker. */
+/**
+ * Whether a connection's first read holds the HTTP/2 preface, and a SETTINGS frame that asks for Varve's own
+ * HTTP/2 implementation.
+ */
 export function asksForOwnFraming(first: Buffer): boolean {
   const start = clientPreface.length + frameHeaderBytes;
   if (first.length < start || first[clientPreface.length + 3] !== frameTypes.settings) return false;

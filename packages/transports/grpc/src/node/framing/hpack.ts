@@ -11,9 +11,12 @@ import { decodeHuffman } from "./huffman.ts";
 export const headerBytesMax = 65_536;
 /** The default of SETTINGS_HEADER_TABLE_SIZE. */
 const tableBytesMax = 4_096;
-/** What an entry costs beside its name and value. */
+/** The bytes that an entry of HPACK's dynamic table counts as, besides its name and value. */
 const entryOverheadBytes = 32;
-/** Sets the peer's copy of this end's table to size 0, which satisfies any limit that the peer has set. */
+/**
+ * The HPACK instruction that sets the peer's copy of this end's dynamic table to size 0, which satisfies any limit
+ * that the peer has set.
+ */
 const emptyTable = 0x20;
 /**
  * The most table size updates in a header block: the smallest size since the last block, and then the final one.

@@ -5,8 +5,8 @@ import { errorCodes } from "../session.ts";
 import { ProtocolError } from "./frames.ts";
 
 /**
- * The bytes that have a code of each length. The code is canonical: codes count up through this
- * list. The last code of all marks the end of a string, and must not be sent.
+ * HPACK's Huffman code, as the bytes that have a code of each length in bits. The code is canonical: codes count
+ * up through this list. The last code of all marks the end of a string, and must not be sent.
  */
 const bytesByLength: Readonly<Record<number, string>> = {
   5: "012aceiost",

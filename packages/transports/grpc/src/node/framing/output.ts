@@ -24,7 +24,7 @@ export class ConnectionOutput {
   replyCount = 0;
   readonly #writer: SocketWriter;
   #ready = new Set<FramedStream>();
-  /** The outputs whose last bytes are in the current write. */
+  /** The pieces of streams' queued output whose last bytes are in the current socket write. */
   readonly #framed = new Fifo<Output>();
   #state: "idle" | "scheduled" | "writing" = "idle";
   #isEnding = false;

@@ -34,13 +34,13 @@ const pingPayload = new Uint8Array(8);
 
 export abstract class FramedSession implements StreamHost, FrameEvents {
   streamWindowBytes: number = initialWindowBytes;
-  /** What the peer may still send on the whole connection. */
+  /** The bytes that the peer may still send within the connection's HTTP/2 receive window. */
   creditBytes: number = initialWindowBytes;
   /** Why this end has dropped the connection, if the peer was at fault. */
   error: Error | undefined;
   protected readonly streams: Map<number, FramedStream> = new Map();
   protected readonly output: ConnectionOutput;
-  /** The highest id that the client has used. */
+  /** The highest stream id that the client has used. */
   protected lastStreamId = 0;
   /** The size up to which the connection's receive window is refilled. 0 stops the refills. */
   protected connectionWindowBytes: number = initialWindowBytes;
@@ -149,7 +149,10 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
 
   abstract headers(streamId: number, headers: Headers, isEndOfStream: boolean): void;
 
-  /** Counts a frame that does no work. @throws {ProtocolError} */
+  /**
+   * Counts a frame that does no work against the peer's budget of such frames.
+   * @throws {ProtocolError} if the budget is spent.
+   */
   ignored(): void {
     this.#budget.spend();
   }
@@ -218,7 +221,7 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
   }
 
   /**
-   * Counts a frame that the peer has caused; call it before sending one.
+   * Counts a reply that the peer has caused, such as an ack or a reset; call it before sending one.
    * @throws {ProtocolError} for a flood.
    */
   protected countReply(): void {

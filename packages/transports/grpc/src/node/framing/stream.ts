@@ -37,12 +37,15 @@ export class FramedStream implements ServerStream {
   readonly #host: StreamHost;
   #events: Http2StreamEvents | undefined;
   readonly #output = new Fifo<Output>();
-  /** The position in the first output: its bytes that are framed, the chunk, and the offset in that chunk. */
+  /**
+   * How far the first queued output has been put into frames: the bytes so far, the chunk, and the offset in that
+   * chunk.
+   */
   #framedBytes = 0;
   #chunk = 0;
   #offset = 0;
   #hasOutputEnded = false;
-  /** The bytes that were received, and not yet returned as credit. */
+  /** The bytes that were received, and not yet returned to the peer in a WINDOW_UPDATE. */
   #owedBytes = 0;
   #isPaused = false;
 
@@ -131,7 +134,7 @@ export class FramedStream implements ServerStream {
     return this.isClosed ? undefined : this.#events?.nextBuffer?.();
   }
 
-  /** Whether output is waiting for nothing but its turn, or for the connection's window. */
+  /** Whether the stream has output that its own flow-control window lets it send. */
   get isReady(): boolean {
     const next = this.#output.at(0);
     return next !== undefined && this.id !== 0 && (next.kind !== "data" || this.sendCreditBytes > 0);

@@ -31,7 +31,10 @@ export class StreamSlots {
     return this.#waiting.size > 0;
   }
 
-  /** Calls `start` now, or once a slot is free. Call `release` when the stream that it returns has closed. */
+  /**
+   * Opens a stream by calling `start`, now or once the server's limit on concurrent streams allows. Call `release`
+   * when that stream has closed.
+   */
   open(events: StreamEvents, start: () => OutgoingStream): OutgoingStream {
     if (!this.hasWaiting && this.#hasFreeSlot) {
       this.#open += 1;
@@ -56,7 +59,7 @@ export class StreamSlots {
   }
 
   /**
-   * Frees a closed stream's slot.
+   * Stops counting a closed stream against the server's limit on concurrent streams.
    * @param isClosedByClient whether the client has sent the stream's last frame, as when it cancels.
    */
   release(isClosedByClient: boolean): void {

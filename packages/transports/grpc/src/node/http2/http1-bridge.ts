@@ -33,8 +33,8 @@ export class Http1Bridge implements TcpSocket {
   /** The callbacks of unsent writes. A reset stream does not call them. */
   readonly #writes = new Set<() => void>();
   /**
-   * The rest of the response's Content-Length, which ends the stream. After `connection: close` the server
-   * would give a slow reader only seconds.
+   * The bytes of the response's Content-Length that are still to come. The stream ends with them, since after
+   * `connection: close` the server would give a slow reader only seconds.
    */
   #bodyBytesLeft = Number.POSITIVE_INFINITY;
   #isHeadRequest = false;

@@ -47,8 +47,8 @@ export interface IncomingConnectionOptions extends ListenOptions, ListenerSettin
 
 const disconnected: StreamStatus = { status: "UNAVAILABLE", message: "the server closed the connection" };
 /**
- * The bytes of REST requests after which a connection ends, between two requests. They do not log it in, and until
- * a login node:http2 can grant only 1 GiB of credit.
+ * An HTTP/2 connection is closed, between two requests, once it has carried this many bytes of REST requests. They
+ * do not log it in, and until a login node:http2 can grant only 1 GiB of flow-control credit.
  */
 const bridgedBytesMax = 268_435_456;
 
@@ -69,7 +69,7 @@ export class Http2IncomingConnection implements IncomingConnection {
    * input.
    */
   #loginWindow: LoginWindow | undefined;
-  /** The requests in progress that went to `onHttp1`. */
+  /** The number of requests in progress that are not gRPC, and were passed to the HTTP/1.1 server (`onHttp1`). */
   #bridgedRequests = 0;
   #bridgedBytes = 0;
   #hasBulkStream = false;
@@ -155,7 +155,10 @@ export class Http2IncomingConnection implements IncomingConnection {
     this.#startSession(isOwn);
   };
 
-  /** Serves any client with Varve's own framing, once its preface has arrived, possibly in pieces. */
+  /**
+   * Serves the client with Varve's own HTTP/2 implementation, whether or not it has asked for that, once its
+   * preface has arrived, possibly in pieces.
+   */
   #readPreface(received: Buffer): void {
     const socket = this.#socket;
     const start = received.subarray(0, clientPreface.length);

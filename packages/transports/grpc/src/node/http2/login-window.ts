@@ -7,11 +7,11 @@
 
 import { errorCodes, type Headers, initialWindowBytes, type ServerSession, type ServerStream } from "../session.ts";
 
-/** The headers that Node or the stream keeps, except `authorization`. */
+/** The request headers that stay in memory for a stream's lifetime, apart from `authorization`. */
 const keptHeaders = [":path", ":authority", ":scheme", "host", "grpc-encoding"] as const;
 /**
- * The longest that the rejection of a stream waits for its connection's login. Only a stream whose kept headers
- * are within `delayedHeaderBytesMax` waits.
+ * How long a stream whose headers exceed the memory limit before a login may wait for its connection's login,
+ * before it is reset. Only a stream whose retained headers are within `delayedHeaderBytesMax` waits.
  */
 const rejectionDelayMsMax = 2_000;
 const delayedHeaderBytesMax = 256;
@@ -39,7 +39,8 @@ export class LoginWindow {
   }
 
   /**
-   * Charges a new stream's headers, and replaces its `authorization` with the stored copy.
+   * Counts a new stream's headers against the memory limit before a login, and replaces its `authorization` with
+   * the stored copy.
    * @returns a function to call when the stream has closed, or undefined if the headers do not fit.
    */
   holdHeaders(headers: Headers): (() => void) | undefined {
@@ -56,9 +57,9 @@ export class LoginWindow {
   }
 
   /**
-   * Resets a stream whose headers do not fit with REFUSED_STREAM, which gRPC clients retry once, at once.
-   * If it brings a token, the reset waits for the login that other tokens are about to yield, so that
-   * the retry fits. The token and the stream's input are dropped.
+   * Resets a stream whose headers exceed the memory limit before a login. The code is REFUSED_STREAM, which gRPC
+   * clients retry once, immediately. If the stream brings a token, the reset waits until another stream's token
+   * has logged the connection in, so that the retry fits. The token and the stream's input are dropped.
    */
   reject(stream: ServerStream, headers: Headers): void {
     const reject = this.#rejectLater(stream);
@@ -66,8 +67,8 @@ export class LoginWindow {
   }
 
   /**
-   * Returns the credit of finished streams, so that a rejected request cannot starve the next login.
-   * It runs once, at the end of the turn.
+   * Gives the client back the flow-control credit that finished streams have used, so that a rejected request
+   * cannot starve the next login. It runs once, at the end of the event loop turn.
    */
   renew(): void {
     this.#renewal ??= setImmediate(() => {
@@ -77,7 +78,7 @@ export class LoginWindow {
     });
   }
 
-  /** Resumes normal flow control. */
+  /** Lifts the limits on input now that the connection has logged in, and resumes normal flow control. */
   open(): void {
     clearImmediate(this.#renewal);
     this.#session.releaseCredit();

@@ -41,7 +41,7 @@ export class MessageWriter {
   }
 
   /**
-   * Writes a message, and retains the leased parts of a large one until the socket has read them.
+   * Writes a message, and retains the reference-counted parts of a large one until the socket has read them.
    * @param isStable whether the other parts never change. If they may, they are copied.
    * @returns false on backpressure.
    */

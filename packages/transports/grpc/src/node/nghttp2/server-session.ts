@@ -7,9 +7,12 @@ import { type Headers, initialWindowBytes, type ServerSession, type ServerSessio
 import { sessionMegabytesMax, streamResets } from "../settings.ts";
 import { NodeServerStream } from "./server-stream.ts";
 
-/** The limit on granted credit, which keeps the sum of all grants within a window's 31 bits. */
+/**
+ * The most flow-control credit that is granted by hand, which keeps the sum of all grants within a window's 31
+ * bits.
+ */
 const grantedBytesMax = 2 ** 30;
-/** Keeps nghttp2's own limit out of the way of `ResetBudget`. */
+/** The options that raise nghttp2's own limit on stream resets, so that Varve's `ResetBudget` applies first. */
 const resetLimit = { streamResetBurst: 2 * streamResets.burst, streamResetRate: 2 * streamResets.perSecond };
 
 export class NodeServerSession implements ServerSession {
