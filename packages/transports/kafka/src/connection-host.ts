@@ -21,11 +21,12 @@ export interface ConnectionHost<Connection> {
   /** Counts an authenticated connection, once. @returns false if `connectionsMax` is reached. */
   admit(connection: Connection): boolean;
   addUnsentBytes(change: number): void;
-  /** Calls the connection's `advance` again shortly. */
+  /** Makes a connection that waits for request memory try again shortly, by calling its `advance`. */
   retryLater(connection: Connection): void;
   /**
-   * Lets one request at a time complete beyond the limit of the pool, so that partly
-   * received requests cannot block each other. @returns false if another request has the turn.
+   * Lets a partly received request complete although the memory pool is full, so that such requests cannot block
+   * each other.
+   * @returns false if another request is doing so, since only one may at a time.
    */
   beginOverdraft(): boolean;
   endOverdraft(): void;

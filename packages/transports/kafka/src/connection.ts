@@ -23,10 +23,10 @@ interface Exchange {
   readonly upload: Upload;
   isProduce: boolean;
   isPipelined: boolean;
-  /** Whether `advance` has moved on from starting this request. */
+  /** Whether the synchronous start of this request's handling is over, and has returned to `advance`. */
   hasYielded: boolean;
   response: readonly Uint8Array[] | undefined;
-  /** The leased chunks that the response refers to. */
+  /** The reference-counted chunks that the response refers to, which are released once it is sent. */
   leased?: readonly Uint8Array[];
 }
 

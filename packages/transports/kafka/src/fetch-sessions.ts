@@ -65,7 +65,7 @@ export class FetchSession {
    * partitions.
    */
   isBusy = true;
-  /** The size that the cache has counted. */
+  /** The session's size as it was last added to the cache's total. */
   countedSize = 0;
   #size = 0;
   /** The session's topics, by name or by id. A name is resolved at each fetch, so it follows a recreated topic. */

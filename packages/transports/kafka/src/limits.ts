@@ -57,7 +57,10 @@ export const fetchSessionIdleMs = 120_000;
 export const failedRedirectMsMax = 60_000;
 /** How long the leader serves a partition itself after a redirect to a follower has failed. */
 export const leaderOnlyMs = 30_000;
-/** Clients keep a preferred replica for five minutes, and again as long when that names the leader. */
+/**
+ * How long a client may keep this broker as its preferred read replica: five minutes, and as long again after a
+ * redirect to the leader.
+ */
 export const preferredReplicaMsMax = 600_000;
 /** The most topics that one Metadata request creates. The client's retry creates the next ones. */
 export const autoCreatedTopicsMax = 100;

@@ -15,7 +15,7 @@ export interface LoginOwner {
 
 export interface LoginStep {
   readonly response: Uint8Array;
-  /** When the client must have logged in again (KIP-368); 0 for never. */
+  /** The milliseconds within which the client must log in again (KIP-368); 0 for never. */
   readonly lifetimeMs: number;
 }
 

@@ -55,7 +55,7 @@ export class RequestReceiver {
     return this.#input.heldBytes;
   }
 
-  /** Whether the connection holds less pool memory than its window allows. */
+  /** Whether the connection holds less than its fair share of the memory pool for requests. */
   get isWithinWindow(): boolean {
     return this.#memory.heldBytes < this.#memory.windowBytes;
   }

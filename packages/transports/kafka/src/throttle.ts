@@ -37,7 +37,7 @@ export class ConnectionThrottle {
   }
 
   /**
-   * On the connection's first use of a quota, mutes it for the debt that other connections left.
+   * On the connection's first use of a quota, mutes it if other connections have already exceeded that quota.
    * @returns the throttle time in ms.
    */
   inheritDebt(quota: RateQuota): number {

@@ -30,8 +30,8 @@ export function clusterDenial({ permissions }: Access, operation: AclOperation):
 }
 
 /**
- * Anticipates a check that the service makes, so that a denial comes before any validation error.
- * In permissive mode, only the service's check is audited.
+ * Returns the ACL denial of an operation, if any, ahead of the broker's own check, so that a denial comes before
+ * any validation error. In permissive mode, only the broker's check is audited.
  */
 export function earlyDenial(
   { permissions }: Access,

@@ -55,7 +55,10 @@ export async function describeAcls(
   return !includesKeyPrefixes && (await mayHideKeyPrefixes(brokers, signal)) ? withoutRecordAccess(listed) : listed;
 }
 
-/** Leaves out every rule that a hidden deny rule with a key prefix may limit. Any topic may have such a rule. */
+/**
+ * Leaves out the source cluster's ACLs that allow reading or writing topics. It is for a source that does not list
+ * its deny rules with a key prefix, since any topic may have one.
+ */
 function withoutRecordAccess({ acls, held, leftOut, warnings, problems }: SourceAcls): SourceAcls {
   const everyTopic: Acl = {
     principal: everyPrincipal,
@@ -142,7 +145,7 @@ function describeRule({ permissionType, principal, operation, resourceType, reso
   return `${permission} ${principal} operation ${operation} on ${resourceName} of resource type ${resourceType}`;
 }
 
-/** Whether some request may match both rules. */
+/** Whether some request may match both the deny rule and the allow rule. */
 function limits(deny: Acl, allow: Acl): boolean {
   const covers = ({ resourceName: name, patternType }: Acl, { resourceName: other }: Acl): boolean =>
     name === other || (patternType === "prefixed" ? other.startsWith(name) : name === "*");

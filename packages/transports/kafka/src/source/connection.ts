@@ -35,7 +35,10 @@ export class SourceConnection implements TcpEvents {
   readonly address: string;
   /** The highest version that both sides have, by API key. */
   readonly versions: Map<number, number> = new Map();
-  /** The likely cause, should the broker close the connection or send garbage before its next response. */
+  /**
+   * The likely cause to name in the error, should the broker close the connection or send garbage before its next
+   * response.
+   */
   hint: string | undefined;
   readonly #input = new FrameBuffer();
   #socket: TcpSocket | undefined;

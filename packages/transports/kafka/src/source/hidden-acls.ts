@@ -9,12 +9,16 @@ import { readMetadata, topicResourceType } from "./topics.ts";
  * it.
  */
 const createDelegationTokenKey = 38;
-/** A topic setting that only Varve has, from the same feature level as key prefixes. */
+/**
+ * A topic setting whose presence shows that the source is a Varve cluster at a feature level with ACLs on key
+ * prefixes.
+ */
 const varveKey = "retention.strict";
 const probedTopicsMax = 20;
 
 /**
- * Whether a source that has ignored `includeKeyPrefixes` may have ACLs with key prefixes. True in doubt.
+ * Whether a mirror's source cluster, which has ignored `includeKeyPrefixes`, may have ACLs with key prefixes that
+ * it does not list. True in doubt.
  * @throws {ClusterError}
  */
 export async function mayHideKeyPrefixes(brokers: SourceBrokers, signal: AbortSignal): Promise<boolean> {

@@ -219,7 +219,10 @@ function outcomeOf<Entry extends { readonly errorCode: number }, Value>(
   return (entry && convert(entry)) || omitted(`partition ${nameOf(partition)}`);
 }
 
-/** Groups neighbours of one topic. A topic may recur in a request, which keeps the partitions' order. */
+/**
+ * Groups consecutive partitions of the same topic. A topic may recur in a request, which keeps the partitions'
+ * order.
+ */
 function runsOf<Partition extends SourcePartition>(
   partitions: readonly Partition[],
 ): { readonly topicName: string; readonly run: Partition[] }[] {

@@ -3,9 +3,12 @@
 import { type PrincipalMap, principalOf, userNameProblem, userOf } from "@varve/model";
 
 export interface MappedPrincipals {
-  /** What each of the source's principals becomes. */
+  /** For each principal of the mirror's source cluster, the local users that get its ACLs. */
   readonly targets: PrincipalMap;
-  /** The principals that would share a user without the operator's consent. */
+  /**
+   * The source cluster's principals that would map to the same local user as another, although the operator has
+   * not mapped them.
+   */
   readonly merging: ReadonlySet<string>;
   readonly warnings: readonly string[];
   readonly problems: readonly string[];
@@ -40,7 +43,7 @@ export function mapPrincipals(principals: ReadonlySet<string>, chosen: Principal
   return { targets, merging, warnings, problems };
 }
 
-/** A distinguished name (RFC 2253) with one common name becomes that name. */
+/** Maps a principal to its common name, if it is a distinguished name (RFC 2253) with exactly one. */
 function byCommonName(principal: string): string {
   const attributes = userOf(principal)?.match(/(?:\\.|[^,+\\])+/g) ?? [];
   const [name, another] = attributes.flatMap((attribute) => /^ *CN=(.+)/.exec(attribute)?.[1] ?? []);

@@ -18,7 +18,7 @@ const leadBytes = 1_024;
 export class FrameBuffer {
   readonly #chunks: Uint8Array[] = [];
   #size: number | undefined;
-  /** The size or frame that spans chunks and is being assembled. */
+  /** The buffer that assembles a size prefix or a frame that spans several chunks. */
   #partial: Uint8Array | undefined;
   #filled = 0;
   /** Bytes after `#filled` that the socket has read into `#partial`, and that `frame` has yet to see. */
@@ -74,9 +74,9 @@ export class FrameBuffer {
   }
 
   /**
-   * The frame whose size was read; undefined until it is complete. A frame that spans chunks is
-   * assembled in a slab, so the caller releases the result.
-   * @param capacity the size of the buffer for that. It must cover the part of the frame that has arrived.
+   * Returns the frame whose size was read; undefined until it is complete. A frame that spans chunks is assembled
+   * in a pooled buffer, so the caller releases the result.
+   * @param capacity the size of that buffer. It must cover the part of the frame that has arrived.
    */
   frame(capacity: number = this.#size!): Uint8Array | undefined {
     const frame = this.#take(this.#size!, capacity);

@@ -9,7 +9,7 @@ export class Reader extends ByteReader {
   elementsMax: number = elementsPerMessageMax;
   #elements = 0;
 
-  /** The elements that have been charged so far. */
+  /** The number of array elements and tagged fields that have counted against the message's limit so far. */
   get elementCount(): number {
     return this.#elements;
   }

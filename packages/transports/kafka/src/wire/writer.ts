@@ -31,7 +31,10 @@ export class Writer {
     return this.#elementsLeft >= 0;
   }
 
-  /** Charges array elements to the budget. @returns whether to write them. */
+  /**
+   * Counts array elements against the message's limit.
+   * @returns whether they fit, and so are to be written.
+   */
   charge(count: number): boolean {
     this.#elementsLeft -= count;
     return this.isWithinBudget;
@@ -82,7 +85,7 @@ export class Writer {
     return this.#chunks;
   }
 
-  /** @returns where `length` contiguous bytes start in the current block. */
+  /** Reserves `length` contiguous bytes of output, and returns where they start in the current block. */
   #reserve(length: number): number {
     if (this.#at + length > this.#block.length) {
       this.#endChunk();

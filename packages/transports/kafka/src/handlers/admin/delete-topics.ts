@@ -31,8 +31,8 @@ function toReference({ name, topicId }: Request<typeof DeleteTopics>["topics"][n
 }
 
 /**
- * Rejects the deletion of a pipeline's state topic. Kafka clients list these among the others, so a clean-up of
- * every listed topic would take them along.
+ * Rejects the deletion of an internal topic that stores coordinator state, such as `__consumer_offsets`. Kafka
+ * clients list these among the others, so a clean-up of every listed topic would take them along.
  */
 function rejectStateTopic(reference: TopicReference, { api }: RequestContext): TopicReference {
   const found = api.findTopic(reference);

@@ -12,8 +12,9 @@ import { errorNumber } from "../values.ts";
 const metadataVersion = 29;
 
 /**
- * Kafka's feature names (KIP-584). They are constant, because the response precedes the login. Below
- * the cluster's feature level for one of them, its requests get UNSUPPORTED_VERSION.
+ * The Kafka features (KIP-584) and their levels that ApiVersions reports. They are constant, because the response
+ * precedes the login. While Varve's feature level is too low for one of them, its requests get
+ * UNSUPPORTED_VERSION.
  */
 const levels = Object.entries({
   "group.version": 1,

@@ -10,7 +10,10 @@ export function startsWithRecord(chunk: Uint8Array, from: Offset): boolean {
   return isMapped(chunk) || recordCountOf(chunk, 0) > Math.max(0, from - baseOffsetOf(chunk, 0));
 }
 
-/** @returns the offset after the batches, or undefined if they hold a record at or above `from`. */
+/**
+ * Checks whether fetched batches are without records at or above `from`, as after compaction.
+ * @returns the offset after the batches if so, and otherwise undefined.
+ */
 export function* endOfEmptyBatches(
   chunks: readonly Uint8Array[],
   from: Offset,

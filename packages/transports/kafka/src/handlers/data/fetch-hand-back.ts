@@ -14,7 +14,10 @@ export const oldClientVersionMax = 13;
 const unknownOffset = -1 as Offset;
 const noRecords = { highWatermark: unknownOffset, logStart: unknownOffset, chunks: [], byteLength: 0 } as const;
 
-/** By partition key: until when the client may have this broker as its preferred replica. */
+/**
+ * For each connection and partition key, the time until which the client may have this broker as its preferred
+ * read replica.
+ */
 const preferencesByConnection = new WeakMap<ConnectionAddresses, Map<string, number>>();
 
 /**

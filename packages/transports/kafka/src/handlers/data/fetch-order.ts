@@ -5,7 +5,10 @@ import type { FetchEntry, FetchResult } from "@varve/api";
 import { partitionKey } from "@varve/model";
 import type { ConnectionAddresses } from "../../handler.ts";
 
-/** Ranks by partition key. The partition that has waited longest has rank 0. */
+/**
+ * The order in which to read the partitions that did not fit into earlier Fetch responses, by partition key. The
+ * one that has waited longest has rank 0.
+ */
 type Ranks = ReadonlyMap<string, number>;
 
 const skippedByConnection = new WeakMap<ConnectionAddresses, Ranks>();

@@ -13,7 +13,10 @@ type Redirect =
 /** Each connection's recent redirects to a follower, by partition key. */
 const redirectsByConnection = new WeakMap<ConnectionAddresses, Map<string, Redirect>>();
 
-/** Has the leader serve a partition for a while if the client comes back from a redirect without progress. */
+/**
+ * Runs a fetch, and tracks its redirects to followers (KIP-392). If the client comes back from one without
+ * progress, the leader serves that partition itself for a while.
+ */
 export async function readWithRedirects(
   { connection, clock }: RequestContext,
   entries: readonly FetchEntry[],

@@ -168,7 +168,7 @@ async function readPastEmptyBatches(
   untilMs: number,
   { api, signal, clock, compression, releaseAfterResponse }: RequestContext,
 ): Promise<readonly FetchResult[]> {
-  /** By entry, the last batch that was passed over. */
+  /** For each partition of the fetch, by its index, the last batch without records that was skipped. */
   const passed = new Map<number, Pick<Batches, "chunks" | "aborted">>();
   let { entries } = first;
   for (let results = firstResults; ; ) {

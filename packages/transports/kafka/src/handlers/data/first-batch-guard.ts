@@ -11,8 +11,8 @@ import { baseSequenceOf, batchHeaderBytes, producerEpochOf, producerIdOf } from 
 import type { Clock } from "@varve/runtime";
 
 /**
- * How long a rejected first batch is remembered. A client that has not retried for this long has given up, or the
- * log has forgotten it since.
+ * How long the broker remembers that a producer's first batch was rejected. A client that has not retried for this
+ * long has given up, or the log has forgotten it since.
  */
 const rejectionMs = 60_000;
 const entriesMax = 20_000;
@@ -27,7 +27,7 @@ export function isFirstBatch(batch: Uint8Array): boolean {
  */
 export class FirstBatchGuard {
   readonly #clock: Clock;
-  /** When each first batch was last rejected, oldest first. */
+  /** When each producer's first batch for a partition was last rejected, oldest first. */
   readonly #rejectedMs = new Map<string, number>();
 
   constructor(clock: Clock) {

@@ -8,7 +8,10 @@ import { partitionError } from "../data/partition-errors.ts";
 /** The `currentLeader` field that names no leader. The field's default would name broker 0. */
 const currentLeader = { leaderId: -1, leaderEpoch: -1 };
 
-/** Maps the failures of one response, whose messages share `errorTextLengthMax`. */
+/**
+ * Returns a function that maps each failure in one share group response to Kafka's error code and message. The
+ * messages share `errorTextLengthMax`.
+ */
 export function shareErrors(): (failure: Failure | undefined) => ErrorFields {
   let textLength = 0;
   return (failure) => {

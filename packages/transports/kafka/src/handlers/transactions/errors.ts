@@ -3,7 +3,10 @@
 import type { Outcome } from "@varve/api";
 import { errorCodeOf, type Replacements } from "../groups/errors.ts";
 
-/** The first version of an API that has each code (KIP-588, KIP-890). */
+/**
+ * The first version of a transaction API that may return PRODUCER_FENCED (KIP-588), and TRANSACTION_ABORTABLE
+ * (KIP-890).
+ */
 export interface ErrorVersions {
   readonly producerFenced: number;
   readonly abortable: number;

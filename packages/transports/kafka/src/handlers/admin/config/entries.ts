@@ -52,7 +52,10 @@ export function overridden(
   return { ...entry, value, configSource: source, synonyms: [{ name, value, source }, ...entry.synonyms] };
 }
 
-/** Puts values over the default of `entry`. @param layers by precedence. */
+/**
+ * Describes a setting for DescribeConfigs, with the overrides in `layers` applied to its default in `entry`.
+ * @param layers by precedence, the highest first.
+ */
 export function layered(entry: ConfigEntry, layers: readonly SettingLayer[], name: string = entry.name): ConfigEntry {
   return layers
     .filter(({ source }) => source !== "default")

@@ -25,7 +25,7 @@ export function deletedKeys(configs: readonly Operation[], table: object): reado
 }
 
 /**
- * @returns the list `current` after an append or a subtraction.
+ * Applies an APPEND or SUBTRACT operation to a list setting, and returns the new list.
  * @throws {ClusterError} INVALID_CONFIG if the setting is not a list.
  */
 export function editList(property: Property | undefined, current: string, operation: Operation): string {

@@ -21,7 +21,7 @@ export interface BatchCall<Entry, Value> {
   readonly entriesMax?: number;
 }
 
-/** Adapts an operation that takes a single entry. */
+/** Wraps an admin operation that takes a single entry, so that `callInBatches` can run it on several concurrently. */
 export function singly<Entry, Value>(
   call: (entry: Entry, signal: AbortSignal) => Promise<Value>,
 ): BatchCall<Entry, Value> {
