@@ -17,7 +17,7 @@ const outOfMemory: CloseReason = { kind: "overloaded", message: "the node has no
 export class Capacity<Member extends Occupant> {
   /** The listener's connections, oldest first. A closed one stays until its socket has closed. */
   readonly connections: Set<Member> = new Set();
-  /** Why the latest socket found no free place. */
+  /** Why the latest socket could not be admitted: the limit on connections, or a lack of memory. */
   reason: CloseReason;
   readonly #atLimit: CloseReason;
   readonly #lacksMemory: (() => boolean) | undefined;
@@ -25,9 +25,12 @@ export class Capacity<Member extends Occupant> {
   readonly #onFull: (() => void) | undefined;
   /** The connections that are over the limit, and are being told so. */
   readonly #rejected = new Set<Occupant>();
-  /** Connections that another server serves. */
+  /** The connections that count against the limit, although a gateway with its own server handles them. */
   readonly #guests = new Set<Occupant>();
-  /** The connections that a newcomer may evict, oldest first. Some have logged in since. */
+  /**
+   * The connections that had not logged in when they were accepted, oldest first. A new connection may evict one
+   * that still has not.
+   */
   readonly #evictable = new Set<Occupant>();
 
   /**
@@ -46,7 +49,10 @@ export class Capacity<Member extends Occupant> {
     return this.#connectionsMax - (this.connections.size + this.#guests.size - this.#rejected.size);
   }
 
-  /** Decides on a new socket, and may evict a connection for it. "reject" tells the client why. */
+  /**
+   * Decides whether to accept a new socket, and may evict a connection without a login for it. With "reject" the
+   * client is told why, and with "reset" it is not.
+   */
   admit(): "accept" | "reject" | "reset" {
     if (this.free > 0 && !this.#lacksMemory?.()) return "accept";
     this.reason = this.free > 0 ? outOfMemory : this.#atLimit;
@@ -72,8 +78,8 @@ export class Capacity<Member extends Occupant> {
   }
 
   /**
-   * Counts a connection that another server serves.
-   * @returns a function that frees its place, or undefined if there is none.
+   * Counts a connection of a gateway with its own server against the limit.
+   * @returns a function to call when it has closed, or undefined if the limit is reached.
    */
   addGuest(guest: Occupant): (() => void) | undefined {
     if (this.admit() !== "accept") return undefined;

@@ -69,8 +69,8 @@ export class ConnectionInput {
   }
 
   /**
-   * Updates the memory that this input counts as. After a login, input that waits for the node is not counted:
-   * backpressure must not close a client.
+   * Reports the memory of this connection's waiting input to the node's limit. After a login, input that waits for
+   * the node is not counted: backpressure must not close a client.
    */
   countMemory(): void {
     const isPooled = this.#reservedBytes > 0 && !this.isWaitingForMemory;

@@ -51,7 +51,10 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
   #bytesSinceYield = 0;
   #idleTimeoutMs = 0;
   #isHandshake = false;
-  /** The time of the latest input, start or end of a hold, or close. Every deadline counts from it. */
+  /**
+   * The time of the connection's latest input, pause or resumption of `receive`, or close. Every deadline counts
+   * from it.
+   */
   #activeMs: number;
 
   constructor(services: ConnectionServices<HostedConnection>, socket: HostSocket, options: ConnectionOptions) {
@@ -241,7 +244,7 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     this.#finish();
   }
 
-  /** Takes no more input, and fails in its next turn. */
+  /** Takes no more input, and closes the connection with an error when it is next scheduled. */
   failSoon(reason: CloseReason): void {
     this.#failure ??= reason;
     this.wake();

@@ -59,14 +59,14 @@ export type CloseLabel =
 /** A protocol's state for one connection. No method is called from inside a call to the `Connection`. */
 export interface ConnectionHandler {
   /**
-   * Whether the client's frames are so large that `receive` can handle several times the usual bytes in one turn.
-   * The host checks this after each read of a client that has logged in.
+   * Whether the client's frames are so large that `receive` can handle several times the usual bytes in one call.
+   * The listener checks this after each read of a client that has logged in.
    */
   readonly prefersLargeReads?: boolean;
   /**
-   * Handles the whole frames at the start of `bytes`, and stops early once the connection `isHeld`. The
-   * host passes the rest again, with any later bytes. Bytes that arrived before the peer closed
-   * are still passed. They never change, but a view keeps the whole read in memory.
+   * Handles the whole frames at the start of `bytes`, and stops early once the handler has paused input with
+   * `Connection.hold`. The listener passes the rest again, with any later bytes. Bytes that arrived before the
+   * peer closed are still passed. They never change, but a view keeps the whole read in memory.
    * @returns how many bytes were handled.
    * @throws {FrameError} to close the connection.
    */
@@ -76,15 +76,16 @@ export interface ConnectionHandler {
   /** Called when the client has caught up, after `send` returned false. */
   writable?(): void;
   /**
-   * The client has shut down its sending side, as `nc` does, and `receive` has had all its bytes. Send the
-   * outstanding responses, then close. Without this method the host closes once no hold is left.
+   * Called when the client has shut down its sending side, as `nc` does, and `receive` has had all its bytes. Send
+   * the outstanding responses, then close. Without this method the listener closes as soon as `Connection.hold` no
+   * longer pauses input.
    */
   inputEnded?(): void;
   /** The node is stopping. Finish what was received, then close; "shutdown" follows after the grace period. */
   drain(): void;
-  /** The host is about to close the connection. Send the protocol's own error, if it has one. */
+  /** Called when the listener is about to close the connection. Send the protocol's own error, if it has one. */
   closing(reason: CloseReason): void;
-  /** Called once and last, for any cause. */
+  /** Called once when the connection has closed, for any cause. It is the handler's last call. */
   closed(): void;
 }
 
@@ -126,26 +127,29 @@ export interface Connection {
   startTls(): void;
   /**
    * Announces the least size of the incomplete frame. Call it from `receive` as soon as a length field is read.
-   * The host checks it, reserves the memory, and calls `receive` only when that much has arrived.
+   * The listener checks it, reserves the memory, and calls `receive` only when that much has arrived.
    */
   expect(frameBytes: number): void;
   /** Sets the largest frame after a login. Before one, the limit is `unauthenticatedBytesMax`. */
   limitFrames(frameBytesMax: number): void;
-  /** Pauses `receive` until the returned function is called. Holds add up. */
+  /**
+   * Pauses `receive` until the returned function is called. After several calls, it resumes when all their
+   * functions have been called.
+   */
   hold(): () => void;
   /** Keeps reading until this much input waits for `receive`; 0 by default. The caller bounds the node's total. */
   readAhead(bytesMax: number): void;
   /**
-   * Queues bytes, which must not change afterwards. Those of one event loop turn leave in one write.
-   * A slab of at least `slabBytesMin` is retained, so the caller may release it on return.
+   * Queues bytes, which must not change afterwards. Those of one event loop turn leave in one write. A pooled
+   * buffer of at least `slabBytesMin` is retained, so the caller may release it on return.
    * @returns false if the client is behind. A caller that goes on may lose it as a "slow-reader".
    */
   send(bytes: Uint8Array): boolean;
   /** Writes the queued bytes now instead of at the end of the turn, at the cost of one more system call. */
   flush(): void;
   /**
-   * Closes as "idle" after this long without input, not counting holds. 0 never does. With `isHandshake`,
-   * input does not restart the time, until the next call.
+   * Closes the connection as "idle" after this long without input, not counting the time for which `hold` pauses
+   * it. 0 never does. With `isHandshake`, input does not restart the time, until the next call.
    */
   setIdleTimeout(timeoutMs: number, options?: { readonly isHandshake: boolean }): void;
   /**

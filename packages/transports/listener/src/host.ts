@@ -54,7 +54,10 @@ const shutdown: CloseReason = { kind: "shutdown", message: "the node is shutting
  * closed ones.
  */
 const connectionsGraceShare = 0.5;
-/** The fraction of the limit on all output down to which slow readers are closed, once it is exceeded. */
+/**
+ * When the queued output of all connections exceeds its limit, slow readers are closed until it is down to this
+ * fraction of the limit.
+ */
 const shedToShare = 0.95;
 
 export class ConnectionHost {
@@ -203,9 +206,9 @@ export class ConnectionHost {
   }
 
   /**
-   * The most pending TLS handshakes of a listener. A fleet connects all at once, and small devices take seconds
-   * for a handshake. A socket that is not yet a connection holds a file descriptor too, so the listeners share the
-   * free capacity.
+   * Returns the most pending TLS handshakes of a listener. Many devices may connect at once, and small ones take
+   * seconds for a handshake. A socket that is not yet a connection holds a file descriptor too, so the listeners
+   * share the free capacity.
    */
   #handshakesMax(isUpgrade: boolean): number {
     if (isUpgrade) return waitingGatewayLoginsMax;

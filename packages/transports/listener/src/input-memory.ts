@@ -19,7 +19,10 @@ export class InputMemory {
     this.#bytes = bytes;
   }
 
-  /** Records what the owner keeps now. Beyond the limit, the oldest holders fail. */
+  /**
+   * Records how many bytes of input a connection now buffers. Beyond the node's limit, the connections that have
+   * made no progress for longest are closed.
+   */
   keep(owner: InputOwner, bytes: number): void {
     this.#bytes.held += bytes - (this.#holders.get(owner) ?? 0);
     this.#holders.set(owner, bytes);

@@ -9,11 +9,14 @@ export const unpooledFrameBytesMax = 65_536;
 export const nodeInputBytesMax = 268_435_456;
 /** The fraction of the request memory pool that incomplete frames may hold. Publishing them needs the rest. */
 export const framePoolShareMax = 0.5;
-/** A connection waits this long for memory. */
+/** The longest that a connection waits for the memory to receive a large frame. */
 export const memoryWaitMsMax = 30_000;
 /** Input of one connection that is handled before the others get a turn. */
 export const turnBytes = 65_536;
-/** The size of a socket read, and so of a turn, for a handler that `prefersLargeReads`. */
+/**
+ * The size of a socket read for a handler that `prefersLargeReads`, and so the input that it handles before other
+ * connections are served.
+ */
 export const largeReadBytes = 524_288;
 
 /** A frame that holds pool memory may stall this long. */

@@ -1,4 +1,5 @@
-// Joins a turn's frames into few chunks, and counts the memory that unfinished writes keep alive.
+// Joins the frames of one event loop turn into few chunks, and counts the memory that unfinished writes keep
+// alive.
 
 import { Allowance, releaseAll, slabs } from "@varve/runtime";
 import { nodeOutputBytesMax } from "./limits.ts";
@@ -18,7 +19,10 @@ export class OutputMemory {
   #blockUsed = 0;
   #lastFrames: readonly Uint8Array[] = [];
   #lastChunks: readonly Uint8Array[] = [];
-  /** The pooled buffers among `#lastChunks`. This holds one reference to each, and every socket retains its own. */
+  /**
+   * The pooled buffers among the chunks of the last joined write, which is cached for other connections. The cache
+   * holds one reference to each, and every socket retains its own.
+   */
   readonly #lastSlabs: Uint8Array[] = [];
 
   constructor(bytes: Allowance = new Allowance(nodeOutputBytesMax)) {
@@ -64,7 +68,7 @@ export class OutputMemory {
     }
   }
 
-  /** Forgets the last frames, which may be large. */
+  /** Drops the cache of the last joined frames, which may be large, at the end of an event loop turn. */
   endTurn(): void {
     this.#lastFrames = [];
     this.#lastChunks = [];

@@ -1,4 +1,5 @@
-// A connection's output: collects a turn's frames for one write, and tracks how far behind the reader is.
+// A connection's output: collects the frames of one event loop turn for one write, and tracks how far behind the
+// reader is.
 
 import { copyParts, release, retain, slabBytesMin } from "@varve/runtime";
 import { behindBytes, connectionOutputBytesMax, contendedBehindBytes, outputStallMsMax } from "./limits.ts";
@@ -68,7 +69,7 @@ export class OutputQueue {
     return !this.#isBehind;
   }
 
-  /** True once after `add` returned false and the reader has caught up. */
+  /** Whether the reader has caught up since `add` returned false. It returns true only once each time. */
   takeCaughtUp(): boolean {
     if (!this.#isBehind || this.queuedBytes > contendedBehindBytes) return false;
     this.#isBehind = false;

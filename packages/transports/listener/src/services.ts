@@ -55,7 +55,7 @@ export interface ConnectionServices<Member> {
   remove(connection: Member): void;
 }
 
-/** A connection's statistics. Connection listings read them through the connection's gate. */
+/** A connection's statistics, which connection listings show. */
 export interface ConnectionFigures {
   readonly transport: "tcp" | "websocket";
   clientId: string;
