@@ -102,7 +102,10 @@ export class AccessControl {
     metrics.gauge(unauthenticated, () => this.#unauthenticated.gateways.size + this.#unauthenticated.others.size);
   }
 
-  /** Shares the budget for gRPC, Kafka and HTTP connections between users. Call before those listeners open. */
+  /**
+   * Makes gRPC, Kafka and HTTP connections count per user, so that a node that is short of memory rejects the
+   * heaviest users first. Call before those listeners open.
+   */
   shareMemory(gate: MemoryGate): void {
     this.#host.shares = new ConnectionShares(gate);
   }
@@ -116,7 +119,10 @@ export class AccessControl {
     }));
   }
 
-  /** Returns the gatekeeper for a listener that serves no API and checks `Session.permissions` itself. */
+  /**
+   * Returns the object that logs in the connections of a listener that serves no broker API, and checks
+   * `Session.permissions` itself.
+   */
   bareGatekeeper(): Gatekeeper<undefined> {
     return this.#gatekeeper(() => undefined);
   }
@@ -135,8 +141,8 @@ export class AccessControl {
   }
 
   /**
-   * The permissions of a caller that is no longer connected. They follow the ACLs, but are empty only
-   * if the user has been removed by now, so call this for each use. The flags of a node are ignored.
+   * Returns the permissions of a caller that is no longer connected. They follow changes of the ACLs, but not a
+   * later removal of the user, so call this for each use. `isSharedReader` and `isGatewayNode` are ignored.
    */
   permissionsOf(principal: Principal): Permissions {
     const { policy, directory } = this.#host;

@@ -8,7 +8,7 @@ import { auditEventsMax, auditSourcesMax, auditWindowMs } from "./limits.ts";
 
 type RepeatableEvent = "login" | "login-failed" | "denied";
 
-/** The audit events that one user or address has caused in the current window. */
+/** The audit events that one user or address has caused in the current period of `auditWindowMs`. */
 interface Budget {
   readonly source: LogFields;
   readonly events: Map<string, { readonly fields: LogFields; repeats: number }>;

@@ -23,7 +23,10 @@ export type QuotaTable = Pick<ReadonlyMap<string, QuotaValues>, "get">;
 interface Rule {
   readonly rate: number;
   readonly meterKey: string;
-  /** Under a default for client ids, the meter that new ids share while there are too many. */
+  /**
+   * Under a default quota for client ids, the key of the byte counter that new ids share while too many have their
+   * own.
+   */
   readonly overflowKey: string;
   /** Whether the user's own rate applies too. Otherwise a new client id would escape it. */
   readonly isWithinUserRate: boolean;

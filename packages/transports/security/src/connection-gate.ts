@@ -17,7 +17,7 @@ import type { UserDirectory } from "./login/user-directory.ts";
 import { unlimited } from "./open-gatekeeper.ts";
 import type { Quotas, Usage } from "./quotas.ts";
 
-/** What the gates of a node share. A gate holds the logins of one connection. */
+/** The node-wide services that the login state of each connection uses. */
 export interface GateHost {
   readonly clock: Clock;
   readonly policy: AccessPolicy;
@@ -25,7 +25,10 @@ export interface GateHost {
   readonly directory: UserDirectory;
   readonly tokens: SessionTokens;
   readonly quotas: Quotas;
-  /** The users' shares of the connections outside the gateways, which count their own. Undefined without a memory budget. */
+  /**
+   * Counts each user's connections for the memory budget, apart from those of gateways, which count their own.
+   * Undefined without a memory budget.
+   */
   shares?: ConnectionShares<ManagedGate>;
   /** Reports that a connection has gained or lost its authentication, or has closed. */
   changed(gate: ManagedGate): void;
@@ -35,10 +38,13 @@ export interface GateHost {
 export interface ManagedGate extends ListedGate {
   readonly isAuthenticated: boolean;
   readonly isOfGateway: boolean;
-  /** Whether the node has a password to check, so that the client is not the one that delays the login. */
+  /**
+   * Whether a password of this connection is waiting for the node's check, so that it is not the client that
+   * delays the login.
+   */
   readonly isVerifying: boolean;
   readonly unauthenticatedSinceMs: number;
-  /** Whether time alone could give `review` something to do by now. */
+  /** Whether a login deadline or an expiry time may have passed by `wallMs`, so that `review` should be called. */
   isDue(wallMs: number): boolean;
   hasSessionOf(users: ReadonlySet<string>): boolean;
   /** Ends the sessions that are no longer valid, and drops a connection that is overdue. */
@@ -51,7 +57,7 @@ interface OpenSession<Services> {
   readonly caller: Caller;
   readonly ending: AbortController;
   readonly session: Session<Services>;
-  /** Calls of `retain` that have not been released. */
+  /** How many calls of the session's `retain` have not been released. A session in use is not evicted. */
   uses: number;
 }
 

@@ -40,8 +40,8 @@ export class ConnectionRegistry {
   }
 
   /**
-   * Adds or removes a connection; call it when its gate opens and when it closes. A relayed connection is a
-   * gateway's own, and is left out.
+   * Adds a connection to the listing or removes it; call it when the connection opens and when it closes. A
+   * gateway's internal connection to a broker is left out.
    */
   track(gate: ListedGate): void {
     if (gate.isClosed) this.#entries.delete(gate);

@@ -26,13 +26,16 @@ export interface ClientConnection extends ConnectionSecurity {
    * with its token, so that an idle client can still log in again (KIP-368).
    */
   readonly checksExpiry?: boolean | undefined;
-  /** The caller that a node of this cluster has authenticated. Must never come from a client. */
+  /**
+   * On a gateway's internal connection to a broker, the caller whom the gateway's node has already authenticated.
+   * Must never come from a client.
+   */
   readonly relayed?: Principal | undefined;
   /** What the protocol reports about the connection. It is read only for listings. */
   readonly labels?: ConnectionLabels | undefined;
 }
 
-/** What a protocol knows about a connection now. */
+/** What a protocol reports about a connection for listings, such as its client id. */
 export interface ConnectionLabels {
   readonly transport?: "tcp" | "websocket" | undefined;
   readonly clientId: string;
@@ -73,7 +76,7 @@ export interface RequestSignature {
   readonly signature: string;
 }
 
-/** Admits the clients of one listener. */
+/** Logs in the clients of one listener, by giving each connection a {@link Gate} that holds its logins. */
 export interface Gatekeeper<Services> {
   /**
    * Creates the login state of a new connection.
@@ -93,7 +96,10 @@ export interface Gate<Services> {
   readonly mechanisms: readonly SaslMechanism[];
   /** Whether the connection is authenticated. Until it is, the transport buffers at most `unauthenticatedBytesMax`. */
   readonly isAuthenticated: boolean;
-  /** Whether the connection's user has a large share of the node's connections, and is stopped first. */
+  /**
+   * Whether the connection's user has a large share of the node's connections, and so is rejected first when
+   * memory is short.
+   */
   readonly hasLargeShare?: boolean;
   /** The session without a login: the certificate's user, or the anonymous one if that is allowed. */
   implicitSession(): Session<Services>;
@@ -164,11 +170,11 @@ export interface Session<Services> extends RateQuotas {
    * @returns a function to call once, when the session is no longer in use.
    */
   retain(): () => void;
-  /** A bearer token for the same login. Only this broker process accepts it, for `sessionTokenMs`. */
+  /** Returns a bearer token for the same login. Only this broker process accepts it, for `sessionTokenMs`. */
   token(): string;
   /**
-   * @returns a check that the user's password is still the one of this login. It always passes for
-   * a login without a password.
+   * Returns a check that the user's password is still the one of this login. It always passes for a login without
+   * a password.
    */
   watchPassword(): () => boolean;
 }
@@ -186,7 +192,7 @@ export interface Permissions {
   check(operation: AclOperation, resource: AclResource): Failure | undefined;
   /** Returns a failure only if an ACL denies the operation, and not for want of an allow. A denial is audited. */
   checkNotDenied(operation: AclOperation, resource: AclResource): Failure | undefined;
-  /** What the ACLs say, even if they are not enforced. Not audited. */
+  /** Whether the ACLs grant the operation on the resource, even if they are not enforced. Not audited. */
   isGranted(operation: AclOperation, resource: AclResource): boolean;
   /**
    * Whether the ACLs grant the operation on some resource of the type, even if they are not enforced. Deny ACLs

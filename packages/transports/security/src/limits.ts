@@ -8,16 +8,20 @@ export const unauthenticatedBytesMax = 65_536;
 /** The most connections that have not logged in. One more closes the oldest. */
 export const unauthenticatedConnectionsMax = 1_000;
 /**
- * The age below which a gateway's connection without a login may exceed `unauthenticatedConnectionsMax`, as may
- * one whose password waits to be hashed. The gateways count their own, since a fleet connects all at once.
+ * For this long after it opens, a gateway's connection without a login is not evicted for exceeding
+ * `unauthenticatedConnectionsMax`. Nor is one whose password waits to be hashed. The gateways' connections are
+ * counted separately, since many devices may connect at once.
  */
 export const gatewayLoginGraceMs = 2_000;
 /**
- * The most gateway connections that may exceed `unauthenticatedConnectionsMax`: young connections in all, and
- * waiting passwords or TLS handshakes per protocol.
+ * The most gateway connections that may wait to log in, beyond `unauthenticatedConnectionsMax`. It bounds the
+ * newly opened connections of all protocols together, and each protocol's waiting passwords or TLS handshakes.
  */
 export const waitingGatewayLoginsMax = 20_000;
-/** A gateway's client that has sent more than this many bytes gets no place in line beyond `waitingPasswordsMax`. */
+/**
+ * Once `waitingPasswordsMax` passwords wait to be hashed, a gateway's client may still join the queue if it has
+ * sent at most this many bytes.
+ */
 export const smallLoginBytesMax = 2_048;
 /** The largest SASL message or authorization header. */
 export const loginMessageBytesMax = 32_768;

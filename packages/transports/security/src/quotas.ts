@@ -11,14 +11,17 @@ export interface Usage {
   readonly fetch: RateQuota;
 }
 
-/** How a connection counts for a user. The quota applies to "direct" and to "sponsored" ones, separately. */
+/**
+ * How a connection counts against a user's connection quota. The quota limits the "direct" ones and the
+ * "sponsored" ones (shared by a proxy's users, and charged to this one), separately.
+ */
 export type ConnectionKind =
   | "direct"
-  /** A gateway's connection for the user. */
+  /** A gateway's internal connection to a broker, on behalf of the user. */
   | "relayed"
   /** A proxy's connection, which carries the calls of several users. */
   | "pooled"
-  /** A pooled connection, as it counts for the one user whose quota pays for it. */
+  /** A proxy's connection for several users, as it counts for the one user whose quota it is charged to. */
   | "sponsored";
 
 interface TrackedUsage extends Usage, Record<ConnectionKind, number> {}
@@ -66,7 +69,10 @@ export class Quotas {
     return usage;
   }
 
-  /** Whether the user's quota allows one more such connection. A quota of 0 also keeps it off pooled ones. */
+  /**
+   * Whether the user's connection quota allows one more connection of this kind. A quota of 0 also keeps the user
+   * off the connections that a proxy shares between users.
+   */
   admits(user: string, kind: ConnectionKind): boolean {
     const count = kind === "pooled" ? 0 : (this.#usage.get(user)?.[kind] ?? 0);
     return kind === "relayed" || count < this.#limit(user, "connections");

@@ -128,8 +128,8 @@ export class Authorizer {
   }
 
   /**
-   * The prefix of each ACL that applies; empty for the whole topic. With a variable that has no usable
-   * value, an allow does not apply, and a deny covers every value.
+   * Returns the key prefix of each ACL that applies to this user, operation and topic; it is empty for the whole
+   * topic. If a prefix's variable has no usable value, an allow does not apply, and a deny covers every value.
    */
   #prefixesOf({ user, host }: Requester, { operation, topic, clientId }: KeyScope): { acl: Acl; prefix: Subject }[] {
     const found = [];

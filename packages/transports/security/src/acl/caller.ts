@@ -128,7 +128,7 @@ export class Caller implements Permissions, Requester {
     throwIfFailed(this.#check(operation, resource, true, undefined));
   }
 
-  /** What the ACLs say, in any mode and without an audit record. */
+  /** Whether the ACLs grant the operation on the resource, even if they are not enforced. Not audited. */
   isGranted(operation: AclOperation, resource: AclResource): boolean {
     return this.#decide(operation, resource).allowed;
   }

@@ -4,7 +4,10 @@ import { type AclOperation, type AclResource, internalTopicNames, type ProtocolN
 import type { Principal } from "../gatekeeper.ts";
 
 const gatewayTopicOperations: readonly AclOperation[] = ["read", "write", "describe", "describe-configs", "create"];
-/** The further operations that a gateway node may perform for the protocols whose queues own their topics. */
+/**
+ * The topic operations that a node may perform for its gateway's clients, beyond the common ones, in the protocols
+ * whose queues own their topics.
+ */
 const ownerOperations: { readonly [Protocol in Principal["protocol"]]?: readonly AclOperation[] } = {
   amqp: ["delete"],
   sqs: ["delete", "alter-configs"],

@@ -5,9 +5,9 @@ import { aliasedTopicOf, clusterResource, type Failure } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 
 /**
- * Checks the permissions for a topic's aliases. An alias needs `create` on the topic whose name it takes. The
- * name's messages then pass through `topic`, so a caller that may read or write that needs the same right on the
- * aliased topic.
+ * Checks the permissions for a topic's aliases, which are settings that give it another topic's Pulsar name. An
+ * alias needs `create` on the topic whose name it takes. The name's messages then pass through `topic`, so a
+ * caller that may read or write that needs the same right on the aliased topic.
  */
 export function checkAliases(
   caller: Caller,
@@ -29,14 +29,14 @@ export function checkAliases(
   return undefined;
 }
 
-/** Whether the change sets an alias, and so needs `requireNewAliases`. */
+/** Whether a config change gives a topic another topic's Pulsar name (an alias), and so needs `requireNewAliases`. */
 export function setsAlias({ topicName, set }: ConfigChange): boolean {
   return [...set].some(([key, value]) => aliasedTopicOf(topicName, key, value) !== undefined);
 }
 
 /**
- * Requires the permissions for the aliases that a change adds. It skips those that the topic has already, since
- * Kafka's AlterConfigs repeats every setting.
+ * Requires the permissions for the aliases (Pulsar names of other topics) that a config change adds. It skips
+ * those that the topic has already, since Kafka's AlterConfigs repeats every setting.
  */
 export async function requireNewAliases(
   api: BrokerApi,

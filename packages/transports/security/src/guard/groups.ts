@@ -50,8 +50,8 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
   }
 
   /**
-   * Hides a group's pipeline figures from a caller that may not see them. Describing the cluster lists every
-   * group, but gives no right to the offsets that they come from.
+   * Hides the statistics of a group's stream pipeline from a caller that may not see them. Describing the cluster
+   * lists every group, but gives no right to the offsets that the statistics come from.
    */
   function withVisiblePipeline<Group extends GroupSummary | GroupDescription>(group: Group): Group {
     const { groupId: name, pipeline } = group;

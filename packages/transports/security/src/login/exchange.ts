@@ -45,7 +45,7 @@ export interface Attempt {
   readonly host: string;
   /** How many bytes a gateway's client has sent, which may stay in memory while its login waits. */
   readonly receivedBytes: number;
-  /** True once the result is of no use. */
+  /** Returns true once nothing waits for the login's result any more, as after the connection has closed. */
   isAbandoned?: () => boolean;
   /** The user that the client claims to be, once known. */
   user: string | undefined;

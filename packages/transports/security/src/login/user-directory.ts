@@ -98,7 +98,10 @@ export class UserDirectory {
     return passwordVersion === undefined || passwordVersion === this.passwordVersion(user, scram);
   }
 
-  /** @returns `isCurrent` as a closure that keeps no connection in memory, for a cookie or ticket. */
+  /**
+   * Returns a check that the credential of a login still exists, as `isCurrent` does. The check keeps no
+   * connection in memory, so a cookie or ticket can hold it.
+   */
   watch(identity: Identity): () => boolean {
     return () => this.isCurrent(identity);
   }
