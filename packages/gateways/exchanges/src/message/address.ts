@@ -1,6 +1,7 @@
 // The addresses of AMQP 1.0 and STOMP, in the forms of RabbitMQ, ActiveMQ and Artemis.
 
 import { ExchangeError } from "../errors.ts";
+import { nameBytesMax } from "../limits.ts";
 
 export type Address =
   | { readonly kind: "queue"; readonly name: string }
@@ -9,8 +10,6 @@ export type Address =
 /** The exchange behind topic addresses, where a topic's name is a routing key. */
 export const topicExchange = "amq.topic";
 
-/** The longest name or routing key in an address, since these are short strings in AMQP 0-9-1. */
-const nameBytesMax = 255;
 const encoder = new TextEncoder();
 
 /**

@@ -1,7 +1,14 @@
 // A node's access to retained messages. Readers ask the catalog's leader, so a message is visible
 // on every node once it is acknowledged, and no node keeps a copy of the payloads.
 
-import { type BusCaller, FairPool, holderOf, StartingSubscriptions, type SubjectFilter } from "@varve/gateway";
+import {
+  type BusCaller,
+  FairPool,
+  holderOf,
+  quotaRecheckMs,
+  StartingSubscriptions,
+  type SubjectFilter,
+} from "@varve/gateway";
 import { ClusterError, type Failure, type Subject } from "@varve/model";
 import { sleep, TimeSlicer, untilAborted } from "@varve/runtime";
 import { reasonCodeOf, reasonCodes } from "../errors.ts";
@@ -11,7 +18,7 @@ import type { MessageChannel, Retained, RetainedMatch, RetainedQuery } from "./c
 import { ReadLimiter } from "./read-limiter.ts";
 import { PageBudget, RetainedScan } from "./scan.ts";
 import { type HomeTopic, homeOf, messageOfEntry, retainedTable, versionMarker } from "./table.ts";
-import { quotaRecheckMs, tryCharge, withoutQuotas } from "./throttle.ts";
+import { tryCharge, withoutQuotas } from "./throttle.ts";
 import type { RetainedLimits } from "./usage.ts";
 import { type RetainedContext, RetainedWriter, type StoredCopy } from "./writer.ts";
 

@@ -1,11 +1,16 @@
 // Applies a connection's produce quota ahead of the publisher, so that it holds back retained copies too.
 
-import { type BusCaller, type FairPool, holderOf, type OutgoingMessage, PoolError } from "@varve/gateway";
+import {
+  type BusCaller,
+  type FairPool,
+  holderOf,
+  type OutgoingMessage,
+  PoolError,
+  quotaRecheckMs,
+} from "@varve/gateway";
 import type { Clock } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 
-/** How often a throttled client's quota is checked again, so that a raised quota takes effect. */
-export const quotaRecheckMs = 1_000;
 /** The bytes that are added for each message in memory, so that the number of tiny ones is bounded too. */
 const messageOverheadBytes = 1_024;
 

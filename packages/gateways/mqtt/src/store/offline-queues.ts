@@ -3,19 +3,19 @@
 // A session ends once retention passes its stored cursor. So if not all fit into memory, they take turns,
 // and the node holds retention back until each has had its turn.
 
-import type { CatalogEntry, HeldOffsets } from "@varve/api";
+import type { CatalogEntry } from "@varve/api";
 import type { BusCursor, Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
-import { forEachInSlices, type LimitUse, TimeSlicer, turn } from "@varve/runtime";
-import { anyTopic } from "../codec/index.ts";
+import { forEachInSlices, type LimitUse, turn } from "@varve/runtime";
 import { withDeadline } from "../deadline.ts";
-import { isWorthStoring } from "../session/matching.ts";
 import { type Followable, followableOf, OfflineQueue, type QueueHost, queuedMax, topicsOf } from "./offline-queue.ts";
+import { isDue, type LogBounds, lookUpBounds, type Need, visitSessions } from "./reader-rounds.ts";
 import { followedLevelsMax, ReaderSpace, type Size } from "./reader-space.ts";
 import type { RetentionHold } from "./retention-hold.ts";
 import type { SessionStore } from "./session-store.ts";
 import { decodeSession, hashOf } from "./stored-session.ts";
-import { lowerTo, tighterOf, type UnreadFloor, unreadOffsets } from "./unread-offsets.ts";
+import { lowerTo, type UnreadFloor, unreadOffsets } from "./unread-offsets.ts";
+import { UnreadRecords } from "./unread-records.ts";
 
 /**
  * Offline sessions take turns at reading the log if their readers do not all fit into memory. This is the longest
@@ -23,45 +23,6 @@ import { lowerTo, tighterOf, type UnreadFloor, unreadOffsets } from "./unread-of
  */
 const turnMsMax = 60_000;
 const writesMax = 100;
-/**
- * How long retention still keeps a session's unread records after its client has returned, if they were not yet
- * read on its behalf. The connection then reads them itself.
- */
-const returnedHoldMs = 60_000;
-
-/** The start and end offsets of the logs at a monotonic time. */
-interface LogBounds {
-  readonly starts: BusCursor;
-  readonly ends: BusCursor;
-  readonly atMs: number;
-  /** False if the lookup of a topic failed, so that it is left out. */
-  readonly isComplete: boolean;
-  /**
-   * How soon an offline session's read progress must be stored, so that keeping its unread records does not delay
-   * time-based retention.
-   */
-  readonly staleMs: number;
-  /**
-   * A lower bound of the unread offsets of the offline sessions for which the log was last read up to these end
-   * offsets.
-   */
-  readonly unread: UnreadFloor;
-}
-
-/**
- * The memory and filter levels that a log reader for one offline session needs, as of a version of the stored
- * session.
- */
-interface Need extends Size {
-  readonly version: number;
-  /** The log end offsets up to which the session's last reader got and stored its progress, if it did. */
-  readonly reached?: LogBounds | undefined;
-  /**
-   * A lower bound of the offline session's unread offsets. It is shared with the sessions whose next read of the
-   * log is due no later than this one's.
-   */
-  readonly unread: HeldOffsets;
-}
 
 export class OfflineQueues {
   readonly #gateway: Gateway;
@@ -79,6 +40,7 @@ export class OfflineQueues {
   readonly #queues = new Map<string, OfflineQueue>();
   readonly #host: QueueHost;
   readonly #space: ReaderSpace;
+  readonly #unread: UnreadRecords;
   #isCrowded = false;
   /**
    * The log start and end offsets that the last two rounds of upkeep (`pass`) looked up, if they did; newest
@@ -90,13 +52,6 @@ export class OfflineQueues {
    * stopped before it caught up, since the last round of upkeep (`pass`) began.
    */
   #newlyDue: UnreadFloor = new Map();
-  /**
-   * The unread offsets that retention must still keep for sessions whose clients have just returned, by the
-   * monotonic second until which it must.
-   */
-  readonly #returned = new Map<number, UnreadFloor>();
-  /** Whether the last round of upkeep (`pass`) told retention to keep records for offline sessions. */
-  #isHolding = false;
   /**
    * Whether a stored request may still make retention keep records for offline sessions, so that a later `pass`
    * must remove it.
@@ -110,6 +65,7 @@ export class OfflineQueues {
     this.#store = store;
     this.#hold = hold;
     this.#space = space;
+    this.#unread = new UnreadRecords(ports.clock, this.#offline, this.#queues);
     // The only queue must be able to finish its turn, however large it is.
     this.#host = { gateway, copiesPerIdentifier, grow: (bytes) => space.grow(bytes) || this.#queues.size === 1 };
     memory.add("catalog", {
@@ -135,7 +91,7 @@ export class OfflineQueues {
   /** Updates which sessions count as offline. Call it when a session's entry has changed. */
   review(key: string): void {
     const entry = this.#store.mirror.get(key);
-    if (entry?.owner !== undefined) this.#holdForReturn(key);
+    if (entry?.owner !== undefined) this.#unread.holdForReturn(key);
     if (entry === undefined || entry.owner !== undefined) return this.#forget(key);
     if (this.#offline.has(key)) return;
     this.#mayFindHolds = true;
@@ -149,13 +105,14 @@ export class OfflineQueues {
    */
   async adopt(signal: AbortSignal): Promise<void> {
     if (this.#recent.size === 0) return;
+    const { clock } = this.#gateway.ports;
     const nodes = await this.#servingNodes(signal);
     const visit = ([key, wasOffline]: [string, boolean]) => {
       if (!wasOffline) return void this.#recent.set(key, true);
       this.#recent.delete(key);
       if (this.#update(key, nodes) !== undefined) this.#startTurn(key);
     };
-    await this.#visitSessions(this.#recent, visit, signal);
+    await visitSessions(clock, this.#recent, visit, signal);
   }
 
   /**
@@ -170,8 +127,7 @@ export class OfflineQueues {
     const holds = this.#store.mirror.isCurrent ? found : undefined;
     await this.#giveTurns(nodes, logStarts, found?.coversOwn ?? false, signal);
     if (holds === undefined) return;
-    const unread = await this.#findUnread(holds.coversOwn, signal);
-    this.#isHolding = unread.size > 0;
+    const unread = await this.#unread.find(holds.coversOwn, this.#recentBounds, signal);
     await this.#hold.replace(holds, unread, signal);
     this.#mayFindHolds = this.#offline.size + unread.size + holds.current.length + holds.outdated.length > 0;
   }
@@ -190,6 +146,7 @@ export class OfflineQueues {
     isHeld: boolean,
     signal: AbortSignal,
   ): Promise<void> {
+    const { clock } = this.#gateway.ports;
     this.#newlyDue = new Map();
     const waiting = new Map<string, Need>();
     const visit = (key: string) => {
@@ -198,10 +155,10 @@ export class OfflineQueues {
       const need = this.#recent.has(key) ? undefined : this.#update(key, nodes);
       if (need !== undefined && !this.#queues.has(key)) waiting.set(key, need);
     };
-    await this.#visitSessions(this.#offline.keys(), visit, signal);
+    await visitSessions(clock, this.#offline.keys(), visit, signal);
     this.#space.regain();
     const needsBounds = waiting.size > 0 || this.#space.isExceeded || (isHeld && this.#queues.size > 0);
-    const bounds = needsBounds ? await this.#lookUpBounds(signal) : undefined;
+    const bounds = needsBounds ? await lookUpBounds(this.#gateway, signal) : undefined;
     const due: string[] = [];
     const wanted = { bytes: 0, levels: 0 };
     const sort = ([key, need]: [string, Need]) => {
@@ -212,81 +169,14 @@ export class OfflineQueues {
       wanted.bytes += need.bytes;
       wanted.levels += need.levels;
     };
-    await this.#visitSessions(waiting, sort, signal);
+    await visitSessions(clock, waiting, sort, signal);
     await this.#saveAll(logStarts, bounds, wanted, signal);
     this.#recentBounds = bounds === undefined ? [] : [bounds, ...this.#recentBounds.slice(0, 1)];
     this.#isCrowded = false;
-    await this.#visitSessions(due, (key) => this.#startTurn(key), signal);
+    await visitSessions(clock, due, (key) => this.#startTurn(key), signal);
     const startIfFree = ([key, need]: [string, Need]) => !this.#isCrowded && this.#space.fits(need) && this.#start(key);
-    await this.#visitSessions(waiting, startIfFree, signal);
+    await visitSessions(clock, waiting, startIfFree, signal);
     this.#isCrowded ||= this.#space.isExceeded;
-  }
-
-  /**
-   * Returns the offsets from which retention must keep records for this node's offline sessions. While any session
-   * waits for a log reader, that covers all of them, since any reader may be stopped to make space. Otherwise it
-   * covers only the readers that have yet to catch up, and only if retention is already keeping records
-   * (`isHeld`).
-   */
-  async #findUnread(isHeld: boolean, signal: AbortSignal): Promise<HeldOffsets> {
-    const floors = new Set<HeldOffsets>();
-    const noteWaiting = ([key, need]: [string, Need | undefined]) => {
-      if (need !== undefined && !this.#queues.has(key)) floors.add(need.unread);
-    };
-    const unread: UnreadFloor = new Map();
-    await this.#visitSessions(this.#offline, noteWaiting, signal);
-    const coversAll = floors.size > 0;
-    // A turn that ends meanwhile moves its session to the end of the map, so the loop still sees it.
-    const note = ([key, need]: [string, Need | undefined]) => {
-      const queue = this.#queues.get(key);
-      if (queue === undefined) return noteWaiting([key, need]);
-      if (coversAll || !this.#hasCaughtUp(queue)) lowerTo(unread, this.#unreadOf(key));
-    };
-    if (coversAll || isHeld) await this.#visitSessions(this.#offline, note, signal);
-    for (const [second, floor] of this.#returned) {
-      if (second * 1_000 > this.#gateway.ports.clock.monotonicMs()) floors.add(floor);
-      else this.#returned.delete(second);
-    }
-    for (const floor of floors) lowerTo(unread, floor);
-    return unread;
-  }
-
-  /**
-   * Whether an offline session's reader has reached recent log ends. One that has only just started may not have
-   * entered its topics yet.
-   */
-  #hasCaughtUp(queue: OfflineQueue): boolean {
-    const isPlaced = queue.startedAtMs < (this.#recentBounds[0]?.atMs ?? 0);
-    const hasReached = ({ isComplete, ends }: LogBounds) => isComplete && queue.hasFinished(ends);
-    return isPlaced && queue.isSaved && this.#recentBounds.some(hasReached);
-  }
-
-  /**
-   * Returns the offsets from which retention must keep records for one offline session. It takes the later of the
-   * running reader's stored position and the bound known from earlier reads. The stored position can be the
-   * earlier one, since it stays behind if the session has lost messages or has found one.
-   */
-  #unreadOf(key: string): HeldOffsets {
-    const { unread } = this.#offline.get(key)!;
-    const queue = this.#queues.get(key);
-    return queue === undefined ? unread : tighterOf(queue.unread(), unread);
-  }
-
-  #holdForReturn(key: string): void {
-    if (this.#offline.get(key) === undefined || (this.#queues.has(key) && !this.#isHolding)) return;
-    const second = Math.ceil((this.#gateway.ports.clock.monotonicMs() + returnedHoldMs) / 1_000);
-    if (!this.#returned.has(second)) this.#returned.set(second, new Map());
-    lowerTo(this.#returned.get(second)!, this.#unreadOf(key));
-  }
-
-  /** Visits sessions in time slices. It reads the clock after each, since one can have thousands of filters. */
-  async #visitSessions<Item>(items: Iterable<Item>, visit: (item: Item) => void, signal: AbortSignal): Promise<void> {
-    const slicer = new TimeSlicer(this.#gateway.ports.clock);
-    for (const item of items) {
-      if (signal.aborted) return;
-      visit(item);
-      if (slicer.shouldYield) await slicer.yieldNow();
-    }
   }
 
   #limitUse(): LimitUse {
@@ -356,7 +246,7 @@ export class OfflineQueues {
   #endTurn(key: string, reached: LogBounds | undefined): void {
     const { version, bytes, levels } = this.#queues.get(key)!;
     const unread = reached?.unread ?? this.#newlyDue;
-    lowerTo(unread, this.#unreadOf(key));
+    lowerTo(unread, this.#unread.of(key));
     this.#forget(key);
     this.#setNeed(key, { version, bytes, levels, reached, unread });
     this.#isCrowded = true;
@@ -365,18 +255,6 @@ export class OfflineQueues {
   #servingNodes(signal: AbortSignal): Promise<readonly NodeId[]> {
     const { clock } = this.#gateway.ports;
     return withDeadline(clock, "calling nodes", signal, (within) => this.#store.servingNodes(within));
-  }
-
-  async #lookUpBounds(signal: AbortSignal): Promise<LogBounds> {
-    const { bus, routes, topicOf, ports } = this.#gateway;
-    const names = [...new Set(["mqtt", ...routes.topicsOf("mqtt", anyTopic)])].filter(
-      (name) => topicOf(name) !== undefined,
-    );
-    const atMs = ports.clock.monotonicMs();
-    const retentions = names.map((name) => topicOf(name)!.config["retention.ms"]).filter((ms) => ms >= 0);
-    const staleMs = Math.min(...retentions) / 2;
-    const found = await withDeadline(ports.clock, "looking up offsets", signal, (within) => bus.bounds(names, within));
-    return { ...found, atMs, isComplete: found.ends.length === names.length, staleMs, unread: new Map() };
   }
 
   /**
@@ -433,13 +311,6 @@ export class OfflineQueues {
     this.#queues.delete(key);
     this.#space.release(queue);
   }
-}
-
-/** Whether the logs have moved so far since they were last read for an offline session that it needs a reader again. */
-function isDue({ reached }: Need, { starts, ends, atMs, staleMs }: LogBounds): boolean {
-  if (reached === undefined) return true;
-  const ageMs = atMs - reached.atMs;
-  return isWorthStoring(reached.ends, ends, ageMs >= staleMs ? Number.POSITIVE_INFINITY : ageMs, starts);
 }
 
 /**
