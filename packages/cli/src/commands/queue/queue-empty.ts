@@ -17,12 +17,12 @@ export async function run(
     const before = await queues.describe(groupId, { signal });
     if (emptied) await queues.empty(groupId, { force: flags.force, signal });
     const describe = () => queues.describe(groupId, { signal });
-    // Emptying also covers restored topics, in which the queue had no state.
+    // Emptying also drops the jobs of restored topics, in which the queue had no state, but leaves their records.
     const warning = uncountedWarning(before);
     if (!emptied && warning !== undefined) invocation.say(warning);
     const { partitions } = emptied && warning !== undefined ? await describe() : before;
     const isUnread = partitions.length > before.partitions.length;
-    return { ...before, partitions, isUnread, done: emptied ? await countDropped(before, describe) : undefined };
+    return { ...before, isUnread, done: emptied ? await countDropped(before, describe) : undefined };
   });
   const { depth, deadLetters = 0 } = counts;
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
