@@ -212,6 +212,8 @@ describe("group", () => {
     const imported = await varve("group", "import", `${group}-copy`, file(out), "--yes");
     expect(imported).toMatchObject({ code: 0, out: expect.stringContaining(`${format}.before`), err: "" });
     expect(await readAll(`${group}-copy`)).toEqual([`${format}.after`, `${format}.before`]);
+    const part = ["--to", `file:${file(out)}`, "--topic", `${format}.read`, "--yes"];
+    expect(await varve("group", "seek", group, ...part)).toMatchObject({ code: 0 });
     const plain = await varve("group", "import", `${group}-plain`, file(`${format}.read 0 1`), "--yes");
     expect(plain.err).toContain("gets no topic pattern");
   });

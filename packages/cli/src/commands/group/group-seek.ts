@@ -18,7 +18,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     return runSeek(invocation, targetOf(invocation), { partitions: parsePartitions(partition) });
   const path = parsePath("--to file:", to.slice("file:".length), { environment, say });
   const { offsets, subscription } = await readOffsetsFile(path, signal);
-  return runSeek(invocation, { offsets }, { partitions: parsePartitions(partition), subscription });
+  const partitions = parsePartitions(partition);
+  // A seek of some topics or partitions says nothing about the others.
+  const isWhole = partitions === undefined && flags.topic.length === 0;
+  return runSeek(invocation, { offsets }, isWhole ? { subscription } : { partitions });
 }
 
 function targetOf({ flags: { to, shift } }: Invocation<Flags>): SeekTarget {
