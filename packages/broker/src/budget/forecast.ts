@@ -148,7 +148,11 @@ export function copyForecasts(
 export function absentForecasts(local: MemoryReport, peer: LastMemoryReport, role: NodeRole): Forecast[] {
   const localOwners = new Set(role === "broker" ? copiedOwners : ["metadata"]);
   const copies = Array.from(localOwners, (owner) =>
-    ownedBy(owner, (sum) => sum(peer.resident) + sum(local.resident) - sum(peer.localResident)),
+    ownedBy(owner, (sum) => {
+      const [then, now, baseline] = [sum(peer.resident), sum(local.resident), sum(peer.localResident)];
+      // The broker that first received the report may have had no copies, which then says nothing about growth.
+      return baseline === 0 ? Math.max(then, now) : then + now - baseline;
+    }),
   );
   const stored = peer.resident.filter(({ owner }) => logOwners.includes(owner));
   const cases = measure(peer, [...copies, ...stored], undefined, []);
