@@ -2,11 +2,13 @@
 
 import type { ArchivedPartition, RestoreRequest } from "@varve/api";
 import { toTopicId } from "@varve/model";
+import { ObjectStoreError } from "@varve/runtime";
 import type { World } from "@varve/sim";
-import { Restorer, type RestoreTarget } from "@varve/tiered";
+import { BucketArchive, Restorer, type RestoreTarget } from "@varve/tiered";
 import { expect, test } from "vitest";
 import {
   archiveOf,
+  blockBytes,
   bucketWorld,
   fill,
   flipBit,
@@ -55,6 +57,27 @@ test("the listing shows each cluster's topics, and what their manifests hold", a
       { partition: 1, endOffset: 0, problem: "" },
     ],
   });
+});
+
+test("a restore outlasts 40 s in which the store throttles its uploads", async () => {
+  using world = bucketWorld();
+  await world.run(fill(archiveOf(world, "old"), 2));
+  const node = world.node("new");
+  const ports = node.boot();
+  const store = node.objectStore;
+  const options = { clusterId: "new", cacheBytes: 400_000, blockBytes, closed: signal };
+  const archive = new BucketArchive({ ...ports, objectStore: store }, options);
+  const restorer = new Restorer({ ...ports, archive, targetOf: () => target, closed: signal });
+  const put = store.put.bind(store);
+  const untilMs = world.nowMs + 40_000;
+  store.put = async (key, ...rest) => {
+    if (world.nowMs < untilMs) throw new ObjectStoreError("unavailable", key, "slow down", { throttleMs: 0 });
+    return put(key, ...rest);
+  };
+  let restored: ArchivedPartition | undefined;
+  while (restored === undefined) ({ restored } = await world.run(restorer.restorePartition(request, signal)));
+  expect(restored).toMatchObject({ endOffset: 200 });
+  expect(world.nowMs).toBeGreaterThan(untilMs);
 });
 
 test("a restore continues after a crash, ignores leftovers and changes nothing of its source", async () => {

@@ -38,6 +38,8 @@ interface Confirmation {
 
 const attemptsMax = 5;
 const firstBackoffMs = 100;
+/** The longest wait between attempts. The caller is left to wait for a store that asks for more, or it would time out. */
+const backoffMsMax = 10_000;
 /** How many bytes of an upload are sent between reports of progress, so that a slow link does not look stalled. */
 const sliceBytes = 262_144;
 
@@ -156,14 +158,15 @@ export class S3Upload {
   async #retry<Output>(call: S3Call<Output>): Promise<Output> {
     const { connection, key, body, signal } = this.#options;
     for (let attempt = 1; ; attempt++) {
-      const backoffMs = firstBackoffMs * 2 ** (attempt - 1);
+      let backoffMs = firstBackoffMs * 2 ** (attempt - 1);
       try {
         body.onProgress?.();
         return await connection.send(key, call, signal);
       } catch (error) {
         const isFinal = !(error instanceof S3Error) || [403, 404, 413, 501].includes(error.status ?? 0);
-        // The caller knows its deadline, so it is left to wait for a store that asks for more than this backoff.
-        if (isFinal || attempt === attemptsMax || (error.throttleMs ?? 0) > backoffMs) throw error;
+        if (isFinal || attempt === attemptsMax) throw error;
+        backoffMs = Math.max(backoffMs, error.throttleMs ?? 0);
+        if (backoffMs > backoffMsMax) throw error;
       }
       await untilAborted(delay(backoffMs), signal);
     }

@@ -36,8 +36,19 @@ export async function copySegment(options: SegmentCopyOptions, segment: RemoteSe
   const { client, source, target, onBytes, signal } = options;
   if (await isCopied(options, segment)) return onBytes?.(segment.bytes);
   const { bytes, blocks } = await readSidecar(options, source, segment);
-  const chunks = readBlocks(options, source.layout.data(source.id, segment), blocks);
-  await client.putStream(target.layout.data(target.id, segment), { length: segment.bytes, chunks }, signal);
+  let reportedBytes = 0;
+  const copyData = () => {
+    let readBytes = 0;
+    const reportOnce = (blockBytes: number) => {
+      readBytes += blockBytes;
+      if (readBytes <= reportedBytes) return;
+      reportedBytes = readBytes;
+      onBytes?.(blockBytes);
+    };
+    const chunks = readBlocks({ client, signal, onBytes: reportOnce }, source.layout.data(source.id, segment), blocks);
+    return client.putStream(target.layout.data(target.id, segment), { length: segment.bytes, chunks }, signal);
+  };
+  await client.outlastThrottling(copyData, signal);
   await client.put(target.layout.sidecar(target.id, segment), bytes, signal);
 }
 

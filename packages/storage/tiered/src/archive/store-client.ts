@@ -18,6 +18,7 @@ import {
   partsOf,
   release,
   retain,
+  retry,
   sleep,
   type Timer,
 } from "@varve/runtime";
@@ -188,6 +189,17 @@ export class StoreClient {
     return this.#retry("list", prefix, signal, (deadline) => this.#store.listDirectories(prefix, deadline));
   }
 
+  /**
+   * Repeats work for up to a minute while the store throttles it. Every call but `putStream` does this by itself.
+   */
+  outlastThrottling<Value>(work: () => Promise<Value>, signal: AbortSignal): Promise<Value> {
+    const clock = this.#clock;
+    const untilMs = clock.monotonicMs() + throttledMsMax;
+    const shouldRetry = (error: unknown) =>
+      error instanceof ClusterError && isThrottled(error.cause) && clock.monotonicMs() < untilMs;
+    return retry(work, { clock, signal, backoff: this.#throttleBackoff, shouldRetry });
+  }
+
   delete(key: string, signal: AbortSignal): Promise<void> {
     return this.#retry("delete", key, signal, (deadline) => this.#store.delete(key, deadline));
   }
@@ -236,21 +248,11 @@ export class StoreClient {
     signal: AbortSignal,
     call: (deadline: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    const clock = this.#clock;
-    const throttledUntilMs = clock.monotonicMs() + throttledMsMax;
-    for (let failures = 0, throttles = 0; ; ) {
-      try {
-        return await this.#attempt(operation, key, firstDeadlineMs * 2 ** failures, signal, call);
-      } catch (error) {
-        if (!(error instanceof ObjectStoreError) || error.kind !== "unavailable") translate(error);
-        const isThrottled = error.throttleMs !== undefined;
-        if (isThrottled) throttles += 1;
-        else failures += 1;
-        if (isThrottled ? clock.monotonicMs() >= throttledUntilMs : failures === attemptsMax) translate(error);
-        const backoffMs = isThrottled ? this.#throttleBackoff.delayMs(throttles) : this.#backoff.delayMs(failures);
-        await sleep(clock, backoffMs, signal);
-      }
-    }
+    const attempt = (failures: number) => this.#attempt(operation, key, firstDeadlineMs * 2 ** failures, signal, call);
+    const shouldRetry = (error: unknown, failures: number) =>
+      (isOutage(error) && failures < attemptsMax) || translate(error);
+    const policy = { clock: this.#clock, signal, backoff: this.#backoff, shouldRetry };
+    return this.outlastThrottling(() => retry(attempt, policy), signal);
   }
 
   async #attempt<Value>(
@@ -289,6 +291,14 @@ export class StoreClient {
       signal.removeEventListener("abort", abort);
     }
   }
+}
+
+function isThrottled(error: unknown): boolean {
+  return error instanceof ObjectStoreError && error.throttleMs !== undefined;
+}
+
+function isOutage(error: unknown): boolean {
+  return error instanceof ObjectStoreError && error.kind === "unavailable" && !isThrottled(error);
 }
 
 function translate(error: unknown): never {
