@@ -28,7 +28,10 @@ interface LocalPorts<Scoped> extends Pick<Ports, "clock" | "entropy" | "compress
   readonly transactionScope: ReturnType<typeof nodeAsyncScope<Scoped>>;
 }
 
-/** Creates one client's clock and other I/O on Node, except its network. They open no socket and start no timer. */
+/**
+ * Creates the Node implementations of one client's I/O interfaces (its ports), such as the clock, except the
+ * network. Creating them opens no socket and starts no timer.
+ */
 export function localNodePorts<Scoped>(): LocalPorts<Scoped> {
   relaySignalsIfNeeded();
   reuseSlabs();

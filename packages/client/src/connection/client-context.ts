@@ -16,7 +16,8 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
   /** Returns what the application has registered through `@opentelemetry/api`. Needed for tracing. */
   readonly openTelemetry?: (() => object | undefined) | undefined;
   /**
-   * Tells a call which transaction's function has made it. Each client needs its own.
+   * Lets an SDK call find the transaction whose callback made the call, as `AsyncLocalStorage` does. Each client
+   * needs its own.
    * @internal
    */
   readonly transactionScope?: TransactionScope | undefined;
@@ -26,7 +27,7 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
   readonly localCalls?: BrokersOptions["localCalls"];
 };
 
-/** Carries a transaction through the asynchronous calls that its function starts. */
+/** Makes a transaction findable from all asynchronous calls that its callback starts, as `AsyncLocalStorage` does. */
 export interface TransactionScope {
   /**
    * Runs a transaction's function, so that the calls which it makes can find the transaction.
@@ -36,22 +37,37 @@ export interface TransactionScope {
   getStore(): (() => ScopedTransaction) | undefined;
 }
 
-/** What a call may ask of the transaction whose function has made it. */
+/**
+ * The enclosing transaction, as seen by an SDK call made from its callback. A call that waits for a job uses it to
+ * detect that it would be waiting for this very transaction.
+ */
 export interface ScopedTransaction {
-  /** Whether the transaction's function is still running, and has sent a record to the partition below this offset. */
+  /**
+   * Whether this transaction keeps read-committed readers from reaching `offset`: its callback is still running,
+   * and it has written an earlier record to the partition.
+   */
   holdsBack(topic: string, partition: number, offset: number): boolean;
-  /** Aborts a pipeline's transaction, so that the pipeline repeats it. Other transactions leave that to their function. */
+  /**
+   * Aborts the transaction so that its pipeline runs it again. Absent for `varve.transaction`, where the
+   * application's callback decides what to do.
+   */
   abortAndRepeat?(reason: string): void;
 }
 
 export interface Heap {
-  /** Learns the size of each consumed batch and of all fetched ones, so that it can help the garbage collector. */
+  /**
+   * Reports that a consumer has delivered a batch of `bytes`, while it holds `aliveBytes` of fetched data in all.
+   * The runtime uses these sizes to help the garbage collector.
+   */
   consumed(bytes: number, aliveBytes: number): void;
-  /** Called for a buffer that several records share: transferring it to a worker would empty them all. */
+  /**
+   * Marks a buffer that several records share as not transferable, since transferring it to a worker thread would
+   * empty all those records.
+   */
   readonly preventTransfer: (bytes: Uint8Array) => void;
 }
 
-/** The calls and objects whose options are checked, as warnings name them. */
+/** The name of an SDK call or object that takes options, as a warning about an unknown option prints it. */
 export type OptionPlace =
   | "connect"
   | "tls"

@@ -166,11 +166,11 @@ export class Admin extends TopicAdmin {
   }
 
   /**
-   * Demotes a node, or ends its demotion. A demoted node keeps replicating, but hands over its
-   * leaderships and leaves each ISR in which `min.insync.replicas` holds without it. The demotion
-   * outlasts restarts. `false` also ends an automatic demotion, which begins again if the fault remains.
-   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take
-   * over; UNSUPPORTED_VERSION below feature level 8.
+   * Demotes a node, or ends its demotion. A demoted node keeps replicating, but hands over its leaderships, and
+   * leaves each ISR that still has `min.insync.replicas` without it. The demotion outlasts restarts. `false` also
+   * ends a demotion that the cluster started by itself for a faulty node; that begins again if the fault remains.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over;
+   * UNSUPPORTED_VERSION below feature level 8.
    */
   setDemoted(nodeId: NodeId, isDemoted: boolean, options: CallOptions = {}): Promise<void> {
     const set = ({ admin }: Connection, signal: AbortSignal) => admin.setDemoted(nodeId, isDemoted, signal);

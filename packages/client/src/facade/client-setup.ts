@@ -20,7 +20,10 @@ import { UnknownOptions } from "./unknown-options.ts";
 
 const rackLengthMax = 255;
 
-/** The checked arguments of `connect` or `createClient`, and the parts of a client that need no ports. */
+/**
+ * The validated arguments of `connect` or `createClient`, and the parts of a client that need no I/O, such as its
+ * logger.
+ */
 export interface ClientSetup extends Pick<ClientContext, "log" | "rack" | "tracing" | "unknownOptions" | "warn"> {
   readonly addresses: readonly string[];
   readonly settings: Readonly<Record<keyof typeof connectBounds, number>>;
@@ -58,8 +61,9 @@ export function parseSetup(bootstrap: string | readonly string[], options: Conne
 
 /**
  * Builds the state that a client's producers, consumers and admin calls share.
- * @param firstContact for a client that has not reached the cluster when the application gets it.
- * @throws {ClusterError} INVALID_CONFIG if an option needs a port that is missing.
+ * @param firstContact the connection steps to run at the first call, for a client that is returned before it has
+ * connected.
+ * @throws {ClusterError} INVALID_CONFIG if an option needs an I/O interface that `ports` lacks.
  */
 export function buildContext(setup: ClientSetup, ports: ClientPorts, firstContact?: FirstContact): ClientContext {
   const { addresses, settings, tls, credentials, rack, onUnreachable, log, tracing, unknownOptions, warn } = setup;

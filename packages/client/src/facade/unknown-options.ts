@@ -189,7 +189,7 @@ export class UnknownOptions implements OptionChecker {
 }
 
 /**
- * Rejects the unknown options of `workBatches`, where `work` only warns.
+ * Throws if `workBatches` was given an unknown option. `work` only warns in that case.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function checkBatchOptionNames(options: WorkOptions): void {
@@ -198,7 +198,7 @@ export function checkBatchOptionNames(options: WorkOptions): void {
 }
 
 /**
- * Rejects the unknown options of `createClient`, where `connect` only warns.
+ * Throws if `createClient` was given an unknown option. `connect` only warns in that case.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function checkClientOptionNames(options: ConnectOptions): void {

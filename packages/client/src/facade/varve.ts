@@ -461,8 +461,8 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
-   * Calls `handler` in a span that continues the record's trace, for loops over `consume` or `work`.
-   * Without tracing it only calls it. See docs/observability.md.
+   * Calls `handler` in an OpenTelemetry span that continues the record's trace, for use in loops over `consume` or
+   * `work`. With tracing off, it just calls `handler`. See docs/observability.md.
    */
   async trace<T>(
     record: Omit<ConsumerRecord, "value">,

@@ -4,7 +4,10 @@ import type { Clock, Timer } from "@varve/runtime";
 import { abandonable } from "../retries/deadline.ts";
 import type { MaybePromise } from "./maybe-promise.ts";
 
-/** What to do with a waiting send once the earlier sends of its topic have left. */
+/**
+ * The callbacks that continue or fail a waiting send, once all earlier sends to its topic have been passed on or
+ * have failed.
+ */
 export interface Delivery<Records, Result> {
   /** Hands the prepared records to the next stage, such as the producer. */
   pass(name: string, records: Records): Promise<Result>;
@@ -24,11 +27,17 @@ export interface WaitLimit {
 interface WaitingSend {
   /** When the send times out, in milliseconds on the monotonic clock. */
   readonly deadlineMs: number;
-  /** Passes the send on or fails it. Undefined while its records are being prepared. */
+  /**
+   * Hands this send's records to the producer, or reports its failure. Undefined while its records are still being
+   * prepared, as by an async schema.
+   */
   finish: (() => void) | undefined;
   /** Makes the waiting send fail with this error when its turn comes, instead of being passed on. */
   readonly fail: (error: unknown) => void;
-  /** Schedules `finish`. Repeated calls have no effect. */
+  /**
+   * Schedules this send's `finish` callback, which passes its records on or reports its failure. Repeated calls
+   * have no effect.
+   */
   readonly start: () => void;
   next: WaitingSend | undefined;
 }
@@ -66,7 +75,10 @@ export class CallOrder {
     return this.#waiting > 0 && this.#lists.has(name);
   }
 
-  /** Resolves when the sends that are waiting now have been passed on or have failed. */
+  /**
+   * Resolves when each send that is waiting now has been handed to the next stage, such as the producer, or has
+   * failed.
+   */
   async passed(signal?: AbortSignal): Promise<void> {
     const markers = [...this.#lists.keys()].map((name) => this.enqueue(name, [], { pass: async () => {} }));
     await abandonable(Promise.all(markers), signal);

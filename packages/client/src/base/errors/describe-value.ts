@@ -9,7 +9,10 @@ export function describeValue(value: unknown): string {
   return typeof value === "object" && value !== null ? "an object" : String(value);
 }
 
-/** A `Date`, named by its shape since this package takes the current time only from its clock port. */
+/**
+ * The part of a `Date` that the SDK uses. It stands in for the `Date` type because this package must take the
+ * current time only from its injected clock.
+ */
 export interface DateLike {
   getTime(): number;
 }

@@ -82,7 +82,7 @@ export class DamagedRecordsError extends ClusterError {
   override readonly name = "DamagedRecordsError";
   readonly topic: string;
   readonly partition: number;
-  /** The first unreadable offset. */
+  /** The offset of the first corrupt record. */
   readonly from: Offset;
   /** The offset to `seek` to in order to skip the corrupt records. */
   readonly resumeAt: Offset;
@@ -161,8 +161,8 @@ export class HandlerError extends Error {
 }
 
 /**
- * Makes `error` also an instance of its cause's class, with the cause's fields and methods.
- * Release 0.2 ended a pipeline with the handler's own error, and callers test for it.
+ * Makes `error` also an instance of its cause's class, with the cause's fields and methods. In release 0.2 a
+ * failed pipeline threw the handler's own error, so applications may still test for that class.
  */
 export function blendWithCause(error: HandlerError): HandlerError {
   const { cause } = error;

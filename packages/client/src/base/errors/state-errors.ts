@@ -31,7 +31,10 @@ export function rebuildAdvice(id: string): string {
   return `stop every instance and call rebuildState(varve, "${id}")`;
 }
 
-/** The remedy for keys that are not where the pipeline expects them. */
+/**
+ * Returns the advice to append to an error or warning when a stateful pipeline finds record keys in unexpected
+ * partitions.
+ */
 export function repartitionAdvice(id: string): string {
   return `pass repartition: true, and before that runs, ${rebuildAdvice(id)}`;
 }

@@ -1,8 +1,12 @@
-// A broker names a topic by its id to a user who may no longer describe it. The client still knows the name.
+// Puts a topic's name back into an error message. A broker names a topic only by its id to a user who may no
+// longer describe it, but the client still knows the name.
 
 import type { Failure } from "@varve/model";
 
-/** The message of a failure that concerns `topic`, with that name in place of a denied id. */
+/**
+ * Returns a broker's error message for a request about `topic`. If the broker denied access and named the topic
+ * only by its id, the message names it by `topic` instead.
+ */
 export function messageWithTopic({ code, message }: Failure, topic: string): string {
   return code === "TOPIC_AUTHORIZATION_FAILED"
     ? message.replace(/the topic with id [\w-]+$/, `topic ${topic}`)

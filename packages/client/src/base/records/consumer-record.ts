@@ -71,15 +71,16 @@ export class ConsumerRecord {
     return this.#leaderEpoch;
   }
 
-  /** The id of the topic that a consumer read the record from. A recreated topic has another. */
+  /** The id of the topic that a consumer read the record from. A topic that is deleted and recreated gets a new id. */
   get topicId(): TopicId | undefined {
     return this.#topicId;
   }
 
   /**
-   * Names this record for a side effect that must happen once, such as a payment. The text is the same on every
-   * delivery, after a redrive, on a mirror and in a restored cluster. A record that reuses the offset, as in a
-   * recreated topic, has another. Each read hashes the record's key and value. See docs/delivery.md.
+   * A stable id of this record, to deduplicate a side effect that must happen once, such as a payment. It is the
+   * same on every delivery, after the record is requeued from a dead-letter topic, on a mirror and in a restored
+   * cluster. A different record at the same offset, as in a recreated topic, has a different id. Each read hashes
+   * the record's key and value. See docs/delivery.md.
    */
   get idempotencyKey(): string {
     return idempotencyKeyOf(this, this.#topicId ?? this.topic);

@@ -1,4 +1,4 @@
-// The options that make a record a job of a certain kind.
+// The send options that tell queues how to treat a record as a job: its delay, id, priority, expiry and result.
 
 import type { DateLike } from "../errors/describe-value.ts";
 
@@ -32,7 +32,10 @@ export interface JobOptions extends DelayOptions {
   readonly expiresInMs?: number | undefined;
   /** No queue delivers the record from this time on: a `Date`, or milliseconds since the Unix epoch. */
   readonly expiresAt?: number | DateLike | undefined;
-  /** Keeps what the handler returns, for `varve.job(...).result()`. Generates a `jobId` if there is none. */
+  /**
+   * Whether the queue stores the return value of the job's handler, so that `varve.job(...).result()` can read it.
+   * Generates a `jobId` if there is none.
+   */
   readonly keepResult?: boolean | undefined;
 }
 

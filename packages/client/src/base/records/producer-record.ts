@@ -112,8 +112,8 @@ export function checkedHeaders(headers: HeadersInput): HeaderList {
 }
 
 /**
- * Whether a header has the `{ key, value }` form of a consumed record, which may be sent on as it is, also once
- * tracing has given it headers.
+ * Whether a header has the `{ key, value }` form of a consumed record's headers. That form is accepted because an
+ * application may send a consumed record again unchanged, and tracing may add headers to it.
  */
 function isConsumedHeader(header: unknown): header is HeaderField {
   return (header as HeaderField | null | undefined)?.value instanceof Uint8Array;

@@ -3,7 +3,10 @@
 import type { Offset } from "@varve/model";
 import type { DeliveryError } from "../errors/errors.ts";
 
-/** Where a record was stored. Its JSON also has the leader epoch, by which `varve.job` recognizes a lost job. */
+/**
+ * The result of a successful send: where the record was stored. Its JSON form also has the leader epoch, by which
+ * `varve.job` detects that a failover has lost the record.
+ */
 export interface Receipt {
   readonly topic: string;
   readonly partition: number;

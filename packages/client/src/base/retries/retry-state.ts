@@ -18,12 +18,15 @@ export class RetryState {
     this.#backoff = backoff;
   }
 
-  /** Since when the leader has been suspect (monotonic), if it is. */
+  /**
+   * The monotonic time since which the partition's leader has seemed unreachable or replaced. Undefined while it
+   * seems healthy.
+   */
   get suspectSinceMs(): number | undefined {
     return this.#suspectSinceMs;
   }
 
-  /** When the backoff ends (monotonic). */
+  /** The monotonic time at which the current retry backoff ends. */
   get retryAtMs(): number {
     return this.#retryAtMs;
   }
@@ -40,7 +43,10 @@ export class RetryState {
     this.#retryAtMs = nowMs + this.#backoff.delayMs(this.#failures);
   }
 
-  /** Clears the backoff and the suspicion of the leader, after a success or a leader change. */
+  /**
+   * Ends the retry backoff, and treats the partition's leader as healthy again. Called after a success or a leader
+   * change.
+   */
   reset(): void {
     this.#failures = 0;
     this.#suspectSinceMs = undefined;

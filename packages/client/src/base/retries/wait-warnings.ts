@@ -10,9 +10,15 @@ export const waitWarningMs = 5_000;
  * controller election and a broker session timeout.
  */
 export const failoverWarningMs = 20_000;
-/** An outage is over when no wait has reported its cause for this long. */
+/**
+ * If no retry has failed with a given cause for this long, that outage counts as over, and the cause may be warned
+ * of again.
+ */
 export const outageGapMs = 30_000;
-/** The most warnings per cause and outage, each about a different waiting operation. */
+/**
+ * The most warnings that the client emits during one outage with one cause. Each names a different operation that
+ * is being retried.
+ */
 export const subjectsPerOutageMax = 3;
 
 /** The error codes that a failover produces in any order, and that therefore count as one cause of waiting. */
@@ -28,13 +34,16 @@ const failoverCodes: ReadonlySet<string> = new Set<ErrorCode>([
 ]);
 
 /**
- * Why the client is retrying: a `ClusterError` or `Failure`, or a cause that is no error, with a constant `code`
- * of its own.
+ * The reason why the client is retrying an operation: a `ClusterError` or `Failure`, or a condition that is no
+ * error, such as an open transaction, with a constant `code` of its own.
  */
 export interface WaitCause {
   readonly code: string;
   readonly message: string;
-  /** Looks up a better message. Called only for a warning; if it fails, `message` is used. */
+  /**
+   * Looks up a more detailed explanation of why the client is waiting. Called only when a warning is emitted; if
+   * it fails, the warning uses `message`.
+   */
   readonly explain?: () => Promise<string | undefined>;
 }
 
@@ -42,7 +51,10 @@ export interface WaitCause {
 export interface Wait {
   /** Reports a failed attempt that will be retried. */
   retrying(cause: WaitCause): void;
-  /** Reports progress. Cheap enough to call after every success. */
+  /**
+   * Reports that the retried operation has made progress, so that its wait no longer counts towards a warning.
+   * Cheap enough to call after every success.
+   */
   end(): void;
 }
 
@@ -58,10 +70,11 @@ export class WaitWarnings {
   }
 
   /**
-   * Starts tracking one retry loop.
-   * @param subject who waits for what: "a member of group billing is waiting to join". Waits with equal subjects
-   * share their warning.
-   * @param subjectsMax 1 for a vague subject, which then yields to any other with the same cause.
+   * Starts tracking one retry loop, so that the client warns if it lasts.
+   * @param subject says who waits for what, as in "a member of group billing is waiting to join". Loops with equal
+   * subjects share one warning.
+   * @param subjectsMax the loop warns only if fewer subjects than this have warned of the same cause. Pass 1 for a
+   * vague subject, so that any more specific warning suppresses it.
    */
   track(subject: string, subjectsMax: number = subjectsPerOutageMax): Wait {
     let causes: Map<string, { readonly sinceMs: number; isReported: boolean }> | undefined;
@@ -90,8 +103,9 @@ export class WaitWarnings {
   }
 
   /**
-   * Adds a waiting operation to the outage with this cause.
-   * @returns whether it is new there and among the first few, and so gets a warning.
+   * Records that the operation `subject` is being retried because of the cause `key`.
+   * @returns whether to warn: true if the subject is new in this outage, and fewer than `subjectsMax` have been
+   * warned about.
    */
   #joinOutage(key: string, subject: string, subjectsMax: number, nowMs: number): boolean {
     const known = this.#outages.get(key);

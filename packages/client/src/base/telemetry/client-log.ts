@@ -86,8 +86,8 @@ export class ClientLog {
   }
 
   /**
-   * Logs a handler's failed attempt that no `onError` reports.
-   * @returns whether this logging makes a separate warning needless.
+   * Logs that a handler has thrown for a record or job, when the application gave no `onError`.
+   * @returns whether the log line is enough, so that the caller need not emit a warning too.
    */
   handlerFailed(record: ConsumerRecord, group: string, attempt: number, error: unknown): boolean {
     const { logger, onWarning } = this.#options;
@@ -97,7 +97,7 @@ export class ClientLog {
     return onWarning === undefined;
   }
 
-  /** Returns a callback for the start of a broker's outage, which logs it and calls `onUnreachable`. */
+  /** Wraps the application's `onUnreachable` callback, so that the start of each broker outage is also logged. */
   withOutages(onUnreachable: OutageCallback | undefined): OutageCallback | undefined {
     if (this.#options.logger === undefined) return onUnreachable;
     return (address, error) => {

@@ -27,7 +27,10 @@ export function headerText(headers: readonly HeaderField[], name: string): strin
   return getter.get(headers, name) as string | undefined;
 }
 
-/** The context in which a record was created. It has no span if the headers are absent or malformed. */
+/**
+ * Reads from a record's headers the trace context in which the record was sent. The context has no span if the
+ * headers are absent or malformed.
+ */
 export function extract(propagator: TextMapPropagator | undefined, headers: readonly HeaderField[]): Context {
   if (propagator === undefined || headers.length === 0) return rootContext;
   return propagator.extract(rootContext, headers, getter);

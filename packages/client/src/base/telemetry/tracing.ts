@@ -37,7 +37,10 @@ export class Tracing {
   #tracer: { readonly provider: TracerProvider; readonly tracer: Tracer } | undefined;
   /** The trace context of the latest attempt to handle each consumed record. */
   readonly #attempts = new WeakMap<ConsumerRecord, Context>();
-  /** The record that is being passed back to its producer, with its span started. */
+  /**
+   * The record whose span has just been started, and which is now being handed back to its producer. Remembering
+   * it keeps the producer from tracing it a second time.
+   */
   #forwarded: ProducerRecord | undefined;
 
   /**
@@ -64,9 +67,9 @@ export class Tracing {
   }
 
   /**
-   * Looks for a tracer provider, which the application may register after `connect`. The lookup is too
-   * slow for each record, so `wants` and `handle` trust a negative result until a batch begins.
-   * @returns whether there is one.
+   * Checks whether the application has registered a tracer provider, which it may do after `connect`. The check is
+   * too slow for each record, so a negative result is cached until the next batch of records begins.
+   * @returns whether there is a provider.
    */
   refresh(): boolean {
     this.#isOn = this.#find()?.trace !== undefined;
@@ -102,8 +105,8 @@ export class Tracing {
   }
 
   /**
-   * Posts a record within a producer span.
-   * @param onUnreported gets the failure of a record without a callback.
+   * Calls a producer's `post` (a send without a promise) for one record, within a producer span.
+   * @param onUnreported gets the delivery failure of a record that has no callback.
    */
   post(
     producer: RecordSender,
@@ -208,7 +211,10 @@ export class Tracing {
     if (span?.isRecording()) this.#guard(() => recordFailure(span, error));
   }
 
-  /** Runs `call` in the context of the latest attempt at `record`. Without a record, it runs in no trace. */
+  /**
+   * Runs `call` in the trace context of the latest handler call for `record`. Without a record, it runs in no
+   * trace.
+   */
   within<T>(record: ConsumerRecord | undefined, call: () => T): T {
     if (!this.refresh()) return call();
     return this.#with(record ? (this.#attempts.get(record) ?? this.#extract(record.headers)) : rootContext, call);

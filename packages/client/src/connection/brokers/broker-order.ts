@@ -4,24 +4,36 @@ import type { ClusterDescription } from "@varve/api";
 import type { Clock } from "@varve/runtime";
 import type { Connection } from "./connections.ts";
 
-/** How long a broker that has failed or is degraded is tried last, unless it recovers sooner. */
+/**
+ * How long the client tries a broker after the others, once it has failed a request or reported itself unhealthy.
+ * A recovery ends this sooner.
+ */
 const setbackMs = 30_000;
-/** How long the client trusts a broker's report that it is not degraded. */
+/**
+ * How long the client caches a broker's report that it is not degraded (demoted, or with stale metadata) before
+ * asking again.
+ */
 const statusMs = 2_000;
 
 /**
- * Why a broker is tried after the others. "unresponsive": a lookup failed or was slow. "doubted": another broker
- * must confirm its response. "degraded": it says that it is demoted or has a stale view; it comes last, since it
- * responds at once.
+ * Why the client tries a broker after the others. "unresponsive": a lookup there failed or was slow. "doubted":
+ * its metadata seemed stale, so another broker should be asked. "degraded": it reports that it is demoted or has
+ * stale metadata. Degraded brokers come last of all, since they respond at once.
  */
 export type Setback = "unresponsive" | "doubted" | "degraded";
 
 export class BrokerOrder {
   readonly #clock: Clock;
   readonly #setbacks = new Map<string, { readonly kind: Setback; readonly atMs: number }>();
-  /** When each broker last said whether it is degraded. */
+  /**
+   * By broker address, the monotonic time of its last report on whether it is degraded (demoted, or with stale
+   * metadata).
+   */
   readonly #statusAtMs = new Map<string, number>();
-  /** The status requests in flight, which concurrent lookups share. */
+  /**
+   * By broker address, the request in flight that asks whether the broker is degraded (demoted, or with stale
+   * metadata). Concurrent lookups share it.
+   */
   readonly #statusRequests = new Map<string, Promise<void>>();
   /** The broker to try first, so that the client reads its own changes. */
   preferred: string;
@@ -47,8 +59,8 @@ export class BrokerOrder {
   }
 
   /**
-   * Asks the broker whether it is degraded, unless it has said so lately. A client that makes only admin calls
-   * would otherwise never leave a stale broker. Never rejects.
+   * Asks a broker whether it is degraded (demoted, or with stale metadata), unless it has answered that recently.
+   * A client that makes only admin calls would otherwise keep using a stale broker. Never rejects.
    */
   async refreshStatus({ address, admin }: Connection, signal: AbortSignal): Promise<void> {
     if (this.#clock.monotonicMs() - (this.#statusAtMs.get(address) ?? Number.NEGATIVE_INFINITY) < statusMs) return;
@@ -69,7 +81,10 @@ export class BrokerOrder {
     return this.#setbackOf(address) === "degraded";
   }
 
-  /** Records that a lookup has taken this broker's response. */
+  /**
+   * Notes that a lookup has used this broker's response. Its earlier failures are forgotten, and it becomes the
+   * first broker to try if the current first choice is unhealthy.
+   */
   onChosen(address: string): void {
     if (!this.isDegraded(address)) this.#setbacks.delete(address);
     if (this.#setbacks.has(this.preferred)) this.preferred = address;
@@ -82,8 +97,8 @@ export class BrokerOrder {
   }
 
   /**
-   * Sorts broker addresses into the order in which to try them.
-   * @param recentlyTried come last among their equals, in this order.
+   * Sorts broker addresses into the order in which a lookup tries them: healthy brokers first.
+   * @param recentlyTried addresses that come last among equally healthy brokers, in this order.
    */
   sort(known: readonly string[], recentlyTried: ReadonlySet<string>): readonly string[] {
     const rankOf = (address: string) => (this.isDegraded(address) ? 2 : this.#setbackOf(address) ? 1 : 0);

@@ -15,21 +15,27 @@ import { HeartbeatConnections } from "./heartbeat-connections.ts";
 import { type BrokerResponse, type Fallback, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
 
 /**
- * The fewest attempts that fit in the request timeout. Each gets only its share, so that one that hangs leaves
- * time to retry.
+ * The least number of attempts that a retried call can make within `requestTimeoutMs`. Each attempt is limited to
+ * that fraction of the timeout, so that one that hangs leaves time to retry.
  */
 const attemptsMin = 3;
-/** How long a lookup waits for a better response than a degraded broker's. */
+/**
+ * How long a lookup waits for a healthy broker to respond, before it uses the response of one that is demoted or
+ * has stale metadata.
+ */
 const degradedWaitMs = 500;
 
-/** Calls to the broker of this process, which need no connection. */
+/** For a client that runs inside a broker's process: direct calls to that broker, which bypass the network. */
 export interface LocalCalls {
   readonly address: string;
   openProduce(events: DataCallEvents): ProduceCall;
   readonly queues: Pick<QueueApi, "acquire" | "acknowledge">;
 }
 
-/** The steps of `connect` that a client from `createClient` leaves to its first call. */
+/**
+ * The connection steps that a client from `createClient` runs at its first call, whereas `connect` runs them at
+ * once.
+ */
 export interface FirstContact {
   /** Loads what the client needs to dial a broker. It may be called repeatedly. */
   readonly prepare?: () => Promise<void>;
@@ -66,7 +72,7 @@ export class Brokers {
   readonly #connections: Connections;
   readonly #view = new ClusterView();
   readonly #order: BrokerOrder;
-  /** When a request to each broker was last found overdue. */
+  /** By broker address, the monotonic time at which a request to that broker was last found long overdue. */
   readonly #silent = new Map<string, number>();
   /** The addresses that were reported to `onUnreachable`, and have not responded since. */
   readonly #unreachable = new Set<string>();
@@ -145,7 +151,10 @@ export class Brokers {
     this.#connections.closeIdle(address);
   }
 
-  /** A call or stream to `address` has failed. Reports the first network error of an outage. */
+  /**
+   * Notes that a call or stream to `address` has failed. The first network error of an outage is reported to the
+   * application's `onUnreachable`.
+   */
   failed(address: string, error: unknown): void {
     const { clock, onUnreachable } = this.#options;
     if (onUnreachable === undefined || this.#closing.signal.aborted || this.#unreachable.has(address)) return;
@@ -154,7 +163,10 @@ export class Brokers {
     clock.defer(() => onUnreachable(address, error));
   }
 
-  /** Notes that a request to `address` is long overdue, so that the broker's other roles may be moving too. */
+  /**
+   * Notes that a request to the broker at `address` is long overdue. The broker may be down, so other partitions
+   * that it leads should refresh their metadata too.
+   */
   onSilent(address: string): void {
     this.#silent.set(address, this.#options.clock.monotonicMs());
   }
@@ -180,8 +192,8 @@ export class Brokers {
   }
 
   /**
-   * Calls one broker without retrying, on the connections of queue workers. It is for a request that the broker
-   * may hold.
+   * Sends a long-poll request to one broker, without retries. It uses the connections that are reserved for queue
+   * workers.
    */
   poll<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     return this.#observe(address, this.#connections.poll(address, work));
@@ -222,10 +234,11 @@ export class Brokers {
   }
 
   /**
-   * Tries brokers until one responds or all have failed.
+   * Sends a lookup to one broker after another, until one responds or all have failed.
    * @param lookUp must be safe to repeat.
    * @param recentlyTried addresses to try last, in this order.
-   * @param fallback by default, the response of a degraded broker.
+   * @param fallback selects responses that are used only if no better one arrives in time. By default, those of a
+   * broker that is demoted or has stale metadata.
    * @throws the last error; the signal's reason.
    */
   async callAny<T>(
@@ -267,7 +280,10 @@ export class Brokers {
     return lookUp(connection, signal);
   }
 
-  /** Makes `callAny` try this broker after the responsive ones, since another must confirm its response. */
+  /**
+   * Makes later lookups try this broker after the healthy ones, because its metadata seems stale and another
+   * broker should be asked.
+   */
   doubt(address: string): void {
     this.#order.setBack(address, "doubted");
   }
@@ -343,14 +359,15 @@ export class Brokers {
     }
   }
 
-  /** How long one attempt may take. */
+  /** The time limit of each attempt of a retried broker call: a third of `requestTimeoutMs`. */
   get attemptMsMax(): number {
     return this.#options.requestTimeoutMs / attemptsMin;
   }
 
   /**
-   * Finds a live broker and sends a change once. A retry could apply it twice.
-   * @throws {ChangeError} with its `outcome`; the signal's reason.
+   * Finds a live broker and sends it an admin change, such as a topic creation. The change is not retried, since
+   * that could apply it twice.
+   * @throws {ChangeError} whose `outcome` says whether the change may have applied; the signal's reason.
    */
   async change<T>(what: string, change: BrokerCall<T>, signal?: AbortSignal): Promise<T> {
     const { clock, requestTimeoutMs } = this.#options;
@@ -399,7 +416,10 @@ export class Brokers {
     return this.retry(what, (within) => this.callAny(describe, within), signal, 0, wait);
   }
 
-  /** Advertised addresses, then the bootstrap addresses in case every known broker is gone. */
+  /**
+   * All addresses at which a lookup may try to reach the cluster: the brokers' advertised addresses, and then the
+   * bootstrap addresses in case every known broker is gone.
+   */
   get #addresses(): readonly string[] {
     return [...new Set([...this.#view.addresses, ...this.#options.bootstrap])];
   }
@@ -429,7 +449,7 @@ export class FinalError extends Error {
   }
 }
 
-/** Whether a retry may succeed. */
+/** Whether a failed broker call may succeed if it is retried: the error is retriable, or the broker is unavailable. */
 export function isTransient(error: unknown): error is ClusterError {
   return error instanceof ClusterError && (error.retriable || isBrokerUnavailable(error));
 }

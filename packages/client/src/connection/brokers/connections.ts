@@ -51,9 +51,9 @@ interface PooledConnection {
   streams: number;
   /** The number of unary calls in flight on this connection. */
   calls: number;
-  /** When `calls` last rose from zero (monotonic). */
+  /** The monotonic time at which this connection last went from having no unary call in flight to having one. */
   busySinceMs: number;
-  /** When data last arrived (monotonic). */
+  /** The monotonic time at which the last response arrived on this connection. */
   receivedMs: number;
 }
 
@@ -75,7 +75,10 @@ export class Connections {
     this.#closing = closing;
   }
 
-  /** Runs `work` on a connection to `address`, and dials a new one if the others are stalled. */
+  /**
+   * Runs `work` on a pooled connection to `address`. Dials a new connection if the existing ones have stopped
+   * delivering responses.
+   */
   async call<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     const sinceMs = this.#clock.monotonicMs();
     const pooled = this.#acquire(
@@ -87,8 +90,8 @@ export class Connections {
   }
 
   /**
-   * Runs a request that the broker may hold, on the queue workers' connection to `address`. Its silence is no sign
-   * of a stall.
+   * Runs a long-poll request on the connection to `address` that is reserved for queue workers. A late response
+   * there does not mark the connection as stalled.
    */
   async poll<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     const pooled = this.#acquire(address, "poll", hasRoomToPoll);
@@ -96,8 +99,8 @@ export class Connections {
   }
 
   /**
-   * Opens a job stream on the queue workers' connection to `address`. `onResponse` takes the subscription as its
-   * stream.
+   * Opens a stream for acquiring and acknowledging jobs, on the connection to `address` that is reserved for queue
+   * workers. Pass the returned subscription to `onResponse` when a response arrives on it.
    */
   subscribe(address: string, ended: SubscriptionEnded): JobSubscription {
     const pooled = this.#acquire(address, "poll", hasRoomToPoll);
@@ -138,7 +141,10 @@ export class Connections {
     }
   }
 
-  /** Closes an idle connection if its broker has another of the same role, since one is enough. */
+  /**
+   * Closes an idle connection if the pool has another to the same broker for the same kind of traffic, since one
+   * is enough.
+   */
   #closeIfSpare(pooled: PooledConnection): void {
     const { address } = pooled.connection;
     if (this.#pools.get(address)?.some((other) => other !== pooled && other.role === pooled.role))

@@ -15,8 +15,9 @@ const callsPerCoordinatorMax = 48;
 const lookupsMax = 16;
 const cachedIdsMax = 100_000;
 /**
- * How many quick lookups check whether a silent coordinator has moved. They cover the time in which one that hangs
- * is replaced.
+ * While a call to a coordinator has no response, the client looks the coordinator up again in case it has moved.
+ * This many of those lookups follow each other quickly, which covers the time that the cluster needs to replace a
+ * hung coordinator.
  */
 const quickLookupsMax = 8;
 const quickLookupDelayMs = 200;
@@ -26,7 +27,7 @@ export type CoordinatorCall<T> = (groups: GroupApi, signal: AbortSignal) => Prom
 
 export interface CoordinatorCallOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Is told of each failed attempt, so that it can warn of a long wait. */
+  /** Tracks the call's retries, and warns the application if they go on for long. */
   readonly wait?: Wait | undefined;
 }
 
@@ -95,8 +96,9 @@ export class CoordinatorCalls {
   }
 
   /**
-   * Looks the coordinator up repeatedly from `delayMs` on, while a call to `address` has no response.
-   * @param onMoved is called once a broker names another one, unless the watch is cancelled first.
+   * Checks whether the coordinator of `id` has moved, while a call to it at `address` has no response. The lookups
+   * start after `delayMs`, and repeat until the caller cancels them.
+   * @param onMoved called once a broker names a different coordinator.
    */
   watch(id: string, address: string, onMoved: (error: unknown) => void, delayMs: number = quickLookupDelayMs): Timer {
     let lookups: AbortController | undefined;

@@ -4,12 +4,15 @@
 
 import type { Connection } from "./connections.ts";
 
-/** One group member's share of a heartbeat connection, which closes when the last share is released. */
+/**
+ * One group member's handle on a heartbeat connection that several members may share. The connection closes when
+ * the last handle is released.
+ */
 export interface HeartbeatLease {
   readonly connection: Connection;
   /** Marks the connection as failed or stalled, so that the next `acquire` dials a new one. */
   retire(): void;
-  /** Undoes `retire`: the connection was only slow. */
+  /** Lets group members use this heartbeat connection again after `retire`, because it turned out to be only slow. */
   reinstate(): void;
   /** Gives up this share of the connection. Idempotent. */
   release(): void;

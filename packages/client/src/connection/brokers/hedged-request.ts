@@ -41,7 +41,10 @@ export interface BrokerResponse<T> {
 /** Describes the responses that are used only if no other broker gives a better one. */
 export interface Fallback<T> {
   readonly matches: (response: BrokerResponse<T>) => boolean;
-  /** How long after the request's start a better response may still come. */
+  /**
+   * How long after the start of a request the client still waits for a better response from another broker, before
+   * it uses a fallback response.
+   */
   readonly waitMs: number;
 }
 

@@ -23,7 +23,10 @@ export interface StreamRouteOptions<Call> {
   readonly needsProbe: boolean;
   /** Called when the stream can take more requests. */
   readonly ready: () => void;
-  /** Called when the stream has closed, and the callbacks of all its requests have run. */
+  /**
+   * Called when the stream to the broker has closed or could not be opened, after the callbacks of all its
+   * requests have run.
+   */
   readonly lost: (error: ClusterError | undefined) => void;
 }
 
@@ -44,7 +47,10 @@ export class StreamRoute<Call extends { cancel(): void }> {
     this.#options = options;
   }
 
-  /** When to reconnect (monotonic). Infinite during a probe, which ends in `ready` or `lost`. */
+  /**
+   * The monotonic time at which the stream to the broker may be reopened. Infinite while a request checks that the
+   * broker is up; that check ends with the `ready` or `lost` callback.
+   */
   get retryAtMs(): number {
     return this.#probeState === "pending" ? Number.POSITIVE_INFINITY : this.#retryAtMs;
   }
@@ -60,8 +66,8 @@ export class StreamRoute<Call extends { cancel(): void }> {
   }
 
   /**
-   * Returns the stream, opening it if needed. If undefined, retry on `ready`, `lost` or at
-   * `retryAtMs`.
+   * Returns the stream to the broker, and opens it if needed. Undefined during a reconnect backoff or a check that
+   * the broker is up; call again on the `ready` or `lost` callback, or at `retryAtMs`.
    */
   call(nowMs: number): Call | undefined {
     if (this.#call !== undefined || nowMs < this.#retryAtMs) return this.#call;

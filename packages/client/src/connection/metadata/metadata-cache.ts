@@ -32,12 +32,15 @@ export interface MetadataCacheOptions {
 /** Called with the topic names after every lookup, including a failed one. */
 export type MetadataListener = (names: readonly string[]) => void;
 
-/** The topics collected for the next lookup. */
+/** The next metadata request, which has not been sent yet and still collects topic names. */
 interface PendingLookup {
   readonly names: Set<string>;
   readonly done: Promise<void>;
   readonly notify: () => void;
-  /** The delay after the previous lookup. Jitter spreads out clients that lost the same broker. */
+  /**
+   * How long this metadata lookup waits after the previous one has ended. Jitter is applied to it, to spread out
+   * clients that lost the same broker.
+   */
   backoffMs: number;
   readonly jitter: number;
 }
@@ -54,8 +57,8 @@ export class MetadataCache {
   #lastEndMs = Number.NEGATIVE_INFINITY;
   #lastError: unknown;
   /**
-   * Brokers that returned nothing new, oldest first. They may be partitioned, so they are tried
-   * last.
+   * The addresses of the brokers whose last metadata response had nothing new, oldest first. They may be
+   * partitioned from the cluster, so they are tried last.
    */
   readonly #possiblyStale = new Set<string>();
 
@@ -79,8 +82,8 @@ export class MetadataCache {
   }
 
   /**
-   * Invalidates a topic that this client changed. The next lookup goes to the broker that took the
-   * change.
+   * Drops the cached metadata of a topic that this client has changed. The next lookup goes to the broker that
+   * accepted the change.
    */
   invalidate(name: string): void {
     this.#topics.delete(name);
@@ -112,7 +115,7 @@ export class MetadataCache {
     this.#ids.deleted(name, topicId, this.#originOf(outcome, address));
   }
 
-  /** The error of the last lookup, if it failed. */
+  /** The error of the client's last metadata request. Undefined if that request succeeded. */
   get lastError(): unknown {
     return this.#lastError;
   }
@@ -126,7 +129,10 @@ export class MetadataCache {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Whether to stop waiting for a missing topic. */
+  /**
+   * Whether a topic that lookups do not find should be reported as an error now: it has been missing for
+   * `unknownTopicMs`, or the lookup failed for another reason, such as a denied permission.
+   */
   isGone(topic: MissingTopic): boolean {
     return (
       topic.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION" ||
@@ -135,7 +141,7 @@ export class MetadataCache {
   }
 
   /**
-   * Adds the topic to the next lookup. Resolves when that ends, even if it fails.
+   * Adds a topic to the next metadata request. Resolves when that request ends, even if it fails.
    * @param waitedMs how long the caller has been waiting. Longer waits poll less often.
    */
   refresh(name: string, waitedMs: number = 0): Promise<void> {
@@ -169,13 +175,19 @@ export class MetadataCache {
     }
   }
 
-  /** Like `resolve`, but refreshes first to include recently added partitions, or to find a recreated topic. */
+  /**
+   * Returns a topic's metadata once it is known, and refreshes a cached entry first, to notice added partitions or
+   * a recreated topic.
+   */
   async resolveFresh(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
     if (this.#topics.has(name)) await this.#refreshAndConfirm(name, signal);
     return this.resolve(name, signal);
   }
 
-  /** Like `resolveFresh`, but its first lookup has no backoff. The caller must pace its own retries. */
+  /**
+   * Refreshes and returns a topic's metadata, without the usual delay between lookups. The caller must pace its
+   * own retries.
+   */
   async resolveAtOnce(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
     this.#pending ??= newPendingLookup(this.#options.entropy);
     this.#pending.backoffMs = 0;
@@ -184,8 +196,8 @@ export class MetadataCache {
   }
 
   /**
-   * Refreshes a topic's metadata. An older broker's response with another topic id may be stale, so lookups
-   * continue until one confirms or refutes it.
+   * Refreshes a topic's metadata. If a broker that sends no metadata version reports a different topic id, it may
+   * be stale, so the lookups continue until another broker confirms or refutes that id.
    */
   async #refreshAndConfirm(name: string, signal: AbortSignal | undefined): Promise<void> {
     const { clock, requestTimeoutMs } = this.#options;
@@ -201,7 +213,7 @@ export class MetadataCache {
     );
   }
 
-  /** Runs one lookup at a time, with a backoff in between. */
+  /** Starts the pending metadata request, once the previous one has ended and the backoff has passed. */
   #schedule(): void {
     const { brokers, clock } = this.#options;
     if (this.#isInFlight || this.#pending === undefined) return;
@@ -285,8 +297,9 @@ export class MetadataCache {
   }
 
   /**
-   * Describes where and when a response came from, and its metadata version.
-   * @param sentAtMs by default, the response is taken to be as old as any.
+   * Collects what is needed to judge whether a metadata response is stale: its broker, its send and arrival times,
+   * and its metadata version.
+   * @param sentAtMs when the request was sent. By default, it counts as sent before any other response arrived.
    */
   #originOf({ metadataVersion }: TopicOutcome<unknown>, address: string, sentAtMs = Number.NEGATIVE_INFINITY): Origin {
     const { brokers, clock } = this.#options;

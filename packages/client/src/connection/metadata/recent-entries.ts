@@ -1,6 +1,9 @@
 // Bounds the metadata that a client keeps for each topic.
 
-/** The most topics in each of the client's maps. */
+/**
+ * The most topics for which the client keeps metadata. It applies to each of its per-topic maps, which evict their
+ * oldest entry beyond that.
+ */
 export const topicsMax = 10_000;
 
 /** Sets an entry, and evicts the least recently set one of a full map. */

@@ -6,8 +6,8 @@ import type { TopicId } from "@varve/model";
 import { setRecent } from "./recent-entries.ts";
 
 /**
- * How long the client remembers a topic id as replaced. This expires, so that the client recovers if it took the
- * newer id for the older.
+ * How long the client ignores metadata responses that report a topic id which it believes deleted or replaced. The
+ * limit lets it recover if it mistook the newer id for the older.
  */
 export const retiredMsMax = 600_000;
 /**
@@ -17,48 +17,69 @@ export const retiredMsMax = 600_000;
 const loneContradictionMsMin = 15_000;
 const witnessesMax = 8;
 
-/** What a response says about a topic name. */
+/** What a metadata response says about a topic name: the topic's id, or "missing" if there is no such topic. */
 export type Claim = TopicId | "missing";
 
 /**
- * How far to trust a broker's response about a topic's id. One that contradicts the cache is "unconfirmed", and
- * "doubted" once its broker has repeated it.
+ * The client's verdict on the topic id in a metadata response. "current" is believed, and "stale" is known to be
+ * outdated. A response that contradicts the cache is "unconfirmed" at first, and "doubted" if it is repeated
+ * without confirmation by another broker.
  */
 export type Judgement = "current" | "stale" | "unconfirmed" | "doubted";
 
-/** Which broker sent a response, and when (monotonic). */
+/**
+ * The broker that sent a metadata response, and the monotonic time of its arrival. Used to decide between brokers
+ * that disagree on a topic's id.
+ */
 export interface Voter {
   readonly address: string;
   readonly atMs: number;
-  /** The advertised addresses of all brokers. Any other address may be an alias of one of them. */
+  /**
+   * The advertised addresses of all brokers. A response from an address outside this list may come from one of
+   * them under another name, so it does not count as a second opinion.
+   */
   readonly advertised: readonly string[];
 }
 
 interface Contradiction {
   readonly claim: Claim;
-  /** When a broker first contradicted the cached topic id (monotonic). */
+  /**
+   * The monotonic time at which a broker first reported a topic id, or a missing topic, that contradicts the
+   * client's cache.
+   */
   readonly sinceMs: number;
-  /** The first advertised address that contradicted the cached topic id. */
+  /**
+   * The address of the first broker that contradicted the cached topic id, counting only advertised addresses. A
+   * different broker must confirm its report.
+   */
   claimant: string | undefined;
 }
 
-/** The last topic id that the client accepted for a name. */
+/**
+ * The topic id that the client currently believes for a topic name, with the brokers that have confirmed or
+ * contradicted it.
+ */
 interface Incumbent {
   readonly topicId: TopicId;
   /** The addresses of some brokers that have reported this id. */
   readonly witnesses: readonly string[];
-  /** Set if the last response had another topic id, or none. */
+  /**
+   * The pending report that this topic has a different id or is missing, which the client does not believe yet.
+   * Undefined if the last response agreed with the cache.
+   */
   contradiction: Contradiction | undefined;
 }
 
 export class TopicIdVote {
   readonly #incumbents = new Map<string, Incumbent>();
-  /** For each replaced or deleted id, the response that ended it. */
+  /** For each topic id that the client believes deleted or replaced, the broker that reported this and when. */
   readonly #retired = new Map<TopicId, Pick<Voter, "address" | "atMs">>();
 
   /**
-   * Decides whether a response about a topic's id is current, if it has no metadata version.
-   * @param cachedId the id that the client uses for this name. Without one, only a retired id is rejected.
+   * Decides whether to believe the topic id in a response that has no metadata version, by comparing it with what
+   * other brokers have reported.
+   * @param cachedId the id that the client uses for this name. Without one, any id is believed unless it is known
+   * to be deleted or replaced.
    */
   judge(name: string, cachedId: TopicId | undefined, claim: Claim, voter: Voter): Judgement {
     if (claim !== "missing" && this.#isRetired(claim, voter)) return "stale";
@@ -96,15 +117,16 @@ export class TopicIdVote {
     setRecent(this.#retired, topicId, { address, atMs });
   }
 
-  /** Whether the last response had another id, which no second broker has confirmed. */
+  /** Whether a broker has reported a new id for this topic name, and no second broker has confirmed it yet. */
   isUnconfirmed(name: string): boolean {
     const claim = this.#incumbents.get(name)?.contradiction?.claim;
     return claim !== undefined && claim !== "missing";
   }
 
   /**
-   * Whether a topic id is known to be replaced or deleted. It can return, since a mirror's new copy keeps it, and
-   * the broker that reported its end would know.
+   * Whether a topic id in a response should be ignored, because it is known to be deleted or replaced. The id is
+   * believed again after a while, or if it comes from the broker that reported its deletion: a mirror can recreate
+   * a topic with its old id.
    */
   #isRetired(topicId: TopicId, { address, atMs }: Voter): boolean {
     const retirement = this.#retired.get(topicId);
@@ -116,8 +138,9 @@ export class TopicIdVote {
 }
 
 /**
- * Whether this broker's response confirms an earlier contradiction of the cached topic id. A broker that has
- * reported the cached id only gets newer metadata. Any other may be stale, so repeating itself proves nothing.
+ * Whether this broker's response confirms an earlier report that a topic's id has changed. It does if it comes
+ * from a second broker, or from one that used to report the cached id, since a broker's metadata only gets newer.
+ * Any other broker may be stale, so its repetition counts only if it is the sole broker or has insisted for long.
  */
 function confirms({ address, atMs, advertised }: Voter, first: Contradiction, witnesses: readonly string[]): boolean {
   const isAnother = first.claimant !== undefined && first.claimant !== address && advertised.includes(address);

@@ -7,18 +7,24 @@ import type { TopicId } from "@varve/model";
 import { setRecent } from "./recent-entries.ts";
 import { type Claim, type Judgement, TopicIdVote, type Voter } from "./topic-id-vote.ts";
 
-/** Where a response came from. Times are monotonic. */
+/**
+ * The broker, monotonic times and metadata version of one metadata response, by which the client judges whether it
+ * is stale.
+ */
 export interface Origin extends Voter {
   readonly version: MetadataVersion | undefined;
-  /** When the request was sent. */
+  /** The monotonic time at which the metadata request was sent. */
   readonly sentAtMs: number;
 }
 
-/** The newest response about a topic name that had a metadata version. */
+/**
+ * What the newest metadata response said about a topic name, with its metadata version. Later responses are
+ * compared with it to detect stale ones.
+ */
 interface Sighting {
   readonly claim: Claim;
   readonly version: MetadataVersion;
-  /** When the response arrived (monotonic). */
+  /** The monotonic time at which the metadata response arrived. */
   readonly atMs: number;
 }
 
@@ -36,7 +42,7 @@ export class TopicIds {
     return judgement;
   }
 
-  /** Whether a second broker has yet to confirm that the topic has another id. */
+  /** Whether a broker has reported a new id for this topic name, and no second broker has confirmed it yet. */
   isUnconfirmed(name: string): boolean {
     return this.#vote.isUnconfirmed(name);
   }

@@ -16,7 +16,7 @@ export interface TopicMetadata {
   readonly topicId: TopicId;
   /** The metadata of each partition. The array stays the same object while no partition changes. */
   readonly partitions: readonly PartitionMetadata[];
-  /** When a broker last confirmed this (monotonic). */
+  /** The monotonic time at which a broker last confirmed this topic's metadata. */
   readonly fetchedAtMs: number;
 }
 
@@ -36,8 +36,8 @@ export interface MergeResult {
 
 /**
  * Merges a broker's response into a topic's cached metadata.
- * @param response a current one, as judged by `TopicIds`.
- * @param missingResetMs a gap this long between lookups restarts `MissingTopic.sinceMs`.
+ * @param response must already have been checked for a stale topic id.
+ * @param missingResetMs after this long without a lookup, a topic that is still missing counts as newly missing.
  */
 export function mergeTopic(
   known: TopicMetadata | MissingTopic | undefined,

@@ -26,7 +26,10 @@ export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
   /** Extra time beyond the request timeout, for a large request on a slow link. */
   readonly uploadMs?: number;
   readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
-  /** Sends some entries to their leader. It must be idempotent. */
+  /**
+   * Sends one request to a partition leader, with the entries for the partitions that it leads. It is retried, so
+   * it must be idempotent.
+   */
   readonly call: (
     connection: Connection,
     entries: readonly Entry[],
@@ -150,7 +153,8 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
 }
 
 /**
- * Waits for a silent leader until it is replaced.
+ * Awaits a request to a partition leader, and gives up if refreshed metadata shows that the leader was replaced
+ * while it did not respond.
  * @throws {ClusterError} NOT_LEADER_OR_FOLLOWER in that case.
  */
 export async function whileLeaderUnchanged<Item extends TopicPartition, Result>(

@@ -24,8 +24,8 @@ export interface ShardListing<Item> {
 }
 
 /**
- * Lists the items of all coordinators, sorted by id. Fails instead of omitting the items of an
- * unavailable coordinator.
+ * Lists items such as groups or transactions from all their coordinators, sorted by id. Fails instead of omitting
+ * the items of an unavailable coordinator.
  */
 export async function listShards<Item>(
   context: ClientContext,

@@ -19,8 +19,8 @@ export interface JobDetails extends JobStatus {
 }
 
 /**
- * The states in which a finished job may have a dead letter. Other states skip the search, which scans
- * the dead-letter topic.
+ * The states in which a finished job may have a record in the dead-letter topic. For other states, `describeJob`
+ * skips searching that topic.
  */
 const mayHaveLetter: readonly JobStatus["state"][] = ["deadLettered", "expired", "finished", "unknown"];
 

@@ -36,11 +36,17 @@ export interface PurgedPartition extends TopicPartition {
   readonly purged?: number;
 }
 
-/** A queue with all partitions whose jobs it will run. */
+/**
+ * The description of a queue that is about to be purged, including partitions that it has not read yet but whose
+ * jobs it would run.
+ */
 interface QueueToPurge extends QueueState {
-  /** The restored or recreated topics, in which the queue has no state yet. */
+  /** The names of the queue's topics that were restored or recreated, and in which it has no start offset yet. */
   readonly unreadTopics: readonly string[];
-  /** Whether the queue may have read further topics, which it forgot when they were deleted. */
+  /**
+   * Whether the queue's list of topics may be incomplete, because it once read topics that were deleted and whose
+   * names are no longer known.
+   */
   readonly mayLackTopics: boolean;
 }
 
@@ -106,7 +112,10 @@ export async function describeForPurge(
   };
 }
 
-/** Warns if the queue's workers may ask for a topic whose name the queue does not know. */
+/**
+ * Warns that a purge may have missed jobs, if the queue reads no topic yet, or has read a deleted topic whose name
+ * it no longer knows. Its workers would run the jobs of that topic if it is restored or recreated.
+ */
 export function warnOfUnknownTopics(context: ClientContext, queue: QueueToPurge, scope: QueueScope = {}): void {
   const { groupId, partitions, deletedTopics } = queue;
   const warn = (problem: string) =>

@@ -55,7 +55,10 @@ export class DeadLetterCounts {
   readonly #indexes = new Map<string, LetterIndex>();
   /** By dead-letter topic whose read was denied, when it may be tried again, on the monotonic clock. */
   readonly #denials = new Map<string, number>();
-  /** An upper bound on the cache's size: the number of indexes plus their offset ranges. */
+  /**
+   * An upper bound on the size of the cache of dead-letter offsets: its entries (one per group and partition) plus
+   * their offset ranges.
+   */
   #size = 0;
 
   constructor(context: ClientContext) {

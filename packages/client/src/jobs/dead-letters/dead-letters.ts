@@ -120,8 +120,8 @@ export function isOutstanding(letter: ConsumerRecord, groupId: string, { settled
 }
 
 /**
- * Yields a group's dead letters that are neither redriven nor discarded, by partition and offset,
- * starting after the position `after`.
+ * Yields a group's dead letters that have been neither requeued nor discarded, by partition and offset, starting
+ * after the position `after`.
  */
 export async function* outstandingLetters(
   context: ClientContext,

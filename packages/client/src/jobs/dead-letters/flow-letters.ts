@@ -10,7 +10,10 @@ import { type OffsetSet, offsetsByPartition } from "./offset-set.ts";
 interface FlowLetter {
   readonly partition: number;
   readonly offset: number;
-  /** Identifies the flow of this dead letter's job, by the topic id, partition and offset of the flow's root job. */
+  /**
+   * Identifies the flow (tree of parent and child jobs) that this dead letter's job belongs to, by the topic id,
+   * partition and offset of its root job.
+   */
   readonly flow: string;
   readonly node: FlowNode;
 }

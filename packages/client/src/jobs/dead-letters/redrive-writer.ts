@@ -82,7 +82,7 @@ export class RedriveWriter {
     await commit(signal, { redriveTargets: await this.#send(copies, signal) });
   }
 
-  /** Closes the redrive's producers without waiting for unacknowledged copies. Never rejects. */
+  /** Closes the producers that requeue dead letters, without waiting for unacknowledged records. Never rejects. */
   async close(): Promise<void> {
     await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
     if (this.#transactions === undefined || this.#transactions === "denied") return;
@@ -90,7 +90,7 @@ export class RedriveWriter {
     await this.#transactions.idle.catch(() => {});
   }
 
-  /** Writes copies without a transaction, and returns where they are stored. */
+  /** Writes requeued dead letters to their original topics without a transaction, and returns where they are stored. */
   async #send(copies: readonly Copy[], signal: AbortSignal): Promise<RedriveTarget[]> {
     const options = { compression, stopOnError: true } as const;
     this.#producer ??= new Producer(this.#context, options, () => {}, undefined, decompressedBytesMax);
@@ -109,7 +109,7 @@ export class RedriveWriter {
   }
 
   /**
-   * Initializes the redrive's transactional producer.
+   * Initializes the transactional producer that requeues dead letters.
    * @returns undefined, after one warning, if the cluster denies the transactional id or its timeout.
    */
   async #begin(signal: AbortSignal): Promise<TransactionalProducer | undefined> {
@@ -138,7 +138,7 @@ export class RedriveWriter {
   }
 }
 
-/** Notes a stored copy in `targets`, which has one entry per partition. */
+/** Records in `targets` where a requeued dead letter was stored. The map has one entry per destination partition. */
 function addTarget(targets: Map<string, RedriveTarget>, topicId: TopicId, receipt: Receipt): void {
   const id = { topicId, partition: receipt.partition };
   const earlier = targets.get(partitionKey(id));

@@ -61,7 +61,7 @@ export interface RedriveResult {
    * newer job with the same id may already have run. Absent if there are none.
    */
   readonly maybeOutdated?: number;
-  /** Whether dead letters remain because the redrive stopped at its `limit`. */
+  /** Whether dead letters remain to be requeued, because the call stopped at its `limit`. */
   readonly more: boolean;
 }
 

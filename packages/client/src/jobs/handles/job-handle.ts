@@ -81,7 +81,10 @@ export interface JobHandleOptions {
    * replaced by a duplicate. Set for jobs of `varve.queue`, for which the broker records such moves.
    */
   readonly isTracked?: boolean;
-  /** Cancels a job by its id in a transaction. Only a queue object can, since it knows the job's partition. */
+  /**
+   * Cancels a job by its id as part of a transaction. Set only for handles from `queue.job`, since cancelling that
+   * way needs the job's partition.
+   */
   readonly transactions?: { cancel(tx: JobTransaction, jobId: string): Promise<void> };
 }
 

@@ -13,7 +13,10 @@ import { JobWatcher } from "./job-watcher.ts";
 
 /** How many job lookups a client runs at once. The limit leaves most of a connection's streams to other calls. */
 const lookupsMax = 32;
-/** How often idle watchers are dropped. A new one costs a lookup of its coordinator. */
+/**
+ * How often the client drops its idle `JobWatcher`s, which long-poll for the job results of one queue each.
+ * Recreating one costs a lookup of the queue's coordinator.
+ */
 const watcherSweepMs = 600_000;
 
 /**

@@ -12,7 +12,10 @@ export interface JobPosition {
   readonly offset: Offset;
 }
 
-/** Plain data that identifies a job, even if the topic loses it and another job gets its offset. */
+/**
+ * A reference to a job that can be saved as JSON and used to find the job later. Unlike a bare position, it is not
+ * confused with another job that gets the same offset after data loss.
+ */
 export interface SavedJobRef extends JobPosition {
   /** The timestamp of the job's record. */
   readonly timestamp: number;
@@ -157,7 +160,7 @@ export class JobError extends Error {
   readonly status: JobStatus;
 
   /**
-   * Words the error from the job's status.
+   * Creates the error, with a message that says how the job ended.
    * @param subject starts the message, as in `job "a" of queue mailer`.
    */
   constructor(subject: string, status: JobStatus) {

@@ -22,7 +22,10 @@ interface OutcomeLookup {
  * longer outage the outcome is reported as "unknown".
  */
 const waitMsMax = 10_000;
-/** When a wait that is about to time out looks for its cause. */
+/**
+ * When `queue.add` has waited this long to learn whether its job was a duplicate, it looks up the cause of the
+ * delay, shortly before the wait times out.
+ */
 const diagnoseAfterMs = 8_000;
 
 /**

@@ -6,7 +6,10 @@ import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { wholeBatchOf } from "../../log/producer/whole-batch.ts";
 
-/** The size limit of a flow, whose batch must fit the default `max.message.bytes`. */
+/**
+ * The size limit of a flow (a tree of parent and child jobs). Its records go into one batch, which must fit the
+ * default `max.message.bytes`.
+ */
 export const flowBytesMax = 1_000_000;
 
 /**

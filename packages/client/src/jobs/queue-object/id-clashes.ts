@@ -13,7 +13,10 @@ const rememberedIdsMax = 10_000;
  * job of another name. A check takes several requests, and only serves a warning.
  */
 const lookupIntervalMs = 10_000;
-/** How many of the latest finished jobs are searched for the job that a new one has replaced. */
+/**
+ * How many of the latest finished jobs are searched for the job that deduplication replaced with a new one. The
+ * search serves a warning about jobs with different names that share an id.
+ */
 const searchedJobs = 50;
 
 /**

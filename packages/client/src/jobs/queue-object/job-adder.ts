@@ -25,11 +25,17 @@ import type { AddedFlow, AddedJob } from "./queue-options.ts";
  */
 const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
 
-/** How the records of one add are sent. */
+/** The callbacks by which `queue.add`, `addBulk` or `addFlow` prepares and sends its jobs' records. */
 interface AddSteps<T> {
-  /** Changes the records once the queue exists. Later adds wait for it. */
+  /**
+   * Transforms the jobs' records before they are sent, once the queue exists. Later `add` calls wait for it, to
+   * keep their order.
+   */
   readonly prepare?: (records: readonly JobRecord[]) => Promise<readonly ProducerRecord[]>;
-  /** Starts the sends before it returns. It appends their promises to `sends` if some may be stored without the others. */
+  /**
+   * Hands the jobs' records to the producer, synchronously so that their order is kept. If some may be stored
+   * without the others, it appends each record's promise to `sends`.
+   */
   readonly pass: (records: readonly ProducerRecord[], sends: Promise<Receipt>[]) => Promise<T>;
 }
 
@@ -180,7 +186,10 @@ export class JobAdder {
     return Promise.all([sent, prepared]).then(([result]) => result);
   }
 
-  /** Turns a flow's job options into headers, and checks them. The producer does that only for single jobs. */
+  /**
+   * Turns the job options of a flow (a tree of parent and child jobs) into record headers, and checks them. The
+   * producer does that only for single jobs.
+   */
   async #prepareFlow(given: readonly JobRecord[], signal: AbortSignal | undefined): Promise<readonly ProducerRecord[]> {
     const { context } = this.#host;
     let records: readonly ProducerRecord[] = given;

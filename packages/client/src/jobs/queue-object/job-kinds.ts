@@ -49,7 +49,10 @@ const cachedKindsMax = 1_000;
 export class JobKinds {
   /** The job names that the queue defines. Undefined if it accepts any name. */
   readonly names: readonly string[] | undefined;
-  /** The format of a result whose schema is unknown. Undefined without a codec, since JSON needs none. */
+  /**
+   * The schema and codec for decoding a job's result when its job name has no known result schema. Undefined if
+   * the queue has no custom codec, since the result is then plain JSON.
+   */
   readonly anyResult: ValueFormat | undefined;
   readonly #queue: string;
   readonly #codecs: Readonly<Record<"data" | "result", ValueCodec | undefined>>;
@@ -97,8 +100,8 @@ export class JobKinds {
   }
 
   /**
-   * The result format of a job name. It is `anyResult` if the name has no result schema, or if only a newer
-   * version of the application knows the name.
+   * Returns the schema and codec for the results of jobs with this name. Falls back to a format that accepts any
+   * value if the name has no result schema, or if only a newer version of the application knows the name.
    */
   resultFormatOf(name: string): ValueFormat | undefined {
     return this.#kinds.get(name)?.result ?? this.anyResult;
@@ -131,8 +134,8 @@ export class JobKinds {
 }
 
 /**
- * Wraps a codec so that it sees this topic name. As on a typed topic, results have a name of their own, so that a
- * registry keeps their schemas apart.
+ * Wraps a codec so that its `encode` and `decode` are told that the value belongs to `topic`. Job results use a
+ * different name from job data, so that a schema registry keeps their schemas apart.
  */
 function withTopic(codec: ValueCodec, topic: string): ValueCodec {
   return { encode: (value) => codec.encode(value, { topic }), decode: (bytes) => codec.decode(bytes, { topic }) };

@@ -1,4 +1,5 @@
-// Makes one handler of those that a worker has for each job name, and selects the jobs that it can run.
+// Dispatches each job of a `queue.work` worker to the handler for its name, and selects the jobs that the worker
+// has handlers for.
 
 import { workerHeaders } from "@varve/model";
 import { andThen } from "../../base/async/maybe-promise.ts";

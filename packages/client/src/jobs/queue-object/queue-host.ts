@@ -1,4 +1,4 @@
-// What a client lends its queue objects.
+// The parts of a client that its `Queue` instances share.
 
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt } from "../../base/records/receipt.ts";
@@ -28,6 +28,9 @@ export interface QueueHost {
     signal: AbortSignal | undefined,
     sends: Promise<Receipt>[],
   ) => Promise<readonly Receipt[]>;
-  /** Stores records at consecutive offsets, in order with those of `send`. Resolves to the first one's receipt. */
+  /**
+   * Sends records in one batch, so that they get consecutive offsets. They keep their order with the records of
+   * `send`. Resolves to the first record's receipt.
+   */
   readonly sendWhole: (topic: string, records: readonly ProducerRecord[]) => Promise<Receipt>;
 }

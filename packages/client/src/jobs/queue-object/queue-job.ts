@@ -52,8 +52,9 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
   }
 
   /**
-   * Names this job for a side effect that must happen once, such as a payment. Unlike `position`, it is the same
-   * after a redrive, and no later job reuses it. See docs/delivery.md.
+   * A stable id of this job, to deduplicate a side effect that must happen once, such as a payment. Unlike
+   * `position`, it stays the same when the job is requeued from the dead-letter topic, and no later job reuses it.
+   * See docs/delivery.md.
    */
   get idempotencyKey(): string {
     return this.raw.idempotencyKey;
@@ -64,7 +65,7 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     return { topic, partition, offset };
   }
 
-  /** What to save, for example as JSON, so that `queue.job` finds this job again. */
+  /** A reference to this job that can be saved, for example as JSON, and passed to `queue.job` later. */
   get ref(): SavedJobRef {
     const { position, id } = this;
     const { timestamp, leaderEpoch } = this.raw;

@@ -188,9 +188,12 @@ export type FlowJob<Jobs> = Named<Jobs, "name"> &
 export type Flow<Jobs> = FlowJob<Jobs> & Pick<AddOptions, "id">;
 
 export interface AddedJob<Result = unknown> extends JobHandle<Result> {
-  /** What to save, for example as JSON, so that `queue.job` finds this job again. */
+  /** A reference to the added job that can be saved, for example as JSON, and passed to `queue.job` later. */
   readonly ref: SavedJobRef;
-  /** Where the job's record is. After a failover or a restore, another job may be there. */
+  /**
+   * The topic, partition and offset of the job's record. After a failover or a restore, another job may have that
+   * offset.
+   */
   readonly position: JobPosition;
   /**
    * What deduplication did with the new job:

@@ -1,4 +1,4 @@
-// What the worker of a queue object does about keys: it pauses them for handlers, and knows their limits.
+// Pauses record keys on behalf of a `queue.work` worker's handlers, and tells whether a running job blocks others.
 
 import { ClusterError, queueHeaders } from "@varve/model";
 import { Job } from "../../log/job-records/job.ts";

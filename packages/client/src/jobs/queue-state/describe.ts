@@ -15,7 +15,7 @@ export interface QueuePartition extends IdentifiedPartition {
    * partition yet, or `error` is set.
    */
   readonly status: QueuePartitionStatus | undefined;
-  /** Why the partition's leader gave no status. */
+  /** Why the queue's offsets and job counts could not be fetched from this partition's leader. */
   readonly error: Failure | undefined;
 }
 
@@ -50,7 +50,10 @@ export async function describeQueue(
   return toQueueState(groupId, await lookUpQueue(context, groupId, signal));
 }
 
-/** Asks for a queue's description, in the form that brokers send. */
+/**
+ * Requests a queue's description from the cluster, and returns it in the wire protocol's form rather than the
+ * SDK's.
+ */
 export function lookUpQueue(
   { brokers }: ClientContext,
   groupId: string,
@@ -73,7 +76,10 @@ export function toQueueState(groupId: string, queue: QueueDescription): QueueSta
   return { groupId, config, members, partitions, ...(deletedTopics.length > 0 && { deletedTopics }) };
 }
 
-/** Says how a queue skips the jobs of a topic in which it has no state. */
+/**
+ * Returns advice for an error or warning: how to make a queue skip the existing jobs of a topic that it has not
+ * read yet.
+ */
 export function startAdvice(groupId: string, topic = "TOPIC"): string {
   return `to skip the jobs of a restored or recreated topic, run \`varve queue create ${groupId} ${topic} --from end\``;
 }

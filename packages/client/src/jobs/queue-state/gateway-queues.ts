@@ -68,7 +68,7 @@ export function isRelayed(groupId: string, deadLetterTopic: string, source: stri
   return deadLetterTopic === amqpCommonTopics.deadLetters && isAmqpTopic(source, groupId);
 }
 
-/** Whether an AMQP queue with this group could keep its messages in the topic. */
+/** Whether `topic` is named like a topic in which the AMQP gateway stores the messages of the queue `groupId`. */
 function isAmqpTopic(topic: string | undefined, groupId: string): boolean {
   return topic === groupId || topic === amqpCommonTopics.temporary;
 }

@@ -5,9 +5,10 @@ import { FinalError } from "../../connection/brokers/brokers.ts";
 import type { ScopedTransaction } from "../../connection/client-context.ts";
 
 /**
- * Stops the retries of a call that waits for its own transaction.
- * @param tx the transaction whose function has made the call, if any.
- * @returns a `FinalError` if `error` says that a job is stored behind a record of `tx`; otherwise `error`.
+ * Stops the retries of a job call that would deadlock: the job cannot be read until an open transaction ends, and
+ * the call was made from inside that same transaction.
+ * @param tx the transaction whose callback has made the call, if any.
+ * @returns a `FinalError` if `error` says that the job is stored after a record of `tx`; otherwise `error`.
  */
 export function finalIfHeldBackBy(tx: ScopedTransaction | undefined, error: unknown): unknown {
   if (tx === undefined || !(error instanceof ClusterError) || error.code !== "UNSTABLE_OFFSET_COMMIT") return error;

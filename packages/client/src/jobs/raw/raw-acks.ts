@@ -1,4 +1,4 @@
-// Acknowledges the jobs of `RawJobs`, neighbours as one range.
+// Acknowledges jobs for `RawJobs`. Jobs at consecutive offsets are sent as one range.
 
 import type { JobAction } from "@varve/api";
 import { ClusterError, type Failure, type Offset, toFailure } from "@varve/model";

@@ -248,10 +248,10 @@ export class RawJobs {
   }
 
   /**
-   * Drops the queue's state in a partition, and continues at `offset`. It goes by topic id, so a
-   * recreated topic is never affected.
-   * @param ifOwner guards against a recreated queue: the call fails unless the queue's `share.owner`
-   *   setting holds this id.
+   * Drops a queue's record of locked and finished jobs in one partition, and makes it continue at `offset`. It
+   * goes by topic id, so a recreated topic is never affected.
+   * @param ifOwner guards against a recreated queue: the call fails unless the queue's `share.owner` setting holds
+   * this id.
    */
   async reset(
     groupId: string,
@@ -297,7 +297,10 @@ export class RawJobs {
     }
   }
 
-  /** A page of unfinished jobs without their records. Undefined if the queue has not read the partition. */
+  /**
+   * Lists a page of a queue's unfinished jobs in one partition, without their records. Undefined if the queue has
+   * not read the partition.
+   */
   summaries(partition: TopicPartition, query: Omit<JobQuery, "id">, signal: AbortSignal): Promise<JobPage | undefined> {
     return summariesOf(this.#context, partition, query, signal);
   }

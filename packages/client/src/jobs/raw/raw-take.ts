@@ -27,7 +27,10 @@ export interface TakeOptions extends CallOptions {
   readonly stopWaiting?: AbortSignal | undefined;
   /** Where the group starts in a topic that is new to it. */
   readonly from: QueueStart;
-  /** Skips storing default settings for the queue, because `prepare` or `create` has already run. */
+  /**
+   * Whether the queue's settings are already stored, by `RawJobs.prepare` or `create`. If so, the call does not
+   * store the default settings.
+   */
   readonly isPrepared?: boolean | undefined;
   /**
    * Guards against reading a queue that was deleted and created again. The call fails with

@@ -12,27 +12,27 @@ import type { ProducerRecordOf } from "../../log/typed/inference.ts";
 import { isTopic, type TopicRef, topicName } from "../../log/typed/topic.ts";
 import { encodeValue } from "../../log/typed/values.ts";
 
-/** When a schedule ticks. Give either `cron` or `everyMs`. */
+/** The times at which a schedule fires (ticks) and writes its record. Give either `cron` or `everyMs`. */
 export interface ScheduleTimes<Time = number | DateLike> {
   /** The schedule's cron expression: five fields, six with seconds first, or a name such as `@daily`. */
   readonly cron?: string | undefined;
   /** The IANA zone of `cron`, such as "Europe/Berlin". Default "UTC". */
   readonly timeZone?: string | undefined;
   /**
-   * The interval between the schedule's ticks, at least 100. Ticks fall on multiples of it, counted from
+   * The interval at which the schedule fires, at least 100. It fires at multiples of the interval, counted from
    * `startAt` or else the Unix epoch.
    */
   readonly everyMs?: number | undefined;
-  /** The earliest time at which the schedule may tick: a `Date`, or milliseconds since the Unix epoch. */
+  /** The earliest time at which the schedule may fire: a `Date`, or milliseconds since the Unix epoch. */
   readonly startAt?: Time | undefined;
-  /** The latest time at which the schedule may tick: a `Date`, or milliseconds since the Unix epoch. */
+  /** The latest time at which the schedule may fire: a `Date`, or milliseconds since the Unix epoch. */
   readonly endAt?: Time | undefined;
 }
 
 export type ScheduleOverlap = "allow" | "skip" | "keepLast";
 
 export interface ScheduleRules {
-  /** The job's priority in queues, from -255 to 255. */
+  /** The priority of each job that the schedule writes, from -255 to 255. Queues deliver higher priorities first. */
   readonly priority?: number | undefined;
   /** How long after its scheduled time each job expires. No queue delivers an expired job. */
   readonly expiresInMs?: number | undefined;
@@ -44,14 +44,17 @@ export interface ScheduleRules {
   /** How many times the schedule fires and writes its record before it finishes. */
   readonly limit?: number | undefined;
   /**
-   * Which of the ticks that a schedule missed in an outage are still written: none, the latest (the
-   * default), or all up to `catchUpMax`.
+   * What a schedule does about the runs that it missed in an outage: it writes a record for none of them, for the
+   * latest (the default), or for all up to `catchUpMax`.
    */
   readonly missed?: MissedTickRule | undefined;
-  /** How late a schedule's tick may be before it counts as missed, and the `missed` rule applies. Default 60,000. */
+  /**
+   * How late a scheduled run may be before it counts as missed, and the `missed` option decides whether its record
+   * is written. Default 60,000.
+   */
   readonly graceMs?: number | undefined;
   /**
-   * With `missed: "all"`, how many of the latest missed ticks are written after an outage. Default 100,
+   * With `missed: "all"`, how many of the latest missed runs a schedule makes up for after an outage. Default 100,
    * at most 1,000.
    */
   readonly catchUpMax?: number | undefined;
@@ -63,7 +66,7 @@ export interface ScheduleOptions<T extends TopicRef = string> extends ScheduleTi
    * record's value.
    */
   readonly topic: T;
-  /** The record that the schedule writes at each tick. */
+  /** The record that the schedule writes each time it fires. */
   readonly record: Pick<ProducerRecordOf<T>, "key" | "value" | "headers">;
 }
 

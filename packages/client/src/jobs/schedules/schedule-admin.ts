@@ -21,7 +21,7 @@ import {
 import { ScheduleCalls } from "./schedule-calls.ts";
 
 export interface TickOptions extends CallOptions {
-  /** How many of the schedule's upcoming tick times to return. Default 5, at most 100. */
+  /** How many of the schedule's upcoming run times to return. Default 5, at most 100. */
   readonly count?: number | undefined;
 }
 
@@ -33,7 +33,7 @@ export interface ScheduleListOptions extends CallOptions {
 }
 
 export interface SchedulePage {
-  /** The page's schedules, sorted by name, each with the time of its next tick. */
+  /** The page's schedules, sorted by name, each with the time of its next run. */
   readonly schedules: readonly Schedule[];
   /** The cursor to pass as `after` for the next page. Undefined on the last page. */
   readonly next: string | undefined;
@@ -45,9 +45,9 @@ const pageBounds = {
 };
 
 /**
- * Manages schedules, by which the cluster writes a record at each tick of a cron expression or an
- * interval. A schedule belongs to the user who last upserted it. Calls about another user's schedule
- * throw CLUSTER_AUTHORIZATION_FAILED, unless the caller may alter the cluster. See docs/schedules.md.
+ * Manages schedules, by which the cluster writes a record repeatedly, on a cron expression or at an interval. A
+ * schedule belongs to the user who last upserted it. Calls about another user's schedule throw
+ * CLUSTER_AUTHORIZATION_FAILED, unless the caller may alter the cluster. See docs/schedules.md.
  */
 export class ScheduleAdmin {
   readonly #context: ClientContext;
@@ -88,7 +88,7 @@ export class ScheduleAdmin {
   }
 
   /**
-   * Returns a schedule with its status and the times of its next ticks.
+   * Returns a schedule with its status and its upcoming run times.
    * @throws {ClusterError} RESOURCE_NOT_FOUND
    */
   async describe(name: string, options: TickOptions = {}): Promise<Schedule> {
@@ -102,7 +102,7 @@ export class ScheduleAdmin {
     return toSchedule(described);
   }
 
-  /** Returns a schedule with its status and next ticks, or undefined if there is no such schedule. */
+  /** Returns a schedule with its status and upcoming run times, or undefined if there is no such schedule. */
   get(name: string, options: TickOptions = {}): Promise<Schedule | undefined> {
     return this.describe(name, options).catch((error: unknown) => {
       if (error instanceof ClusterError && error.code === "RESOURCE_NOT_FOUND") return undefined;
@@ -111,7 +111,7 @@ export class ScheduleAdmin {
   }
 
   /**
-   * Stops a schedule until `resume`. Ticks during the pause are not written later, and do not count as
+   * Stops a schedule until `resume`. Runs that fall into the pause are not made up for, and do not count as
    * missed.
    * @throws {ClusterError} RESOURCE_NOT_FOUND
    */
@@ -120,7 +120,7 @@ export class ScheduleAdmin {
   }
 
   /**
-   * Lets a paused schedule tick again.
+   * Lets a paused schedule write its records again.
    * @throws {ClusterError} RESOURCE_NOT_FOUND
    */
   resume(name: string, { signal }: CallOptions = {}): Promise<void> {
@@ -161,7 +161,10 @@ export class ScheduleAdmin {
     return { schedules: page.schedules.map(toSchedule), next: page.more ? page.schedules.at(-1)?.name : undefined };
   }
 
-  /** The ticks, in Unix milliseconds, that a schedule with these times would have from now. Stores nothing. */
+  /**
+   * Returns the upcoming times, in Unix milliseconds, at which a schedule with these options would fire. Stores
+   * nothing.
+   */
   async preview(times: ScheduleTimes, options: TickOptions = {}): Promise<readonly number[]> {
     checkNames("schedules.preview", options, ["count", "signal"]);
     const { count } = withDefaults(tickBounds, options);

@@ -1,5 +1,5 @@
-// Warns when a queue is created on a topic with a past. The queue then repeats the jobs that it finished before it was
-// renamed or deleted, and misses those that retention has removed.
+// Warns when a queue is created on a topic that already has old or deleted records. The queue then repeats the
+// jobs that it finished before it was renamed or deleted, and misses those that retention has removed.
 
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";

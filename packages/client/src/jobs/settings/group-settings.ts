@@ -56,7 +56,7 @@ export class GroupSettings {
    * for that. Set by `store`, and used for a warning.
    */
   retriesAtOnce = false;
-  /** After `store`: whether the group had no settings, and so is new. */
+  /** Whether the queue is new: `store` found that it had no settings yet. False until `store` has run. */
   isNew = false;
   readonly given: ReadonlyMap<QueueConfigKey, string>;
   readonly #context: ClientContext;

@@ -70,7 +70,10 @@ export class PendingAck {
   }
 }
 
-/** Acks with consecutive offsets, and the same action, delivery count and leader epoch. */
+/**
+ * Job acks that are sent as one offset range. They have consecutive offsets, and the same action, delivery count
+ * and leader epoch.
+ */
 export type AckRange = readonly PendingAck[];
 
 /** Sorts the acks of one partition by offset, and merges neighbours that can share a range. */

@@ -16,7 +16,7 @@ export interface AcknowledgerOptions {
   readonly groupId: string;
   readonly memberId: string;
   readonly partitions: QueuePartitions;
-  /** Aborts when the worker starts no more jobs. */
+  /** Aborts when the worker begins to shut down, and so starts no more jobs. */
   readonly closing: AbortSignal;
   /** Called when an ack is confirmed or has failed for good, just before the ack's own callback. */
   readonly onEnded: (ack: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined) => void;
@@ -25,7 +25,10 @@ export interface AcknowledgerOptions {
    * first. The first is reported through `onEnded`.
    */
   readonly onAccepted: (lease: Lease, confirmation: Confirmation) => void;
-  /** Called after each response and each flush, when the number of unconfirmed acks may have fallen. */
+  /**
+   * Called after each ack response and each attempt to send the waiting acks, since the number of unconfirmed acks
+   * may have fallen.
+   */
   readonly onSettled: () => void;
 }
 

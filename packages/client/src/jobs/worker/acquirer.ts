@@ -53,7 +53,7 @@ export interface AcquirerOptions extends LostJobsOptions {
   readonly buffer: PrefetchBuffer;
   readonly suspectLock: SuspectLock;
   readonly selection: JobSelection | undefined;
-  /** Called at each partition's first successful acquire, which fixes where the queue starts there. */
+  /** Called when an acquire request first succeeds in a partition. From then on, the queue has a start offset there. */
   readonly onPositioned: () => void;
   readonly onJobs: (partition: QueuePartition) => void;
   /**

@@ -80,7 +80,10 @@ class HandlerLanes {
     for (let at = 0; at < worker.limits.concurrency; at += 1) this.#start();
   }
 
-  /** Resolves when the worker is closing and all handlers have ended, except any that ignore their timeout. */
+  /**
+   * Resolves when the worker is closing and all its handler calls have ended. It does not wait for calls that keep
+   * running after their timeout.
+   */
   get ended(): Promise<void> {
     return this.#ended.promise;
   }
@@ -140,7 +143,10 @@ class HandlerLanes {
     const worker = this.#worker;
     const { buffer, slicer } = worker;
     const { clock } = worker.context.ports;
-    /** When the previous job ended, if no application code has run since. It saves a reading of the clock. */
+    /**
+     * The monotonic time at which the previous job ended, if no application code has run since. Reusing it as the
+     * next job's start saves a reading of the clock.
+     */
     let recentMs: number | undefined;
     while (!lane.isStuck) {
       const next = buffer.take();

@@ -47,7 +47,7 @@ export interface JobLeasesOptions {
   readonly onStuck: (lease: Lease, error: unknown) => void;
   /** Called when a blocked event loop has kept a job's lock from being renewed in time. */
   readonly onBlocked: (lease: Lease, blockedMs: number) => void;
-  /** Called when the application releases or rejects a running job. */
+  /** Called when the application fails a running job with `job.release` or `job.reject`. */
   readonly onFailure: (job: Job, cause: unknown) => void;
 }
 
@@ -61,7 +61,10 @@ export interface JobLeasesOptions {
 export class JobLeases implements LeaseOwner {
   readonly #options: JobLeasesOptions;
   readonly #held = new LeaseSet();
-  /** The accepted jobs whose acks are unconfirmed, and whose locks cannot have expired yet. */
+  /**
+   * The locks of the completed jobs whose "accept" acks the leader has not confirmed yet, and whose locks cannot
+   * have expired yet.
+   */
   readonly #accepting = new LeaseSet();
   /**
    * The jobs whose locks may have expired before the leader got their "accept", oldest first. If such a

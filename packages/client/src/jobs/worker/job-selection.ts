@@ -14,7 +14,10 @@ export interface JobSelectionOptions {
    * from the start.
    */
   readonly isPartial: boolean;
-  /** Words the warning for the first unexpected job that this worker cannot handle. */
+  /**
+   * Returns the warning text for the first unexpected job that this worker cannot handle, and so leaves to other
+   * workers.
+   */
   readonly describeLeft: (record: ConsumerRecord) => string;
 }
 

@@ -168,7 +168,10 @@ export class Lease implements JobLock {
     return `${this.topic}-${this.partition} offset ${this.offset}`;
   }
 
-  /** Until when the lock surely holds, on the monotonic clock. After that, another worker may have the job. */
+  /**
+   * The monotonic time until which this worker's lock on the job certainly holds. After that, another worker may
+   * have the job.
+   */
   get trustedUntilMs(): number {
     return this.lockedAtMs + this.grant.lockMs * trustedShare;
   }

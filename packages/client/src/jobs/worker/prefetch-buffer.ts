@@ -42,7 +42,10 @@ export interface PrefetchBufferOptions {
 export class PrefetchBuffer {
   readonly #options: PrefetchBufferOptions;
   readonly #alarm: Alarm;
-  /** The waiting handlers. Each function takes its jobs from the buffer when it is called. */
+  /**
+   * A callback for each handler that is waiting for a job. Calling one makes that handler take its jobs from the
+   * buffer.
+   */
   readonly #takers: (() => void)[] = [];
   /** The older part of the buffered jobs, in reverse order, so that `pop` yields the oldest. */
   #front: Lease[] = [];

@@ -31,7 +31,7 @@ export interface QueuePartitionEvents {
 export interface LeaderCall<Response> {
   readonly leader: NodeId;
   readonly partitions: readonly QueuePartition[];
-  /** How long the leader may hold the request. */
+  /** The longest time that the leader may wait before it responds to this long poll. */
   readonly waitMs: number;
   readonly send: (queues: QueueApi, signal: AbortSignal) => Promise<Response>;
 }
@@ -122,7 +122,11 @@ export class QueuePartitions {
     );
   }
 
-  /** Starts a backoff and looks for a new leader. @returns false if retrying cannot help. */
+  /**
+   * Handles a failed request to a partition's leader: starts a retry backoff, and refreshes the metadata in case
+   * the leader has changed.
+   * @returns false if retrying cannot help.
+   */
   backOff(partition: QueuePartition, retry: RetryState, { code, message }: Failure): boolean {
     if (!isTransient(new ClusterError(code, message))) return false;
     retry.backOff(this.#context.ports.clock.monotonicMs());

@@ -9,8 +9,8 @@ import type { Lease } from "./lease.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
 /**
- * Words the warnings of one worker, and remembers which kinds it has emitted, so that a failure on every
- * job cannot flood the log.
+ * Builds and emits the warnings of one queue worker. It remembers which kinds it has emitted, so that a failure on
+ * every job cannot flood the log.
  */
 export class WorkerWarnings {
   /**

@@ -19,7 +19,7 @@ export interface WarnOptions extends CallOptions {
 export interface BalanceOptions extends ChangeOptions {
   /**
    * Limits the bytes per second that each broker sends, and that each receives, to move replicas; 0 for no limit.
-   * Defaults to the running plan's limit.
+   * Defaults to the limit of the balancing or decommission that is already running.
    */
   readonly throttleBytesPerSecond?: number | undefined;
   /** Lets a decommission leave a partition in fewer racks or hosts, instead of failing. */
@@ -59,8 +59,9 @@ export interface PartitionMove extends TopicPartition {
   /** The new replicas, preferred leader first. An empty list cancels an ongoing reassignment. */
   readonly replicas: readonly NodeId[];
   /**
-   * Limits what each broker sends, and what each receives, for all moves with this rate. It ends
-   * with the move; submitting the move again changes it. Absent or 0 for no limit.
+   * Limits the bytes per second that each broker sends, and that each receives, for this reassignment and all
+   * others with the same rate together. The limit ends with the reassignment; submitting it again changes the
+   * limit. Absent or 0 for no limit.
    */
   readonly throttleBytesPerSecond?: number | undefined;
 }

@@ -34,11 +34,14 @@ export interface RestoreOptions extends CallOptions, Pick<TopicSpec, "replicatio
 export interface RestoredTopic {
   readonly name: string;
   readonly topicId: TopicId;
-  /** The restored partitions. Their `gaps` and `problem` say what `allowGaps` left out. */
+  /**
+   * The restored partitions. Their `gaps` and `problem` fields say which missing or corrupt data was skipped under
+   * the `allowGaps` option.
+   */
   readonly partitions: readonly ArchivedPartition[];
 }
 
-/** The calls of `Admin` that a restore makes. */
+/** The topic admin calls that are needed to restore a tiered topic from the object store. */
 interface TopicCalls {
   createTopic(topic: TopicSpec, options: CallOptions): Promise<TopicSummary>;
   describeTopic(name: string, options: CallOptions): Promise<TopicDescription>;
@@ -57,7 +60,7 @@ const concurrentPartitions = 4;
 /** The most consecutive transient failures of one step of a restore. */
 const failuresMax = 8;
 const retryMs = 500;
-/** How long the leaders may take to adopt the copied segments. */
+/** How long a restore from the object store waits for the new topic's leaders to start serving the copied segments. */
 const adoptionMsMax = 120_000;
 
 /**
@@ -116,8 +119,8 @@ export class ArchiveAdmin {
   }
 
   /**
-   * Creates a topic with a copy of the source's objects, which stay unchanged. After a failure, call it
-   * again to continue, or delete the topic.
+   * Restores a tiered topic from the object store as a new topic. The source's objects are copied, and stay
+   * unchanged. After a failure, call it again to continue, or delete the new topic.
    * @throws {ClusterError} CORRUPT_MESSAGE for a gap or a bad object; TOPIC_ALREADY_EXISTS.
    */
   async restore(source: ArchiveSource, options: RestoreOptions = {}): Promise<RestoredTopic> {

@@ -7,8 +7,8 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import type { BalanceOptions } from "./admin-options.ts";
 
 /**
- * Balances replicas and decommissions brokers. The controller runs one plan at a time, and goes on
- * when this client is gone.
+ * Balances replicas and decommissions brokers. Each such operation is a plan of replica moves. The controller runs
+ * one plan at a time, and continues it after this client has disconnected.
  */
 export class BalancingAdmin {
   readonly #context: ClientContext;
@@ -18,9 +18,9 @@ export class BalancingAdmin {
   }
 
   /**
-   * Starts a plan that evens out replicas, bytes and leaders. `status` follows it. Safe to repeat.
-   * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT if it is impossible; INVALID_REQUEST during a
-   * decommission.
+   * Starts a plan of replica moves that evens out replicas, bytes and leaders across the brokers. Call `status`
+   * for its progress. Safe to repeat.
+   * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT if it is impossible; INVALID_REQUEST during a decommission.
    */
   balance(options: BalanceOptions = {}): Promise<BalancePreview> {
     return this.#start("balancing the cluster", [], options);
@@ -51,7 +51,7 @@ export class BalancingAdmin {
   }
 
   /**
-   * Changes the rate of the running plan; 0 removes the limit.
+   * Changes the rate limit for the replica moves of the running balancing or decommission; 0 removes the limit.
    * @throws {ClusterError} NO_REASSIGNMENT_IN_PROGRESS
    */
   async setThrottle(bytesPerSecond: number, options: CallOptions = {}): Promise<BalanceStatus> {
@@ -60,7 +60,7 @@ export class BalancingAdmin {
   }
 
   /**
-   * Ends the running plan. Running moves are reverted, and finished ones stay.
+   * Cancels the running balancing or decommission. Replica moves in progress are reverted, and finished ones stay.
    * @throws {ClusterError} NO_REASSIGNMENT_IN_PROGRESS
    */
   cancel(options: CallOptions = {}): Promise<BalanceStatus> {

@@ -66,8 +66,8 @@ export function healthWarnings(health: ClusterHealth): readonly HealthProblem[] 
 }
 
 /**
- * Returns advice if a health finding gives a reason, other than a stopped process, why one of `nodes` counts as
- * down.
+ * Returns what an operator should do if the health report explains why one of `nodes` counts as down, by a cause
+ * other than a stopped process.
  */
 function adviceIfExplained(
   { findings = [] }: ClusterHealth,

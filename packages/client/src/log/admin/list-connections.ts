@@ -18,7 +18,7 @@ export interface ConnectionListOptions extends CallOptions {
   readonly protocol?: ConnectionProtocol | undefined;
   readonly user?: string | undefined;
   readonly nodeId?: NodeId | undefined;
-  /** Selects the client ids that start with this. */
+  /** Lists only the connections whose client id starts with this text. */
   readonly clientId?: string | undefined;
   /** The cursor at which to continue: the `next` of the previous page. */
   readonly after?: string | undefined;
@@ -120,8 +120,8 @@ async function selectBrokers(
 }
 
 /**
- * Asks one broker for its connections.
- * @throws a denial, which concerns the caller and not the broker; the signal's reason.
+ * Asks one broker for its client connections. If the broker is down, slow or fails, the error is returned instead.
+ * @throws an authorization error, since that is the caller's problem and not the broker's; the signal's reason.
  */
 async function askBroker(
   { brokers, ports, requestTimeoutMs }: ClientContext,

@@ -18,13 +18,16 @@ export interface MirrorSpec {
    */
   readonly from: string;
   /**
-   * The topics to copy, such as "orders,logs-*,!logs-debug". Default: all, which makes this cluster
-   * a standby if the source is Varve.
+   * The topics to copy, such as "orders,logs-*,!logs-debug". Default: all. If the source is a Varve cluster,
+   * copying all topics makes this cluster its standby, a full copy for failover.
    */
   readonly topics?: string | undefined;
-  /** Whether to copy the source's ACLs too. A standby always does. */
+  /** Whether to copy the source cluster's ACLs too. A standby (a mirror of a whole Varve cluster) always does. */
   readonly acls?: boolean | undefined;
-  /** Whether to copy the source's schemas too, with their ids. A standby always does. */
+  /**
+   * Whether to copy the source cluster's schemas too, with their ids. A standby (a mirror of a whole Varve
+   * cluster) always does.
+   */
   readonly schemas?: boolean | undefined;
   /**
    * For a former primary that returns as a mirror after a failover: whether to delete the records
@@ -33,8 +36,8 @@ export interface MirrorSpec {
   readonly discard?: boolean | undefined;
   readonly replicationFactor?: number | undefined;
   /**
-   * With `acls`, from Kafka: the users that get the rules of a principal, as in
-   * `{ "User:CN=app,OU=hr": "User:hr", "Group:ops": ["User:ada", "User:bo"] }`.
+   * When ACLs are copied from Kafka: maps each source principal to the users here that get its ACLs, as in `{
+   * "User:CN=app,OU=hr": "User:hr", "Group:ops": ["User:ada", "User:bo"] }`.
    */
   readonly principals?: Readonly<Record<string, string | readonly string[]>> | undefined;
   /**
@@ -70,23 +73,23 @@ export interface MirrorSpec {
 
 export interface PromoteOptions extends CallOptions {
   /**
-   * Promotes what has been copied so far, without waiting for the source. Use it when the source is
-   * lost.
+   * Makes the mirrored topics writable with what has been copied so far, without waiting to catch up with the
+   * source cluster. Use it when the source is lost.
    */
   readonly force?: boolean | undefined;
   /**
-   * Promotes only the topics that match this pattern, such as "orders,logs-*". The mirror goes on
+   * Makes only the mirrored topics that match this pattern writable, such as "orders,logs-*". The mirror goes on
    * copying the others.
    */
   readonly topics?: string | undefined;
-  /** Called about every second with what the promotion waits for. */
+  /** Called about every second while a mirror's promotion is waiting, with a text that says what it waits for. */
   readonly onWait?: ((cause: string) => void) | undefined;
 }
 
 const promotePollMs = 500;
 /**
- * The most characters of a mirror's name that are kept when a partial promotion derives a new name from it. That
- * leaves space for a suffix within the limit of 249.
+ * Promoting only some of a mirror's topics moves them to a new mirror, which is named after the first. This many
+ * characters of the first name are kept, which leaves space for a suffix within the limit of 249.
  */
 const splitNameLengthMax = 240;
 
@@ -102,8 +105,10 @@ export class MirrorAdmin {
   }
 
   /**
-   * Creates the mirror. For an existing one it replaces the definition, and resumes paused topics.
-   * @throws {ClusterError} if the source cannot be read, or a topic here is in the way.
+   * Creates a mirror, which copies another cluster's topics into this one. For an existing mirror it replaces the
+   * definition, and resumes paused topics.
+   * @throws {ClusterError} if the source cannot be read, or a topic in this cluster conflicts with one to be
+   * copied.
    */
   async create(spec: MirrorSpec, options: CallOptions & { readonly validateOnly?: boolean } = {}): Promise<MirrorPlan> {
     const definition = { name: spec.name, config: configOf(spec), validateOnly: options.validateOnly ?? false };
@@ -124,8 +129,9 @@ export class MirrorAdmin {
   }
 
   /**
-   * Makes the topics writable, and removes the mirror. Without `force` it first waits, for as long as it takes,
-   * until everything is copied and the source has stopped changing. An abort during that wait calls it off.
+   * Makes a mirror's topics writable in this cluster, and removes the mirror. Without `force` it first waits, for
+   * as long as it takes, until everything is copied and the source has stopped changing. Aborting the signal
+   * during that wait cancels the promotion.
    * @throws {ClusterError} RESOURCE_NOT_FOUND
    */
   async promote(name: string, { topics, ...options }: PromoteOptions = {}): Promise<void> {
@@ -152,8 +158,8 @@ export class MirrorAdmin {
   }
 
   /**
-   * Removes the mirror, and deletes its copies. The ACLs and schemas that it has copied stay.
-   * @throws {ClusterError} RESOURCE_NOT_FOUND; POLICY_VIOLATION for a standby.
+   * Removes a mirror, and deletes the topics that it has copied. The ACLs and schemas that it has copied stay.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND; POLICY_VIOLATION for a standby (a mirror of a whole Varve cluster).
    */
   async remove(name: string, options: CallOptions & { readonly validateOnly?: boolean } = {}): Promise<void> {
     const { signal, validateOnly } = options;
@@ -196,7 +202,10 @@ export class MirrorAdmin {
   }
 }
 
-/** Whether `other` holds the topics of an unfinished `promote(name, { topics })`. */
+/**
+ * Whether `other` is a temporary mirror that was split off the mirror `name`, by a promotion of only some topics
+ * that has not finished.
+ */
 export function isSplitFrom(name: string, other: MirrorStatus): boolean {
   return (
     other.topicPattern === "!*" && /^(.+)\.[0-9a-f]{8}$/.exec(other.name)?.[1] === name.slice(0, splitNameLengthMax)

@@ -117,7 +117,10 @@ export class TopicAdmin {
     return unwrap((await this.deleteTopics([name], options))[0]!);
   }
 
-  /** Deletes topics, with a warning for those of a pipeline. @returns one outcome per name, in request order. */
+  /**
+   * Deletes topics, and warns if one holds a stateful pipeline's data.
+   * @returns one outcome per name, in request order.
+   */
   async deleteTopics(
     topics: readonly TopicRef[],
     options: WarnOptions = {},
@@ -146,7 +149,8 @@ export class TopicAdmin {
   }
 
   /**
-   * Adds partitions to a topic. It first emits the `partitionWarnings`, also with `validateOnly`.
+   * Adds partitions to a topic. It first warns if that would harm a compacted topic or a pipeline's state, also
+   * with `validateOnly`.
    * @param partitions the new total.
    */
   async createPartitions(

@@ -17,7 +17,7 @@ import { listGroups } from "../group-admin/queries.ts";
 
 const lookupMsMax = 2_000;
 
-/** The members of `Admin` that the lookups use. */
+/** The admin calls needed to find out whether a change to a topic deserves a warning. */
 interface TopicReader {
   describeTopics(names: readonly string[], options: CallOptions): Promise<readonly Outcome<TopicDescription>[]>;
   describeConfigs(name: string, options: CallOptions): Promise<readonly ConfigEntry[]>;
@@ -63,8 +63,8 @@ export class TopicWarnings {
   }
 
   /**
-   * Runs a lookup for a warning. One that is slow or denied finds nothing, since a warning must not fail the
-   * change.
+   * Runs a lookup that only serves to warn about a topic change. If it is slow or denied, it returns no items,
+   * since a warning must not fail the change.
    */
   async #lookUp<Item>(
     outer: AbortSignal | undefined,

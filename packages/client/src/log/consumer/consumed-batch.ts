@@ -30,7 +30,10 @@ const codecMask = 0b111;
  */
 export const deliveryBytesMax = 33_554_432;
 
-/** Called for a corrupt batch. Returns to skip the rest of it, or throws. */
+/**
+ * Called when a consumer meets a corrupt batch. If it returns, the rest of the batch is skipped; if it throws,
+ * reading fails.
+ */
 export type OnDamage = (error: DamagedRecordsError) => void;
 
 export interface ConsumedBatchFields {
@@ -43,11 +46,14 @@ export interface ConsumedBatchFields {
   readonly nextOffset: Offset;
   readonly highWatermark: Offset;
   readonly logStart: Offset;
-  /** Complete, verified batches. */
+  /** The fetched record batches, back to back. Each is complete and has a verified checksum. */
   readonly bytes: Uint8Array;
-  /** The transactions whose batches in `bytes` are hidden. */
+  /** The aborted transactions in the fetched range, whose batches in `bytes` are not delivered. */
   readonly aborted?: readonly AbortedTransaction[] | undefined;
-  /** Set for a group member, which skips the dead letters that were put back into this topic for other groups. */
+  /**
+   * The consumer group that reads this batch, with the topic's id; unset without a group. It is used to skip dead
+   * letters that were put back into this topic for other groups.
+   */
   readonly skipRedrivenIn?: GroupReader | undefined;
   readonly compression: Compression;
   readonly heap?: Heap | undefined;
@@ -84,8 +90,9 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   }
 
   /**
-   * The encoded batches, back to back, without markers and hidden aborted batches. They may hold
-   * records outside `from` and `nextOffset`, and redriven copies that a group skips.
+   * The encoded record batches, back to back, without transaction markers and without the aborted batches that
+   * this consumer hides. They may hold records outside `from` and `nextOffset`, and requeued dead letters that a
+   * group's iteration would skip.
    */
   get bytes(): Uint8Array {
     this.#visibleBytes ??= visibleBatches(this.#fields);
@@ -97,7 +104,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     return this.#fields.bytes.length;
   }
 
-  /** The id of the topic that the batch was read from. A recreated topic has another. */
+  /** The id of the topic that the batch was read from. A topic that is deleted and recreated gets a new id. */
   get topicId(): TopicId | undefined {
     return this.#fields.topicId;
   }
@@ -210,17 +217,17 @@ function visibleBatches({ bytes, aborted }: ConsumedBatchFields): Uint8Array {
 /** Iterates over the records of all batches, within `from` and `nextOffset`. */
 class RecordCursor {
   readonly reader: RecordReader;
-  /** The leader epoch of the open batch. */
+  /** The leader epoch of the record batch that is being read. */
   leaderEpoch: number | undefined;
   readonly #fields: ConsumedBatchFields;
   readonly #filter: CommittedFilter;
-  /** Byte positions of the open batch and the next one. */
+  /** The byte position, in the fetched data, of the record batch that is being read. */
   #at = 0;
   #nextAt = 0;
   #isOpen = false;
   /** The first offset that this cursor has not read yet. */
   #first = 0;
-  /** The last headers that were decoded, and the offset of their record. */
+  /** The headers of the record at `#headersOffset`, cached so that they are not decoded twice. */
   #headers: readonly RecordHeader[] = [];
   #headersOffset = -1;
 

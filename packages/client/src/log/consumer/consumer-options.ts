@@ -21,7 +21,10 @@ export type Until = "never" | "end" | { readonly offset: Offset | number } | { r
 export interface ConsumerOptions {
   /** Where to start. Default "latest": only new records. Also takes "start", "end", "@42", "-2h" and ISO times. */
   readonly from?: LogPlaceInput | undefined;
-  /** Where to stop. Default "never". */
+  /**
+   * Where the consumer stops reading: at the "end" that the log has when it starts, or before an offset or time.
+   * Default "never".
+   */
   readonly until?: Until | LogPlaceInput | undefined;
   /**
    * "read-committed" (default) drops aborted records, and treats the start of the oldest open

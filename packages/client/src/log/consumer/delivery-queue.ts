@@ -13,11 +13,17 @@ interface BatchDelivery {
   readonly held: ResponseLease;
   /** The offset and leader epoch of the last record that was fetched before this batch. */
   readonly fetchedBefore: OffsetAndEpoch | undefined;
-  /** Set on all parts of a split batch but the first. */
+  /**
+   * Whether this batch continues the previous one. A fetched batch that would decompress to too many bytes is
+   * delivered in several parts.
+   */
   readonly isLaterPart?: boolean;
 }
 
-/** A batch, or the error that stopped a partition. An error is that partition's last delivery. */
+/**
+ * What a consumer hands to the application next for one partition: a fetched batch, or the error that stopped the
+ * partition. Nothing follows an error.
+ */
 export type Delivery =
   | BatchDelivery
   | { readonly kind: "error"; readonly position: PartitionPosition; readonly error: ClusterError };
@@ -34,7 +40,7 @@ export class DeliveryQueue {
   #deliveries: Delivery[] = [];
   #waiters: Waiter[] = [];
   #ending: Ending | undefined;
-  /** The batch delivered last. */
+  /** The batch that was last handed to the application, until it counts as consumed. */
   #taken: BatchDelivery | undefined;
   /** Whether the partition of the last delivered batch has been repositioned since. */
   #isStale = false;
@@ -51,18 +57,24 @@ export class DeliveryQueue {
     return this.#deliveries.length === 0;
   }
 
-  /** Whether the next delivery continues a split batch. */
+  /**
+   * Whether the next queued batch is a further part of a fetched batch that was split to bound its decompressed
+   * size.
+   */
   get hasLaterPart(): boolean {
     const next = this.#deliveries[0];
     return next?.kind === "batch" && next.isLaterPart === true;
   }
 
-  /** Whether a `take` is pending. */
+  /** Whether the application is waiting for the next batch. */
   get isAwaited(): boolean {
     return this.#waiters.length > 0;
   }
 
-  /** Queues a highly compressed batch in parts, so that decoding one takes bounded memory. */
+  /**
+   * Queues a fetched batch or a partition's error for the application. A highly compressed batch is queued in
+   * several parts, so that decoding one takes bounded memory.
+   */
   push(delivery: Delivery): void {
     if (delivery.kind === "error") {
       this.#push(delivery);
@@ -103,8 +115,8 @@ export class DeliveryQueue {
   }
 
   /**
-   * Returns the position of a batch's partition, if that batch was delivered last and the partition has not been
-   * repositioned since.
+   * Returns the consumer's read state for a batch's partition. Undefined unless that batch was the last one
+   * delivered and no seek has moved the partition since.
    */
   positionOf(batch: ConsumedBatch): PartitionPosition | undefined {
     return this.#taken?.batch === batch && !this.#isStale ? this.#taken.position : undefined;
@@ -119,15 +131,15 @@ export class DeliveryQueue {
     this.#freed();
   }
 
-  /** Discards the deliveries of a partition that is being repositioned. */
+  /** Discards the queued batches and errors of a partition, because a seek or reset is moving it to another offset. */
   drop(position: PartitionPosition): void {
     if (this.#taken?.position === position) this.#isStale = true;
     this.#dropWaiting(position);
   }
 
   /**
-   * Discards undelivered batches, to be fetched again. An error queued after them will recur, so it
-   * is discarded too. An error on its own is kept.
+   * Discards a partition's undelivered batches, and moves its fetch offset back so that they are fetched again. An
+   * error queued after them will recur, so it is discarded too. An error with no batch before it is kept.
    */
   rewind(position: PartitionPosition): void {
     const next = this.#deliveries.find((delivery) => delivery.position === position);
@@ -140,7 +152,10 @@ export class DeliveryQueue {
     position.state = "reading";
   }
 
-  /** Resolves pending takes with undefined. */
+  /**
+   * Tells the callers that are waiting for a batch that no more will come, by resolving their `take` calls with
+   * undefined.
+   */
   notifyDone(): void {
     const waiters = this.#waiters;
     this.#waiters = [];
@@ -160,7 +175,10 @@ export class DeliveryQueue {
     for (const { reject } of waiters) reject(ending.error);
   }
 
-  /** Like `end`, but discards queued deliveries. */
+  /**
+   * Ends the queue of fetched batches, normally or with an error, and discards the batches that are not delivered
+   * yet.
+   */
   abandon(ending: Ending): void {
     this.#deliveries = [];
     this.end(ending);

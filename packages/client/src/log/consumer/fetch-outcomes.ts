@@ -22,7 +22,10 @@ export interface LogRange {
 }
 
 export interface OutcomeOwner {
-  /** Called with new batches at `position.fetchFrom`, which advances afterwards. The owner releases `held` once. */
+  /**
+   * Called with the verified batches that a fetch returned for one partition. They start at `position.fetchFrom`,
+   * which advances after this call. The callee must call `held.release` once, when they are consumed.
+   */
   fetched(
     position: PartitionPosition,
     batches: CheckedBatches,
@@ -47,8 +50,8 @@ export class FetchOutcomes {
 
   /**
    * Creates the handler of a consumer's fetch results.
-   * @param leaveFollower sends a partition's next fetch to its leader; it returns false if the last one went
-   * there.
+   * @param leaveFollower switches a partition from a follower replica back to its leader. It returns false if the
+   * partition was already read from the leader.
    */
   constructor(
     compression: Compression,

@@ -12,8 +12,8 @@ export class FetchWaits {
   readonly #context: ClientContext;
   readonly #isolation: Isolation;
   /**
-   * The wait of each partition that makes no progress. A seek or a pause starts another generation, and so a new
-   * wait.
+   * For each partition whose fetches make no progress, the tracker that warns if this lasts. A seek or a pause
+   * restarts the tracking.
    */
   readonly #stalled = new WeakMap<
     PartitionPosition,
@@ -61,8 +61,9 @@ export class FetchWaits {
   }
 
   /**
-   * Reports why a partition is waiting.
-   * @param heldAt the last stable offset. When it moves, the wait is for another transaction.
+   * Notes why a partition delivers no records, so that the client warns if this lasts.
+   * @param heldAt the last stable offset, if an open transaction is the cause. When it moves, another transaction
+   * is the cause, and the wait counts as new.
    */
   #report(position: PartitionPosition, cause: WaitCause, heldAt?: Offset): void {
     const { generation, topic } = position;

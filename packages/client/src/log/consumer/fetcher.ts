@@ -25,7 +25,10 @@ export const quietMsMax = 10_000;
 /** How often metadata is checked for a new leader during a long poll, where a broker's silence proves nothing. */
 const longPollCheckMs = 5_000;
 
-/** A response of this size suggests a backlog. */
+/**
+ * A fetch response of at least this size suggests that the consumer is behind, so it sends several fetches to that
+ * broker at once.
+ */
 const backlogBytesMin = 524_288;
 const backlogRequestsMax = 8;
 
@@ -37,10 +40,13 @@ export interface FetcherOwner extends OutcomeOwner {
 interface Route {
   readonly stream: StreamRoute<FetchCall>;
   readonly size: FetchSize;
-  /** Bytes received but not yet consumed. */
+  /** The bytes of this broker's fetch responses that the application has not consumed yet. */
   heldBytes: number;
   lastResponseBytes: number;
-  /** Since when the stream has taken no request (monotonic), if it is full. */
+  /**
+   * The monotonic time since which the fetch stream to this broker has been too full to accept a request.
+   * Undefined while it accepts them.
+   */
   fullSinceMs?: number | undefined;
 }
 
@@ -172,7 +178,10 @@ export class Fetcher {
     if (known !== undefined) this.#context.metadata.refreshIfExpired(known, maxAgeMs);
   }
 
-  /** Leaves the follower, or suspects the leader, if a fetch response is long overdue. */
+  /**
+   * Handles a fetch whose response is long overdue. If it went to a follower, the partition is read from its
+   * leader again. Otherwise the leader may be down, so the metadata gets refreshed.
+   */
   #checkOverdue(position: PartitionPosition, nowMs: number): void {
     const dueMs = position.sentMs + this.#settings.maxWaitMs;
     if (nowMs < dueMs + silentMsMax) {
@@ -269,7 +278,10 @@ export class Fetcher {
     }
   }
 
-  /** Whether the broker may be silent only because of flow control. */
+  /**
+   * Whether the consumer holds so much unconsumed data from this broker that flow control may explain a missing
+   * response, rather than a broker failure.
+   */
   #isBackpressured(route: Route): boolean {
     return route.heldBytes * 2 > this.#settings.prefetchBytes;
   }
@@ -373,7 +385,10 @@ function chunksOf(result: FetchResult): readonly Uint8Array[] {
   return result.kind === "batches" && result.byteLength > 0 ? result.chunks : [];
 }
 
-/** Returns a response's bytes to the window once all its batches are released. */
+/**
+ * Counts the unconsumed batches of one fetch response. When all are released, it returns the response's bytes to
+ * the stream's flow control window.
+ */
 class CountedLease implements ResponseLease {
   readonly #done: () => void;
   #references = 1;

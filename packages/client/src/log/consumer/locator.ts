@@ -8,12 +8,18 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { knownTopic, type TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { listPositions, type Position } from "../../connection/routing/list-positions.ts";
 
-/** A position in a partition. A timestamp after the newest record resolves to "latest". */
+/**
+ * A place in a partition's log: "earliest", "latest", a timestamp or an offset. A timestamp after the newest
+ * record resolves to "latest".
+ */
 export type Place = Position | { readonly offset: Offset | number };
 
 export interface Located {
   readonly offset: Offset;
-  /** The incarnation of the topic that the offset belongs to. */
+  /**
+   * The id of the topic in which the offset was looked up. The offset is meaningless in a recreated topic with
+   * another id.
+   */
   readonly topicId: TopicId;
 }
 

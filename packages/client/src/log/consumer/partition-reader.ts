@@ -55,7 +55,7 @@ export class PartitionReader implements BatchSource {
   readonly #stopListening: () => void;
   /** Topics whose new partitions are picked up automatically. */
   #followed: readonly string[] = [];
-  /** The iterator that owns this reader, until it ends or throws. */
+  /** The iterator that is reading from this consumer. No other may read until it ends or throws. */
   #loop: object | undefined;
   /**
    * Tells the garbage collector about the memory of fetched batches. Undefined for pooled buffers, which it does
@@ -130,7 +130,10 @@ export class PartitionReader implements BatchSource {
     position.restartAt(position.next);
   }
 
-  /** Counts bytes that the caller buffers (or frees, if negative) against the partition's prefetch. */
+  /**
+   * Counts fetched bytes that the caller keeps in its own buffer towards the partition's prefetch limit. A
+   * negative number frees them, which may trigger a fetch.
+   */
   addBuffered(position: PartitionPosition, bytes: number): void {
     position.bufferedBytes += bytes;
     if (bytes < 0) this.#fetcher.schedule();

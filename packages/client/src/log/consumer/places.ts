@@ -6,13 +6,17 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import type { ConsumerOptions, Until } from "./consumer-options.ts";
 import type { Place } from "./locator.ts";
 
-/** Options whose positions have passed through `resolveRange`. */
+/** Consumer options whose `from` and `until` have been validated, normalized and given their defaults. */
 export type Resolved<Options> = Omit<Options, "from" | "until"> & { readonly from: Place; readonly until: Until };
 
 const startForms = '"earliest" or "start", "latest" or "end"';
 const otherForms = '{ offset } or "@42", { timestamp } in milliseconds or an ISO time, { agoMs } or "-2h"';
 
-/** Fills in the defaults of `from` and `until`. @throws as `resolvePlace`. */
+/**
+ * Validates a consumer's `from` and `until` options, normalizes them, and fills in their defaults.
+ * @throws {ClusterError} INVALID_CONFIG for a malformed position.
+ * @throws {RangeError} for an invalid offset.
+ */
 export function resolveRange<Options extends Pick<ConsumerOptions, "from" | "until">>(
   context: ClientContext,
   options: Options,

@@ -10,8 +10,9 @@ import type { Located, Place, PlacedPartition } from "./locator.ts";
 import type { PartitionPosition } from "./position.ts";
 
 /**
- * What a group member gives its reader instead of a list of partitions. The member calls `add` and `remove`,
- * decides when reading ends, and learns of deleted topics from its coordinator.
+ * Puts a `PartitionReader` under the control of a consumer group member, in place of a fixed list of partitions.
+ * The member then adds and removes partitions, decides when reading ends, and learns of deleted topics from its
+ * coordinator.
  */
 export interface GroupControl {
   readonly groupId: string;
@@ -21,7 +22,10 @@ export interface GroupControl {
 
 export interface RecoveryOwner {
   locate(partitions: readonly PlacedPartition[]): Promise<readonly Located[]>;
-  /** Continues at `nextOffset`, after the batches already queued. */
+  /**
+   * Makes the consumer skip ahead or back to `nextOffset` in this partition, after it has delivered the batches
+   * that are already fetched.
+   */
   skipTo(position: PartitionPosition, nextOffset: Offset): void;
   stop(position: PartitionPosition, error: ClusterError): void;
   /** Ends the consumer if every partition has reached its end offset. */

@@ -38,7 +38,10 @@ export class PartitionPosition {
   sentTo: PartitionMetadata | undefined;
   /** When a fetch last returned records (monotonic). */
   lastRecordsMs: number = Number.NEGATIVE_INFINITY;
-  /** Incremented on every reposition, to invalidate pending offset lookups. */
+  /**
+   * A counter that rises whenever a seek or reset moves this partition. An offset lookup that began under an
+   * earlier value is ignored.
+   */
   generation = 0;
   /** The first unconsumed offset. */
   next: Offset = offsetZero;
@@ -57,9 +60,15 @@ export class PartitionPosition {
   logStart: Offset | undefined;
   /** The last record fetched, for truncation checks. Undefined at the start and after a reset. */
   lastFetched: OffsetAndEpoch | undefined;
-  /** The leader epoch in which `lastFetched` was confirmed to be in the log. */
+  /**
+   * The leader epoch in which the consumer last confirmed that its last fetched record is still in the log. Under
+   * another epoch, it must check for truncation again.
+   */
   validatedEpoch: number | undefined;
-  /** The offset of a corrupt response. A second one here rules out corruption in transit. */
+  /**
+   * The fetch offset at which a response was corrupt. The fetch is repeated once; a second corrupt response at
+   * this offset means that the stored data is corrupt, not the transfer.
+   */
   suspectAt: Offset | undefined;
 
   constructor(topic: string, partition: number, retry: RetryState) {
@@ -77,7 +86,7 @@ export class PartitionPosition {
     return this.generation > 0;
   }
 
-  /** Whether everything up to `end` was fetched. */
+  /** Whether the consumer has fetched this partition up to the offset at which its `until` option stops it. */
   get isAtEnd(): boolean {
     return this.state === "reading" && this.end !== undefined && this.fetchFrom >= this.end;
   }

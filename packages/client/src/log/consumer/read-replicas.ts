@@ -5,7 +5,10 @@ import type { NodeId } from "@varve/model";
 import type { PartitionMetadata } from "../../connection/metadata/topic-metadata.ts";
 import type { PartitionPosition } from "./position.ts";
 
-/** How long the leader serves a partition after its follower has failed. */
+/**
+ * After a fetch from a follower replica has failed, how long the consumer reads that partition only from its
+ * leader.
+ */
 export const leaderOnlyMs = 30_000;
 
 /**
@@ -20,13 +23,19 @@ type Choice = { readonly under: PartitionMetadata | undefined } & (
 export class ReadReplicas {
   readonly #choices = new WeakMap<PartitionPosition, Choice>();
 
-  /** The follower that serves the partition under its latest leader, `position.sentTo`. */
+  /**
+   * Returns the follower from which the consumer reads this partition, because its current leader has redirected
+   * it there. Undefined if it reads from the leader.
+   */
   followerOf(position: PartitionPosition): NodeId | undefined {
     const choice = this.#choiceOf(position);
     return choice?.kind === "follower" ? choice.follower : undefined;
   }
 
-  /** Whether the leader must not redirect the next fetch. */
+  /**
+   * Whether the next fetch must ask the leader not to redirect the consumer to a follower, because a follower has
+   * failed recently.
+   */
   isLeaderOnly(position: PartitionPosition, nowMs: number): boolean {
     const choice = this.#choiceOf(position);
     return choice?.kind === "leader" && nowMs < choice.untilMs;

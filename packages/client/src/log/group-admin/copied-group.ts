@@ -1,4 +1,4 @@
-// Reads the group that a seek to `{ group }` copies, and selects what the copy gets besides its offsets.
+// Reads the source group of a seek to `{ group }`: its offsets, and the subscriptions that are copied with them.
 
 import { ClusterError } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -11,8 +11,9 @@ export interface CopiedGroup extends ExportedOffsets {
 }
 
 /**
- * Reads the offsets and the subscription history of the group that a seek copies.
- * @param topics limits the history to these topics, and drops its pattern.
+ * Reads the source group of a seek that copies another group's offsets: its committed offsets, and the record of
+ * its subscriptions, which decides where it starts in partitions without an offset.
+ * @param topics limits the subscriptions to these topics, and drops their topic pattern.
  * @throws {ClusterError} GROUP_ID_NOT_FOUND if the group has no offsets.
  */
 export async function readCopiedGroup(
@@ -33,8 +34,9 @@ export async function readCopiedGroup(
 }
 
 /**
- * The partitions that the group will read from their start, since they were added after it had subscribed. The copy
- * gets offsets there, so that the plan shows them, and so that a coordinator that ignores histories skips none.
+ * For a seek that copies another group's offsets: lists the partitions that were added after that group had
+ * subscribed, and that it will therefore read from their start. The seek commits explicit offsets there, so that
+ * its plan shows them, and so that a coordinator that does not track subscriptions skips no records.
  */
 export function addedPartitions(
   all: readonly TopicPartition[],

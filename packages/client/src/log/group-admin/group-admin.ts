@@ -14,8 +14,8 @@ import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
 import type { SeekTarget } from "./seek-target.ts";
 
 /**
- * Inspects and changes consumer groups, as `varve.admin.groups`. Every call follows a change of
- * coordinator. After a timeout, a change may have taken effect.
+ * Inspects and changes consumer groups, as `varve.admin.groups`. A call is retried at the new coordinator if the
+ * group's coordinator moves. After a timeout, a change may have taken effect.
  */
 export class GroupAdmin {
   readonly #context: ClientContext;
@@ -65,9 +65,10 @@ export class GroupAdmin {
   }
 
   /**
-   * Previews a seek, also of an active group.
-   * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION;
-   * OFFSET_OUT_OF_RANGE for an explicit offset past the end.
+   * Computes the offsets to which `seek` would move a consumer group, without committing them. It also works while
+   * the group has members.
+   * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION; OFFSET_OUT_OF_RANGE for
+   * an explicit offset past the end.
    */
   planSeek(
     groupId: string,
@@ -79,7 +80,7 @@ export class GroupAdmin {
   }
 
   /**
-   * Commits all offsets of a plan, or none.
+   * Commits the offsets that `planSeek` has computed for a consumer group, all or none.
    * @throws {ClusterError} NON_EMPTY_GROUP; UNKNOWN_TOPIC_ID if a topic was deleted after planning.
    */
   async applySeek({ groupId, partitions, history }: SeekPlan, options: CallOptions = {}): Promise<void> {

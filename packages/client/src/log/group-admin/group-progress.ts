@@ -13,7 +13,10 @@ export interface GroupProgress extends ExportedOffsets {
   readonly unreadTopics: readonly TopicDescription[];
 }
 
-/** What decides, besides its offsets, which topics a group reads from their start. */
+/**
+ * A consumer group's topic pattern, and the topics that it will read from their start although it has no offsets
+ * there. Save it with the group's offsets, so that a `seek` can restore both.
+ */
 export interface GroupSubscription {
   /** The pattern to which the group has subscribed. It reads newer topics that match from their start. */
   readonly pattern?: string | undefined;

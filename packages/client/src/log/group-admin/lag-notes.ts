@@ -8,7 +8,10 @@ import { keyOf, type PartitionRange } from "../../connection/routing/partition-r
 
 const lookupMsMax = 2_000;
 const namedPartitionsMax = 5;
-/** The findings that need the coordinator's history or settings. */
+/**
+ * The kinds of cluster health warning that a lag report takes from the broker. The client cannot derive them,
+ * since they need the group coordinator's history or settings.
+ */
 const coordinatorKinds: readonly string[] = ["group-stalled", "group-offsets-expiring"];
 
 export function deletedRecordNotes(
@@ -24,7 +27,10 @@ export function deletedRecordNotes(
   ];
 }
 
-/** The group's health warnings. Empty if the caller may not describe the cluster, or the lookup is slow. */
+/**
+ * Returns the cluster's health warnings about one consumer group, for its lag report. Empty if the caller may not
+ * describe the cluster, or the lookup is slow.
+ */
 export async function healthNotes(
   { brokers, ports }: ClientContext,
   groupId: string,

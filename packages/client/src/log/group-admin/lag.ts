@@ -50,8 +50,8 @@ export interface GroupLag {
 
 export interface LagOptions extends CallOptions {
   /**
-   * False skips the requests that look for open transactions and health warnings, and leaves `held`
-   * empty. Default true.
+   * Whether the lag report also looks up health warnings, and the open transactions that block read-committed
+   * members. False saves those requests, and leaves `held` empty. Default true.
    */
   readonly findHeld?: boolean | undefined;
 }

@@ -63,7 +63,10 @@ export async function fetchOffsets(
   return toGroupOffsets(offsets);
 }
 
-/** A group's offsets, and the subscriptions that decide where it starts without one. */
+/**
+ * A consumer group's committed offsets, with the record of its subscriptions, which decides where it starts in a
+ * partition without an offset.
+ */
 export interface ExportedOffsets {
   readonly offsets: readonly GroupOffset[];
   readonly history: GroupHistory;

@@ -9,14 +9,18 @@ import { Consumer } from "../consumer/consumer.ts";
 import { isCopyForGroup } from "../job-records/redrive-mark.ts";
 import { fetchOffsets } from "./queries.ts";
 
-/** The time limit of the search for redriven records. After it, the warning says that there may be such records. */
+/**
+ * The time limit for searching a topic for requeued dead letters, which a group's seek may repeat or skip. After
+ * it, the warning only says that there may be such records.
+ */
 const searchMsMax = 3_000;
 
 /** The records of a partition from `offset` on. */
 type UnreadRange = PartitionRange & { readonly offset: number };
 
 /**
- * Warns if a group that seeks back will get both a record and its redriven copy.
+ * Returns warnings for a consumer group that seeks back, if it would read both a record that once failed and the
+ * copy that was requeued from the dead-letter topic.
  * @param rewound the partitions in which the group goes back.
  */
 export async function repeatedCopyWarnings(
@@ -32,8 +36,9 @@ export async function repeatedCopyWarnings(
 }
 
 /**
- * Warns if a copy of a group will skip records that were redriven for the original group.
- * @param unread where `groupId` starts, as a copy of the group `sourceId`.
+ * Returns warnings for a group that takes its offsets from the group `sourceId`, if it would skip dead letters
+ * that were requeued for that group only.
+ * @param unread the ranges that the group `groupId` will read.
  */
 export async function skippedCopyWarnings(
   context: ClientContext,
@@ -47,7 +52,10 @@ export async function skippedCopyWarnings(
   return [`group ${groupId} will skip ${copies}, which only group ${sourceId} gets; ${advice}`];
 }
 
-/** Names the records in these ranges that were redriven for a group. Undefined if there are none. */
+/**
+ * Searches these offset ranges for dead letters that were requeued for a group, and describes them for a warning.
+ * Undefined if there are none.
+ */
 async function describeCopies(
   context: ClientContext,
   groupId: string,
@@ -84,7 +92,7 @@ async function describeCopies(
   return `${isComplete ? "" : "at least "}${count} redriven record${count === 1 ? "" : "s"} (such as ${first})`;
 }
 
-/** Whether dead letters of the group have been redriven or discarded, as far as the user may know. */
+/** Whether any of the group's dead letters have been requeued or discarded, as far as the user's permissions reveal. */
 async function hasRedriven(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<boolean> {
   const progressGroup = groupId + redriveProgressSuffix;
   if (progressGroup.length > groupIdLengthMax) return false;

@@ -29,8 +29,9 @@ export interface SeekOptions {
   /** Limits the seek to these partitions of each topic. */
   readonly partitions?: readonly number[] | undefined;
   /**
-   * With `{ offsets }`: the saved `groups.subscription` of their group. The group then reads whatever the list lacks
-   * from its start, also topics that are created later and match. Rejected with `topics` or `partitions`.
+   * For a seek to saved `{ offsets }`: the result of `groups.subscription` that was saved with them. The group
+   * then reads partitions that the list lacks from their start, and also matching topics that are created later.
+   * Cannot be combined with `topics` or `partitions`.
    */
   readonly subscription?: GroupSubscription | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -41,23 +42,29 @@ export interface PartitionSeek extends PartitionRange {
   readonly committed: Offset | undefined;
   /** The offset that the seek's target resolves to, which may be outside the log. */
   readonly requested: number;
-  /** What the seek commits: `requested`, or outside the log what "earliest" or "latest" resolves to. */
+  /**
+   * The offset that the seek commits. It equals `requested`, unless that is outside the log and was clamped to the
+   * log's start or end.
+   */
   readonly offset: Offset;
   readonly metadata: string;
 }
 
 export interface SeekPlan {
   readonly groupId: string;
-  /** Whether the group does not exist yet, so that applying the plan creates it. */
+  /** Whether the consumer group does not exist yet, so that committing this seek creates it. */
   readonly isNewGroup: boolean;
-  /** The number of the group's members. The plan can only be applied while there are none. */
+  /** The number of the consumer group's members. Its offsets can only be moved while there are none. */
   readonly memberCount: number;
   readonly partitions: readonly PartitionSeek[];
-  /** The subscriptions that the group takes on, so that it skips no partition or topic that is added later. */
+  /**
+   * The subscriptions that are stored for the group along with its new offsets. They make it read partitions and
+   * topics that are added later from their start, instead of skipping records there.
+   */
   readonly history?: GroupHistory | undefined;
   /**
-   * The redriven records that the seek repeats or skips, and the partitions that it leaves without an offset. Absent
-   * if there are none. They also go to `onWarning`.
+   * Warnings about the seek: requeued dead letters that it makes the group repeat or skip, and partitions that it
+   * leaves without an offset. Absent if there are none. They also go to `onWarning`.
    */
   readonly warnings?: readonly string[] | undefined;
 }
@@ -154,7 +161,10 @@ export async function planSeek(
   };
 }
 
-/** The topics that a seek to a position covers by default. An unread one counts only if it has the selected partitions. */
+/**
+ * Lists the topics that a group's seek covers if the caller names none: those with committed offsets, and those
+ * that the group will read from their start. The latter count only if they have the selected partitions.
+ */
 function topicsOf({ offsets, unreadTopics }: GroupProgress, selected: readonly number[] = []): string[] {
   const unread = unreadTopics.filter(({ partitions }) => selected.every((partition) => partition < partitions.length));
   return [...offsets.map(({ topic }) => topic), ...unread.map(({ name }) => name)];
@@ -181,10 +191,10 @@ function unplacedWarnings(
 }
 
 /**
- * Builds the subscription history for the topics in which a seek moves every partition. Without it, the group's
- * first member would start at its `from` option in the partitions that are added meanwhile, and skip their
- * records.
- * @param topicPattern does the same for the topics that are created meanwhile.
+ * Builds the subscription record that a seek stores for the topics in which it moves every partition. Without it,
+ * the group's first member would start at its `from` option in partitions that are added before it joins, and skip
+ * their records.
+ * @param topicPattern gives the same protection to matching topics that are created meanwhile.
  */
 function historyOfWholeTopics(
   all: readonly IdentifiedPartition[],
@@ -198,7 +208,10 @@ function historyOfWholeTopics(
   return topics.length === 0 && topicPattern === undefined ? undefined : { topics, topicPattern };
 }
 
-/** The offsets of a list or a shift; undefined for the other targets. */
+/**
+ * Returns the new offsets for a seek whose target is a list of offsets, or a shift from the committed offsets.
+ * Undefined for other targets, such as a timestamp.
+ */
 function listedOffsets(to: SeekTarget, committed: readonly SeekOffset[]): readonly SeekOffset[] | undefined {
   if (typeof to === "string") return undefined;
   if ("offsets" in to) return to.offsets;
@@ -236,7 +249,10 @@ async function positionOffsets(
   return ranges.map((range, at) => ({ ...range, offset: found[at]?.offset ?? Math.min(ends[at]!.offset!, range.end) }));
 }
 
-/** The partitions to move. @throws {ClusterError} if one does not exist, or a topic has none to move. */
+/**
+ * Selects the partitions whose committed offsets a group's seek moves.
+ * @throws {ClusterError} if a requested partition does not exist, or none of a topic's partitions is selected.
+ */
 function select(
   all: readonly IdentifiedPartition[],
   listed: readonly TopicPartition[] | undefined,
@@ -267,8 +283,9 @@ function select(
 }
 
 /**
- * Rejects an explicit offset past a partition's end. It is a typo or comes from another cluster, and clamping it
- * would skip the whole backlog. One offset for all partitions only has to fit the longest.
+ * Rejects a seek to an explicit offset past a partition's end. Such an offset is a typo or comes from another
+ * cluster, and clamping it would skip the whole backlog. If one offset is given for all partitions, it only has to
+ * be within the longest.
  */
 function rejectPastEnd(to: SeekTarget, partitions: readonly PartitionSeek[]): void {
   const past = partitions.filter(({ requested, end }) => requested > end);

@@ -13,13 +13,16 @@ export interface SeekOffset extends TopicPartition {
 export type SeekTarget =
   | "earliest"
   | "latest"
-  /** The same offset in every partition. */
+  /** Moves the group to this offset in every partition. */
   | { readonly offset: number }
-  /** The first record at or after this time in milliseconds; the end if there is none. */
+  /**
+   * Moves the group to the first record at or after this time, in Unix milliseconds, or to the partition's end if
+   * there is none.
+   */
   | { readonly timestamp: number }
-  /** Relative to each committed offset; negative goes back. */
+  /** Moves each of the group's committed offsets by this many; a negative number goes back. */
   | { readonly shift: number }
-  /** The committed offsets of another group. */
+  /** Copies the committed offsets of the consumer group with this id. */
   | { readonly group: string }
   | { readonly offsets: readonly SeekOffset[] };
 

@@ -24,7 +24,7 @@ export class Committer {
   readonly #queued = new Set<OwnedPartition>();
   #sequence = 0;
   #latest: Promise<unknown> = Promise.resolve();
-  /** The flush that waits for the one in flight. Later callers share it. */
+  /** The next offset commit, which is waiting for the one in flight to end. Further `flush` calls share it. */
   #waiting: Promise<Rejections> | undefined;
 
   constructor(clock: Clock, session: Session, intervalMs: number, onCommitted: OnCommitted) {
@@ -68,7 +68,10 @@ export class Committer {
     for (const partition of partitions) if (rejections.has(partition)) throw rejections.get(partition);
   }
 
-  /** Returns the next commit's sequence number. Commits in a transaction take their numbers from here too. */
+  /**
+   * Returns the sequence number for the next offset commit, which keeps a delayed request from overwriting a later
+   * commit. Transactional offset commits take their numbers from here too.
+   */
   nextSequence(): number {
     return ++this.#sequence;
   }

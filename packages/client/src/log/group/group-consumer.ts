@@ -23,7 +23,10 @@ export type Committable =
   | (TopicPartition & {
       readonly offset: number;
       readonly leaderEpoch?: number | undefined;
-      /** Rejects the commit if the topic has been recreated since. Records and batches carry it. */
+      /**
+       * The id of the topic that the offset belongs to. If given, the commit is rejected when the topic has been
+       * recreated since. Records and batches carry this id.
+       */
       readonly topicId?: string | undefined;
     });
 

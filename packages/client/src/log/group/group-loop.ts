@@ -13,10 +13,16 @@ import { Watchdog } from "./watchdog.ts";
 // than `fastMs` apart, the next `untimedItemsMax` items are delivered without one.
 const fastMs = 0.05;
 const untimedItemsMax = 7;
-/** If an untimed item is still in progress this long after the last clock reading, its time limit starts then. */
+/**
+ * A fast consumer loop delivers some records without reading the clock. If such a record is still being processed
+ * this long after the last clock reading, its `processingTimeoutMs` starts then.
+ */
 const untimedCheckMs = 100;
 
-/** How a loop splits batches into the items that it delivers. */
+/**
+ * Defines what a group consumer's iterator yields for each fetched batch: its records one by one, or the whole
+ * batch.
+ */
 export interface Granularity<Item> {
   itemsOf(batch: ConsumedBatch): Iterator<Item>;
   offsetAfter(item: Item): Offset;
@@ -115,7 +121,10 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     if (this.#commitsAfter) partition.storeProgress();
   }
 
-  /** The next item of the open batch. Undefined if the batch has ended, or it is time to yield. */
+  /**
+   * Takes the next record or batch for the application's loop, and starts its time limit. Undefined if the current
+   * fetched batch is used up, or it is time to yield to the event loop.
+   */
   #poll(): Item | undefined {
     const open = this.#open;
     const isTimed = this.#untimedItemsLeft-- === 0;
@@ -191,7 +200,10 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     return true;
   }
 
-  /** Resolves when the whole batch is committed, or its partition is no longer delivered. */
+  /**
+   * For at-most-once delivery (`commit: "before"`): commits the end of a batch before any of it is delivered.
+   * Resolves when the commit is acknowledged, or the partition is being revoked.
+   */
   async #commitAhead({ batch, partition }: AssignedBatch): Promise<void> {
     const { committer, session } = this.#member.ownership!;
     partition.store({ offset: batch.nextOffset, leaderEpoch: batch.leaderEpoch, metadata: "" });

@@ -14,7 +14,7 @@ export interface MemberIdentity {
   readonly memberEpoch: number;
 }
 
-/** What a commit stores for one partition. */
+/** What an offset commit stores for one partition: the offset, its leader epoch and a metadata text. */
 export interface Checkpoint {
   /** The offset of the next record to read. */
   readonly offset: Offset;
@@ -85,9 +85,9 @@ export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
 
 export interface GroupConsumerOptions extends GroupOptions {
   /**
-   * - "after" (default): after the loop body completes. At least once.
-   * - "before": before delivery. At most once.
-   * - "manual": when the application calls `commit`.
+   * When a group consumer commits a record's offset. "after" (default): once the loop body completes, for
+   * at-least-once delivery. "before": before delivery, for at-most-once. "manual": when the application calls
+   * `commit`.
    */
   readonly commit?: "after" | "before" | "manual" | undefined;
 }

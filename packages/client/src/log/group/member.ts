@@ -19,7 +19,10 @@ import type { OwnedPartition } from "./owned-partition.ts";
 import { Ownership, type OwnershipHost } from "./ownership.ts";
 import { isFencing } from "./session.ts";
 
-/** How long a closing member tries to leave. Failing that, its closed connection removes it. */
+/**
+ * How long a closing group member tries to tell the coordinator that it leaves. If that fails, the coordinator
+ * removes the member because its connection has closed.
+ */
 const leaveMs = 2_000;
 /** Delivery yields to the event loop this often, so synchronous handlers do not starve heartbeats. */
 const yieldIntervalMs = 10;
@@ -31,23 +34,41 @@ export interface AssignedBatch {
   readonly partition: OwnedPartition;
 }
 
-/** What a pipeline with state adds to its member. */
+/**
+ * The hooks by which a stateful pipeline changes what its consumer group member subscribes to, and where it starts
+ * and ends.
+ */
 export interface MemberExtension {
-  /** Further topics to read. `prepare` creates them, and `until` does not apply to them. */
+  /**
+   * The pipeline's internal topics that the member reads besides the application's, such as the repartition topic.
+   * They are created before the member joins, and the `until` option does not apply to them.
+   */
   readonly ownTopics: readonly string[];
-  /** If set, only the member that owns partition 0 of this own topic subscribes to the other topics, and so gets all their partitions. */
+  /**
+   * An internal topic whose partition 0 serves as a lock. If set, only the member that is assigned that partition
+   * subscribes to the input topics, and so gets all their partitions.
+   */
   readonly lockTopic: string | undefined;
   /** Topics that start at their oldest record, whatever `from` says. */
   readonly wholeTopics: readonly string[];
-  /** The metadata to commit with the start of a partition in which the group has no offset. Called after `prepare`. */
+  /**
+   * Returns the metadata for the first offset commit in a partition where the group has no offset yet. Called only
+   * after the pipeline's topics are set up.
+   */
   startMetadata(): string;
   /** Whether the member has reached `until`, and no work remains. */
   hasReachedEnd(): Promise<boolean>;
 }
 
-/** What `run` or a pipeline adds to a plain member. */
+/**
+ * The setup step, hooks and dead-letter topic with which `varve.run` or a pipeline extends a plain consumer group
+ * member.
+ */
 export interface MemberRole {
-  /** Runs before the member joins, and again after a transient error. */
+  /**
+   * A setup step, such as creating topics, that runs before the member joins its group. It is repeated after a
+   * transient error.
+   */
   readonly prepare?: (signal: AbortSignal) => Promise<void>;
   readonly extension?: MemberExtension | undefined;
   /** Where failed records go. The cluster keeps the name, so that operators can find them. */
@@ -67,7 +88,10 @@ export class Member implements OwnershipHost {
   /** The partitions that the member owns in its current session. */
   ownership: Ownership | undefined;
   isPaused = false;
-  /** The monotonic time from which `yield` must be awaited before the next record is delivered. */
+  /**
+   * The monotonic time from which the member must yield to the event loop before it delivers the next record, so
+   * that synchronous handlers do not starve heartbeats.
+   */
   yieldAtMs = 0;
   readonly #allTopics: readonly string[];
   readonly #closing = new AbortController();
@@ -161,7 +185,10 @@ export class Member implements OwnershipHost {
     }
   }
 
-  /** Gives the event loop a turn. Concurrent callers share that turn, and must check `yieldAtMs` again. */
+  /**
+   * Yields to the event loop once, so that heartbeats and timers can run. Concurrent callers share the wait, and
+   * must check `yieldAtMs` again afterwards.
+   */
   yield(): Promise<void> {
     const { clock } = this.context.ports;
     this.#yielding ??= turn(clock).then(() => {

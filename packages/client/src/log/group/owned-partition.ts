@@ -17,15 +17,18 @@ export class OwnedPartition {
    */
   readonly isWhole: boolean;
   /**
-   * How far the partition's release has come. "draining" delivers nothing more; "released" also accepts no more
-   * offsets to commit.
+   * Whether the member still reads this partition. "active": it does. "draining": the partition is being given up,
+   * and no more records are delivered. "released": no more offsets are accepted for commit either.
    */
   state: "active" | "draining" | "released" = "active";
   /** The reader's state for this partition. Undefined until the start position is known. */
   position: PartitionPosition | undefined;
   /** Resolves when the start position is known, or is no longer needed. */
   started: Promise<void> = Promise.resolve();
-  /** The first unfinished record, and the leader epoch of the record before it. */
+  /**
+   * The offset of the partition's first record that the application has not finished. Undefined until the start
+   * position is known.
+   */
   next: Offset | undefined;
   leaderEpoch: number | undefined;
   /** Metadata of the committed offset at which reading started. */
@@ -33,9 +36,15 @@ export class OwnedPartition {
   isPaused = false;
   /** A seek that was requested before the start position was known. */
   pendingSeek: Place | undefined;
-  /** The number of seeks so far, so that a record delivered before a seek does not move `next`. */
+  /**
+   * The number of seeks in this partition so far. If a record was delivered before the latest seek, finishing it
+   * must not advance the offset to commit.
+   */
   seekCount = 0;
-  /** Produces the offset to commit; undefined if there is none. Cleared by the committer. */
+  /**
+   * Returns the offset that the next background commit stores for this partition. Undefined if there is nothing
+   * new to commit; the commit clears it.
+   */
   uncommitted: (() => Checkpoint) | undefined;
   readonly #revoked = new AbortController();
   readonly #onUncommitted: (partition: OwnedPartition) => void;
@@ -81,20 +90,26 @@ export class OwnedPartition {
     this.leaderEpoch = leaderEpoch;
   }
 
-  /** Queues a commit of `checkpoint`. */
+  /** Queues this offset, with its leader epoch and metadata, for the partition's next background commit. */
   store(checkpoint: Checkpoint): void {
     this.#storedOffset = checkpoint.offset;
     this.storeLazily(() => checkpoint);
   }
 
-  /** Queues a commit of `next` if it has moved. Runs per record, so it allocates nothing. */
+  /**
+   * Queues the first unfinished offset for the next background commit, if it has moved. Runs per record, so it
+   * allocates nothing.
+   */
   storeProgress(): void {
     if (this.next === this.#storedOffset || this.next === undefined) return;
     this.#storedOffset = this.next;
     this.storeLazily(this.#progress);
   }
 
-  /** Queues a commit of what `checkpoint` returns when the request is built. */
+  /**
+   * Queues the partition for the next background commit. `checkpoint` is called for the offset only when that
+   * request is built.
+   */
   storeLazily(checkpoint: () => Checkpoint): void {
     if (this.state === "released") return;
     if (this.uncommitted === undefined) this.#onUncommitted(this);
@@ -110,7 +125,10 @@ export class OwnedPartition {
     if (this.#inHand === 0) this.#idle?.resolve();
   }
 
-  /** Resolves when a draining partition has no work in progress. */
+  /**
+   * Resolves when none of this partition's records is being processed. A revocation waits for this before its
+   * final commit.
+   */
   async idle(): Promise<void> {
     if (this.#inHand === 0) return;
     this.#idle ??= Promise.withResolvers();

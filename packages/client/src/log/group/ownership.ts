@@ -16,13 +16,19 @@ import { OwnedPartition, toTopicPartitions } from "./owned-partition.ts";
 import { Session } from "./session.ts";
 import { findStartPositions } from "./start-positions.ts";
 
-/** How long a revocation waits for a start position to be committed. */
+/**
+ * When a partition is revoked just after its assignment, how long the member waits for its start offset to be
+ * looked up and committed. Otherwise the next owner would resolve "latest" again, and skip records.
+ */
 const startGraceMs = 2_000;
 const changes = { onAssigned: "assigned", onRevoked: "revoked", onLost: "lost" } as const;
 /** How long a closing member retries its final commit. Outlasts a coordinator failover. */
 const finalCommitMs = 10_000;
 
-/** What a session's `Ownership` needs of its member, which outlives the session. */
+/**
+ * The parts of a consumer group member that `Ownership` uses to track its assigned partitions. The member outlives
+ * each `Ownership`, which covers one session (one member id).
+ */
 export interface OwnershipHost {
   readonly context: ClientContext;
   readonly options: Resolved<GroupConsumerOptions>;
@@ -36,7 +42,7 @@ export interface OwnershipHost {
   /** Whether newly assigned partitions start paused. */
   readonly isPaused: boolean;
   readonly closing: AbortSignal;
-  /** Aborts when work in progress is no longer awaited. */
+  /** Aborts when a closing or failed member stops waiting for the records and callbacks in progress. */
   readonly abandoned: AbortSignal;
   /** Called when the start position of every assigned partition is known. */
   assignmentStarted(): void;
@@ -50,7 +56,10 @@ export class Ownership {
   readonly session: Session;
   readonly committer: Committer;
   readonly #host: OwnershipHost;
-  /** The partitions that this session holds, by `partitionKey`. */
+  /**
+   * The partitions that the member owns in this session, including revoked ones whose final commit is pending.
+   * Keyed by topic id and partition.
+   */
   readonly #held = new Map<string, OwnedPartition>();
   #target = new Map<string, { readonly id: PartitionId; readonly topic: AssignedTopic }>();
   readonly #byName = new Map<string, OwnedPartition>();
@@ -75,7 +84,10 @@ export class Ownership {
     this.session.heartbeat();
   }
 
-  /** The partitions that may still be committed. */
+  /**
+   * The partitions for which the member may still commit offsets: the assigned ones, and revoked ones that are not
+   * released yet.
+   */
   get partitions(): readonly OwnedPartition[] {
     return [...this.#byName.values()];
   }
@@ -84,7 +96,10 @@ export class Ownership {
     return this.#byName.get(`${topic}-${partition}`);
   }
 
-  /** Stops delivery at once. Resolves when every partition is drained and committed. */
+  /**
+   * Stops delivering records at once. Resolves when the records in progress are finished, and every partition's
+   * final offset is committed.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#release(this.#active);
@@ -107,7 +122,10 @@ export class Ownership {
     if (this.#host.options.commit !== "manual") partition.storeProgress();
   }
 
-  /** Whether every partition, including those still on their way here, has reached `until`. */
+  /**
+   * Whether the member has read all its partitions up to the `until` option's position. False while the
+   * coordinator still plans to move further partitions to this member.
+   */
   async hasReachedEnd(): Promise<boolean> {
     const { groupId, identity } = this.session;
     const isAtEnd = () => this.partitions.every((partition) => partition.isAtEnd);

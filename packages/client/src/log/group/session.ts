@@ -25,7 +25,10 @@ import type { MemberIdentity } from "./group-options.ts";
 
 /** A heartbeat response this late suggests a stalled coordinator. */
 const overdueMsMax = 2_000;
-/** The longest wait of a heartbeat while it reports a restore, so that the progress stays current. */
+/**
+ * The longest wait of a long-poll heartbeat while the member restores a pipeline's state. Heartbeats report the
+ * restore's progress, and the limit keeps that current.
+ */
 const restoringWaitMsMax = 1_000;
 const fencingCodes: ReadonlySet<ErrorCode> = new Set([
   "UNKNOWN_MEMBER_ID",
@@ -57,7 +60,10 @@ export class Session {
   readonly #expiry: Alarm;
   readonly #heartbeatWait: Wait;
   readonly #restores = new Set<() => PartitionRestore>();
-  /** The settings with a changed subscription. Every heartbeat repeats them, since any one may be lost. */
+  /**
+   * The member's settings with its new topic list, if its subscription has changed since it joined. Every
+   * heartbeat repeats them, since any one may be lost.
+   */
   #changedSettings: MemberSettings | undefined;
   #memberEpoch = joinEpoch;
   #assignmentVersion = 0;
@@ -66,18 +72,24 @@ export class Session {
    * is never later than the coordinator's.
    */
   #expiresMs: number | undefined;
-  /** Numbers the heartbeats. Only the latest one schedules its successor. */
+  /**
+   * The number of the latest heartbeat. Only that heartbeat schedules the next one, so that a superseded request
+   * starts no second loop.
+   */
   #sequence = 0;
   #failures = 0;
-  /** How long the last heartbeat response took beyond the wait that it was allowed. */
+  /**
+   * How late the last heartbeat response was, beyond its long-poll wait. The next heartbeat gets that much extra
+   * time before it counts as overdue.
+   */
   #lateMs = 0;
   #lastSentMs = 0;
   #unreleasedSinceMs: number | undefined;
   #timer: Timer | undefined;
   #lease: HeartbeatLease | undefined;
   /**
-   * The connection of the last successful heartbeat. Stays open until the coordinator has seen its
-   * replacement.
+   * The connection of the last successful heartbeat. It stays open until a heartbeat succeeds on a new one,
+   * because the coordinator removes a member whose connection has closed.
    */
   #provenLease: HeartbeatLease | undefined;
 
@@ -116,7 +128,10 @@ export class Session {
     });
   }
 
-  /** Adds a restore's progress to every heartbeat, until the returned function is called. */
+  /**
+   * Makes every heartbeat report how far a pipeline has restored one partition's state from its changelog, until
+   * the returned function is called.
+   */
   reportRestore(progress: () => PartitionRestore): () => void {
     this.#restores.add(progress);
     // Only the first ends the long poll: superseding heartbeats again and again would hide a stalled coordinator.
@@ -154,7 +169,10 @@ export class Session {
     );
   }
 
-  /** Stops heartbeats. `leave` must follow. */
+  /**
+   * Ends the group session locally, which stops its heartbeats and aborts its `signal`. The caller must then call
+   * `leave`, to tell the coordinator.
+   */
   end(reason: unknown): void {
     this.#sequence += 1;
     this.#timer?.cancel();
@@ -261,9 +279,10 @@ export class Session {
   }
 
   /**
-   * Whether a failed join should be retried because an earlier member still holds this instance id. A static
-   * member whose machine failed holds it until its session times out. Any other failure restarts the wait, as does
-   * an unconfirmed holder, because a coordinator that loads restarts that session.
+   * Whether a static member should retry a failed join, because an earlier member still holds its instance id. If
+   * that member's machine has failed, the id is freed only when its session times out, so the retries last 1.5
+   * session timeouts. That period restarts after any other error, and while the coordinator has not heard from the
+   * holder, since a newly loaded coordinator restarts the holder's session.
    */
   #awaitsPredecessor(error: unknown): error is ClusterError {
     if (!(error instanceof ClusterError) || error.code !== "UNRELEASED_INSTANCE_ID") {

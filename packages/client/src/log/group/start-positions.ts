@@ -19,13 +19,20 @@ export interface StartContext {
   readonly options: Resolved<GroupOptions>;
   readonly session: Session;
   readonly committer: Committer;
-  /** The metadata of the start of a partition in which the group has no offset. */
+  /** The metadata to commit with the start offset, in a partition where the group has no committed offset yet. */
   readonly metadata: string;
-  /** Called once `partition.next` is known and records may be delivered. */
+  /**
+   * Called once a newly assigned partition's start offset is known, so that its records may be delivered. `end` is
+   * the offset at which the `until` option stops reading, if any.
+   */
   readonly located: (partition: OwnedPartition, end: Offset | undefined) => void;
 }
 
-/** Resolves when every partition is located or released. @throws the error that ended the session. */
+/**
+ * Finds where a group member starts reading newly assigned partitions: at the committed offset, or else at its
+ * `from` option. Resolves when each partition has a start offset, or is no longer assigned.
+ * @throws the error that ended the session.
+ */
 export async function findStartPositions(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
   const { context, session } = start;
   const topics = toTopicPartitions(partitions.map(({ id }) => id));

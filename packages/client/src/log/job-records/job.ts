@@ -129,7 +129,10 @@ export class Job extends ConsumerRecord {
     await this.#lock.acknowledge({ kind: "release", delayMs: checkedMs, ...failureOf(cause) });
   }
 
-  /** Returns the job to its queue for `delayMs`, at no cost in attempts. With order per key, it keeps its place. */
+  /**
+   * Returns the job to its queue for `delayMs`, without using up an attempt. In a queue that is ordered by key, it
+   * stays ahead of later jobs with its key.
+   */
   async postpone(options: PostponeOptions): Promise<void> {
     await this.#lock.acknowledge({ kind: "postpone", delayMs: checkDelayMs("delayMs", options?.delayMs) });
   }

@@ -36,7 +36,10 @@ export function isCopyForGroup(record: Content, reader: GroupReader): boolean {
   return ownerOf(record, reader.topicId) === reader.groupId;
 }
 
-/** The consumer group that a record is reserved for. Null for a queue's record, and undefined for an ordinary one. */
+/**
+ * For a dead letter that was put back into its topic, returns the consumer group that should process it, or null
+ * if it is for a queue. Undefined for an ordinary record.
+ */
 function ownerOf(record: Content, topicId: TopicId): string | null | undefined {
   const mark = record.headers.length > 1 ? redriveMarkOf(record, topicId) : undefined;
   if (mark?.isScoped !== true) return undefined;

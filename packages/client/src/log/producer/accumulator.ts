@@ -38,7 +38,7 @@ export interface AccumulatorOptions extends PlacerOptions {
 export interface AccumulatorOwner extends PlacerOwner {
   /** Whether the stream to this broker was lost and it has not responded since. */
   isDisconnected(address: string): boolean;
-  /** Called when an idle topic has been dropped. */
+  /** Called when the producer has dropped its state for an idle topic, to save memory. */
   forgotten(topicName: string): void;
   /** Called when a batch has been acknowledged. */
   stored(): void;
@@ -83,11 +83,13 @@ export class Accumulator implements QueueOwner, RecordBuffer {
   }
 
   /**
-   * Adds a record, even if the buffer is full.
-   * @param generation the flush generation of the `send` or `post` call.
-   * @param deadlineMs set if the record has already waited for buffer space.
-   * @throws {ClusterError} INVALID_RECORD, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE,
-   * INVALID_TIMESTAMP, POLICY_VIOLATION. The record is then not added.
+   * Adds a record to its partition's batch, even if the buffer is full. Without metadata for its partition, the
+   * record waits for a lookup.
+   * @param generation the flush counter's value at the `send` or `post` call, which decides which flushes wait for
+   * the record.
+   * @param deadlineMs the record's delivery deadline, if it has already waited for buffer space.
+   * @throws {ClusterError} INVALID_RECORD, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP,
+   * POLICY_VIOLATION. The record is then not added.
    */
   add(
     topicName: string,
@@ -111,7 +113,10 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     else this.append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
   }
 
-  /** Adds records to one batch of a partition, even if the buffer is full. `settled` gets the first's receipt. */
+  /**
+   * Adds records that must get consecutive offsets to a single batch of the partition, even if the buffer is full.
+   * `settled` gets the first record's receipt.
+   */
   addWhole(topicName: string, partition: number, whole: WholeBatch, settled: Settled, generation: number): void {
     const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
     const timestamp = this.#options.clock.wallMs();
@@ -152,23 +157,31 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     });
   }
 
-  /** Reports a rejected record. With `stopOnError`, later records for its topic are rejected too. */
+  /**
+   * With `stopOnError`, makes the producer reject all later records for the topic, because one has failed with
+   * `failure`. Does nothing without that option.
+   */
   stop(topicName: string, failure: Failure): void {
     if (!this.#options.queue.stopOnError) return;
     const topic = this.#topics.get(topicName);
     if (topic !== undefined) topic.stoppedBy ??= failure;
   }
 
-  /** Makes the topic known to `stop` before any of its records is taken. @throws as `add`. */
+  /**
+   * Creates the producer's state for a topic before a record starts to wait outside the buffer. If that record
+   * fails, `stopOnError` can then stop the topic.
+   * @throws {ClusterError} INVALID_TOPIC_EXCEPTION; POLICY_VIOLATION if the producer has too many topics.
+   */
   register(topicName: string): void {
     const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
     topic.mayBeStopped = this.#options.queue.stopOnError;
   }
 
   /**
-   * Makes the topic's records fail rather than go to another topic of that name.
-   * @returns false if the topic cannot be pinned, as for `Producer.pin`.
-   * @throws as `add`.
+   * Ties a topic name to `topicId`, so that its records fail rather than go to a recreated topic of that name.
+   * @returns false if this producer has used the name without that id, or should be replaced because it keeps too
+   * many or unused topics.
+   * @throws {ClusterError} INVALID_TOPIC_EXCEPTION; POLICY_VIOLATION if the producer has too many topics.
    */
   pin(topicName: string, topicId: TopicId): boolean {
     const known = this.#topics.get(topicName);
@@ -189,7 +202,10 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     return leader === undefined ? undefined : { topicId: metadata.topicId, leader, leaderEpoch: partition.leaderEpoch };
   }
 
-  /** Wakes every non-empty queue, for a flush. */
+  /**
+   * Makes the sender check every partition that has unacknowledged batches, so that a flush sends them without
+   * lingering.
+   */
   wakeAll(): void {
     for (const queue of this.#queues()) if (queue.isActive) this.#owner.ready(queue);
   }
@@ -202,7 +218,7 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     return this.#placer.expireHeld(nowMs);
   }
 
-  /** Fails every unsettled record. */
+  /** Fails every record that is not acknowledged yet, whether it is in a batch or waiting for metadata. */
   failAll(failure: Failure): void {
     for (const queue of this.#queues()) queue.failAll(failure);
     this.#placer.failAllHeld(failure);

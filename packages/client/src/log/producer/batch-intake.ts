@@ -4,13 +4,16 @@
 import type { PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
 
-/** The fraction of its delivery timeout that a record may lose by joining a batch. */
+/**
+ * All records of a batch share its first record's deadline, so a record that joins later has less time. This is
+ * the largest fraction of its delivery timeout that it may lose that way.
+ */
 const lostShareMax = 0.1;
 
 /**
- * Whether the batch's deadline is too early for a record to join it.
- * @param deadlineMs set for a record that has waited. A new record is dated to the batch's
- * creation, and `intakeEndMs` bounds the error.
+ * Whether a record needs a new batch, because this batch's deadline would cut its delivery timeout too short.
+ * @param deadlineMs the record's deadline, if it has already waited elsewhere. A new record counts as sent at the
+ * batch's creation, which saves reading the clock; `intakeEndMs` bounds the error.
  */
 export function endsTooSoon(
   batch: PendingBatch,
@@ -21,8 +24,8 @@ export function endsTooSoon(
 }
 
 /**
- * When to seal an unsent batch; never before its linger ends. Infinite if it accepts no new
- * records.
+ * Returns the monotonic time at which an unsent batch must stop accepting records, since they would share a
+ * deadline that is too close. Never before its linger ends. Infinite if it already accepts no new records.
  */
 export function intakeEndMs(batch: PendingBatch | undefined, options: QueueOptions): number {
   if (batch?.builder === undefined || endsTooSoon(batch, undefined, options)) return Number.POSITIVE_INFINITY;

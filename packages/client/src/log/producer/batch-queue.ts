@@ -15,7 +15,10 @@ import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { noEpochFailure, timeoutFailure } from "./settlement.ts";
 import { UnsettledBatches } from "./unsettled-batches.ts";
 
-/** After this long without an ack, only one batch is sent: the broker may have expired the producer. */
+/**
+ * After this long without an ack for a partition, the producer keeps only one batch in flight there until the next
+ * ack. The broker may have expired the producer's sequence state meanwhile.
+ */
 const quietMsMax = 60_000;
 
 export class BatchQueue {
@@ -27,10 +30,16 @@ export class BatchQueue {
   readonly #batches: UnsettledBatches;
   readonly #retries: BatchRetries;
   #ordinal = 0;
-  /** The space that the next record needs in its batch for itself and its successors; 0 outside `keepWhole`. */
+  /**
+   * The total size of a group of records that must share one batch, while the first of them is being appended;
+   * otherwise 0. A new batch is started if the group does not fit the current one.
+   */
   #wholeBytes = 0;
   #confirmedMs = Number.NEGATIVE_INFINITY;
-  /** When the producer last got an ack while this partition was healthy. */
+  /**
+   * The monotonic time of the producer's last ack in any partition, from which this partition's delivery timeouts
+   * are extended. It is not updated while this partition's own sends are failing.
+   */
   #progressMs = Number.NEGATIVE_INFINITY;
 
   constructor(topic: string, partition: number, options: QueueOptions, owner: QueueOwner) {
@@ -47,12 +56,15 @@ export class BatchQueue {
     return this.#batches.lastFailure;
   }
 
-  /** Whether any batch is unsettled. */
+  /** Whether this partition has a batch that has neither been acknowledged nor failed. */
   get isActive(): boolean {
     return this.#batches.isActive;
   }
 
-  /** With `stopOnError`: whether a batch has failed. */
+  /**
+   * Whether all further records for this partition fail, because a batch has failed and the producer has
+   * `stopOnError`.
+   */
   get isStopped(): boolean {
     return this.#batches.stoppedBy !== undefined;
   }
@@ -72,8 +84,8 @@ export class BatchQueue {
   }
 
   /**
-   * Appends a record.
-   * @param deadlineMs set if the record has already waited elsewhere.
+   * Appends a record to the partition's last batch, or to a new one.
+   * @param deadlineMs the record's delivery deadline, if it has already waited elsewhere.
    * @returns whether it opened a new batch, which is then `lastBatch`.
    * @throws {ClusterError} MESSAGE_TOO_LARGE, INVALID_TIMESTAMP. The record is then not appended.
    */
@@ -123,7 +135,10 @@ export class BatchQueue {
     return isNew;
   }
 
-  /** Puts the `count` records that `append` appends, of at most `bytes` and with one timestamp, into one batch. */
+  /**
+   * Runs the `append` callback so that all its records go into one batch, and are never split apart. It must
+   * append `count` records with one timestamp, and at most `bytes` in total.
+   */
   keepWhole(count: number, bytes: number, append: () => void): void {
     this.#wholeBytes = bytes;
     append();
@@ -136,7 +151,7 @@ export class BatchQueue {
     return this.#batches.waiting.at(-1);
   }
 
-  /** An upper bound on the size of the batch that `next` would return. */
+  /** An upper bound on the size of the next batch that will be sent for this partition. */
   get nextBytes(): number {
     let bytes = this.#batches.waiting[0]?.sizeBytes ?? 0;
     for (const batch of this.#batches.sent) if (batch.state === "resend") bytes = Math.max(bytes, batch.sizeBytes);
@@ -184,7 +199,10 @@ export class BatchQueue {
     return this.#batches.startAttempt(nowMs, batch, attempt);
   }
 
-  /** When the queue next needs a timer; undefined if it is empty. */
+  /**
+   * Returns the monotonic time at which this partition next needs attention, as when a linger, a backoff or a
+   * delivery timeout ends. Undefined if it has no batches.
+   */
   wakeMs(nowMs: number): number | undefined {
     const first = this.#batches.sent[0] ?? this.#batches.waiting[0];
     if (first === undefined) return undefined;
@@ -237,7 +255,10 @@ export class BatchQueue {
     if (this.#batches.endAttempt(batch, attempt)) this.#batches.confirmedOn = undefined;
   }
 
-  /** Fails every batch, with `failure` as the cause. The queue can be used again once access is granted. */
+  /**
+   * Fails all of this partition's batches because the client was denied access, with `failure` as the cause. Later
+   * records are accepted, in case access is granted.
+   */
   deny(failure: Failure): void {
     this.#batches.lastFailure = failure;
     this.failAll(failure);
@@ -271,8 +292,9 @@ export class BatchQueue {
   }
 
   /**
-   * Records why nothing can be sent.
-   * @returns whether the leader was not already suspect.
+   * Notes that this partition's leader is unknown or cannot be reached, and keeps `failure` as the cause for a
+   * later timeout.
+   * @returns true if the leader was considered healthy until now.
    */
   unreachable(nowMs: number, failure: Failure): boolean {
     const isNew = !this.isLeaderSuspect;
@@ -281,7 +303,10 @@ export class BatchQueue {
     return isNew;
   }
 
-  /** Fails expired or doomed batches, and seals one that has been open too long. */
+  /**
+   * Fails the batches that have timed out, or that are marked to fail instead of being sent. Also closes the last
+   * batch to new records if it has been open too long.
+   */
   expire(nowMs: number): void {
     if (intakeEndMs(this.lastBatch, this.#options) <= nowMs) this.#batches.seal(this.lastBatch!, undefined);
     for (let first = this.#batches.waiting[0]; first !== undefined && isDoomed(first); first = this.#batches.waiting[0])
@@ -298,8 +323,8 @@ export class BatchQueue {
   }
 
   /**
-   * Empties the queue after the topic was recreated with another partition count.
-   * @returns the unacknowledged batches, sealed and in order. The caller places their records again.
+   * Removes this partition's unacknowledged batches, after the topic was recreated with another partition count.
+   * @returns those batches, encoded and in order. The caller must assign their records to partitions again.
    */
   evict(nowMs: number, topicId: TopicId): readonly PendingBatch[] {
     this.leaderChanged(nowMs);
@@ -313,8 +338,8 @@ export class BatchQueue {
   }
 
   /**
-   * When a batch times out. Acks of other partitions extend the deadline only while this partition merely waits
-   * for its turn.
+   * Returns the monotonic time at which a batch times out. Acks in other partitions extend the deadline, but only
+   * while this partition's own sends are not failing.
    */
   #deadlineMs(batch: PendingBatch): number {
     if (this.#batches.lastFailure === undefined) this.#progressMs = this.#options.progressMs();
@@ -346,7 +371,11 @@ export class BatchQueue {
     return new PendingBatch(this.#ordinal, nowMs, dueMs, builder, builders.heldBytes(builder), generation);
   }
 
-  /** The in-flight limit: one, until an ack on this stream shows that the broker knows the sequence. */
+  /**
+   * Returns how many of this partition's batches may be in flight. An idempotent producer sends one at a time,
+   * until a recent ack on this stream shows that the broker knows its sequence number. With acks "none" there is
+   * no limit.
+   */
   #window(nowMs: number, stream: object, isIdempotent: boolean): number {
     if (this.#options.acks === "none") return Number.POSITIVE_INFINITY;
     const isConfirmed = this.#batches.confirmedOn === stream && nowMs - this.#confirmedMs <= quietMsMax;
@@ -361,8 +390,10 @@ export class BatchQueue {
   }
 
   /**
-   * Starts a new run of consecutive sequence numbers for the partition, if one is needed.
-   * @returns false while batches of a run with a gap are still unsettled, or if the producer epochs are used up.
+   * Makes sure that the partition's next batch can get a valid sequence number. After a gap in the sequence, or a
+   * new topic id or producer id, it restarts the numbering, if needed in a new producer epoch.
+   * @returns false while batches with the old numbering await their outcome, or if the producer epochs are used
+   * up.
    */
   #ensureRun(topicId: TopicId, producer: ProducerIdentity | undefined): boolean {
     this.#batches.run ??= new SequenceRun(

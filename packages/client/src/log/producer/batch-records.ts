@@ -11,8 +11,9 @@ interface BatchRecord extends LogRecord {
 }
 
 /**
- * Packs a record's send order within its topic, and whether the caller chose its partition, into
- * one number for repartitioning. Tickets sort in send order.
+ * Encodes two facts about a record as one number, its ticket: its send order within its topic, and whether the
+ * caller chose its partition. Both are needed to assign partitions again if the topic is recreated. Tickets sort
+ * in send order.
  */
 export function ticketOf(position: number, namesPartition: boolean): number {
   return 2 * position + (namesPartition ? 1 : 0);
@@ -22,10 +23,16 @@ export function namesPartition(ticket: number): boolean {
   return ticket % 2 === 1;
 }
 
-/** Records that must share a batch: a single record, or the jobs of one flow. */
+/**
+ * Records that must stay in one batch when a batch is split: a single record, or all jobs of one tree of parent
+ * and child jobs.
+ */
 export type Unit = readonly BatchRecord[];
 
-/** A sealed batch's records, with inseparable ones grouped together. Their fields are views of the batch's bytes. */
+/**
+ * Decodes an encoded batch back into its records, grouping those that must stay in one batch. Their fields are
+ * views of the batch's bytes.
+ */
 export function unitsOf(batch: PendingBatch, compression: Compression): Unit[] {
   const units: BatchRecord[][] = [];
   for (const [index, record] of recordsOf(batch, compression).entries()) {

@@ -9,14 +9,20 @@ import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { blamesRecords, sizeLimitOf } from "./rejections.ts";
 import type { UnsettledBatches } from "./unsettled-batches.ts";
 
-/** What `BatchRetries` needs of the partition's `BatchQueue`. */
+/**
+ * The parts of a partition's queue of batches (`BatchQueue`) that are needed to retry, split or fail a batch after
+ * a failed send.
+ */
 interface RetryingQueue {
   readonly splitter: BatchSplitter;
   expire(nowMs: number): void;
   suspectLeader(sinceMs: number): void;
 }
 
-/** Handles the failed sends of one partition. All state is in the partition's `UnsettledBatches`. */
+/**
+ * Decides whether a batch whose send has failed is retried, renumbered, split or failed. It serves one partition,
+ * and has no state of its own.
+ */
 export class BatchRetries {
   readonly #queue: RetryingQueue;
   readonly #batches: UnsettledBatches;

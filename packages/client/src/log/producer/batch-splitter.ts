@@ -9,7 +9,7 @@ import type { QueueOptions } from "./queue-owner.ts";
 import { oversizedRecord, recordRuleOf, type SizeLimit, sizeLimitOf } from "./rejections.ts";
 import { bytesBoundOf } from "./whole-batch.ts";
 
-/** A size limit is forgotten after this long, since it may have been raised. */
+/** How long a producer relies on a topic's batch size limit after learning it. The limit may have been raised since. */
 const limitAgeMsMax = 300_000;
 
 interface Group {
@@ -40,7 +40,10 @@ export class BatchSplitter {
     this.#limitMs = asOfMs;
   }
 
-  /** Whether the batch cannot be sent as it is. */
+  /**
+   * Whether a batch must be split or re-encoded before it is sent, because the broker has rejected it or it
+   * exceeds the topic's known size limit.
+   */
   mustRebuild(batch: PendingBatch): boolean {
     if (batch.isWhole) return false;
     if (batch.rejection !== undefined) return true;
@@ -49,15 +52,18 @@ export class BatchSplitter {
     return (batch.builder ?? batch).recordCount > 1 || this.#limitMs >= batch.createdMs;
   }
 
-  /** Whether a rejected batch was left uncompressed for older readers, and might fit if compressed. */
+  /**
+   * Whether a batch that was rejected as too large might fit if it is compressed. It was sent uncompressed because
+   * older brokers limit the compression ratio, and this cluster is now known to have no such limit.
+   */
   mayCompress(batch: PendingBatch): boolean {
     const isUncompressed = this.isCompressing && codecOf(attributesOf(batch.bytes!, 0)) === "none";
     return isUncompressed && this.#limit?.allowsAnyRatio === true && batch.sizeBytes > this.#bytesMax(batch);
   }
 
   /**
-   * Splits or re-encodes a sealed batch that cannot be sent as it is.
-   * @returns sealed replacements in order; those with a `failure` are not to be sent.
+   * Splits or re-encodes a batch that the broker has rejected, or that exceeds the topic's size limit.
+   * @returns the encoded replacement batches in order. Those with a `failure` must be failed instead of sent.
    */
   rebuild(batch: PendingBatch): PendingBatch[] {
     const groups = this.#group(unitsOf(batch, this.#options.compression), batch);
@@ -127,13 +133,17 @@ export class BatchSplitter {
   }
 }
 
-/** Whether several inseparable records surely fit into the batch. True for a single record, which the builder checks. */
+/**
+ * Whether a group of records that must stay together surely fits into the batch being built. Always true for a
+ * single record, whose size the builder checks itself.
+ */
 function hasSpace(builder: BatchBuilder, unit: Unit, bytesMax: number): boolean {
   return unit.length === 1 || builder.sizeBytes + bytesBoundOf(unit) <= bytesMax;
 }
 
 /**
- * Appends inseparable records to an unsealed batch. If there are several, the caller has checked that they fit.
+ * Appends a group of records that must stay together to a batch that is still being built. If there are several,
+ * the caller has checked that they fit.
  * @returns false, and appends nothing, if the builder rejects the first record.
  */
 function appendUnit(batch: PendingBatch, unit: Unit): boolean {

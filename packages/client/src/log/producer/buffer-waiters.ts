@@ -44,8 +44,8 @@ export class BufferWaiters {
   }
 
   /**
-   * Checks that one more send may wait.
-   * @param otherCount sends that are waiting elsewhere.
+   * Checks that one more `send` may wait for buffer space without exceeding `waitingSendsMax`.
+   * @param otherCount sends that are waiting elsewhere, and count towards the limit too.
    * @throws {DeliveryError} THROTTLING_QUOTA_EXCEEDED if too many sends are waiting.
    */
   checkCapacity(topic: string, otherCount = 0): void {
@@ -104,7 +104,10 @@ export class BufferWaiters {
     });
   }
 
-  /** Admits waiting sends through `take` while there is space, then resolves `ready` calls. */
+  /**
+   * Handles freed buffer space: passes the waiting sends to `take` in order while space remains. If space is left
+   * after that, resolves the pending `producer.ready` calls.
+   */
   released(hasSpace: () => boolean, take: (send: WaitingSend) => void): void {
     for (const send of this.#sends) {
       if (!hasSpace()) return;
@@ -126,7 +129,8 @@ export class BufferWaiters {
   }
 
   /**
-   * Rejects pending `ready` calls.
+   * Ends all waits for buffer space because the producer is closing, and rejects the pending `producer.ready`
+   * calls.
    * @returns the waiting sends, which the caller must fail.
    */
   close(error: ClusterError): readonly WaitingSend[] {

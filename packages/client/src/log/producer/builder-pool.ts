@@ -1,4 +1,4 @@
-// Pools batch builders, and gives them slabs to build in. The transport retains a slab instead of
+// Pools batch builders, and gives them pooled buffers to build in. The transport retains such a buffer instead of
 // copying it, so a record is copied once on its way to the socket.
 
 import type { Compression } from "@varve/model";
@@ -20,7 +20,10 @@ export class BuilderPool {
   readonly #compression: Compression;
   readonly #firstBufferBytes: number;
   readonly #spare: BatchBuilder[] = [];
-  /** The builders of `takeWhole` that have no size limit, and so must not be reused. */
+  /**
+   * The batch builders that were created without a size limit, for oversized groups of records that must share a
+   * batch. They must not return to the pool.
+   */
   readonly #unlimited = new WeakSet<BatchBuilder>();
   #inUse = 0;
 
@@ -31,8 +34,9 @@ export class BuilderPool {
   }
 
   /**
-   * Takes a builder for a new batch.
-   * @param previousBytes the size of the partition's unsent batch. After a full one, the next starts at full size.
+   * Takes a builder from the pool for a new batch.
+   * @param previousBytes the size of the partition's previous unsent batch. If that was over half full, the new
+   * builder gets a full-size buffer at once.
    */
   take(previousBytes = 0): BatchBuilder {
     const { bytesTarget } = this.#limits;
@@ -47,7 +51,10 @@ export class BuilderPool {
     return usedBytes + bytes <= Math.min(this.#limits.bytesTarget, this.#limits.bytesMax);
   }
 
-  /** Takes a builder that accepts records of this size, even beyond the target. */
+  /**
+   * Returns a batch builder that can hold `bytes` of records which must share a batch, even if that exceeds the
+   * target batch size.
+   */
   takeWhole(bytes: number): BatchBuilder {
     if (this.fits(bytes)) return this.take();
     this.#inUse += 1;
@@ -56,7 +63,7 @@ export class BuilderPool {
     return builder;
   }
 
-  /** Reuses the batch's buffer, once no transport retains it. */
+  /** Returns a sent batch's buffer to the buffer pool. It is reused once the transport has released it too. */
   recycle(batch: Uint8Array): void {
     release(batch);
   }

@@ -11,13 +11,16 @@ interface Flush {
 export class FlushTracker {
   #generation = 0;
   /**
-   * The number of unsettled items in each generation, which is the span between two flushes. Entries are removed
-   * at zero.
+   * By generation (the period between two `flush` calls), how many of its batches and waiting records have neither
+   * been acknowledged nor failed. Entries are removed at zero.
    */
   #counts = new Map<number, number>();
   #flushes: Flush[] = [];
 
-  /** The generation that new items join. A flush waits for all generations so far, and starts a new one. */
+  /**
+   * A counter that each flush increments. New batches and records are tagged with it, so that a flush waits only
+   * for those that were sent before it.
+   */
   get generation(): number {
     return this.#generation;
   }
@@ -42,8 +45,9 @@ export class FlushTracker {
   }
 
   /**
-   * Moves a batch to the generation of an older record that joined it.
-   * @returns its new generation.
+   * Moves a batch to an earlier generation (the period between two `flush` calls), when a record from that period
+   * is added to it. Flushes that wait for the record then wait for the batch.
+   * @returns the batch's new generation.
    */
   join(generation: number, earlier: number): number {
     if (earlier >= generation) return generation;
@@ -52,7 +56,10 @@ export class FlushTracker {
     return earlier;
   }
 
-  /** Calls `done` when all current items have settled; synchronously if there are none. */
+  /**
+   * Calls `done` when all records sent so far have been acknowledged or have failed; synchronously if none is
+   * pending.
+   */
   flush(done: () => void): void {
     const generation = this.#generation;
     this.#generation += 1;

@@ -8,11 +8,17 @@ import type { PendingBatch } from "./pending-batch.ts";
 import type { WholeBatch } from "./whole-batch.ts";
 import { bytesBoundOf } from "./whole-batch.ts";
 
-/** A record that is waiting for metadata. */
+/**
+ * A record that the producer cannot add to a batch yet, because it is waiting for its topic's or partition's
+ * metadata.
+ */
 export interface HeldRecord {
   /** A copy of the record, since the caller may reuse its buffers. */
   readonly record: ProducerRecord;
-  /** Several records that must share a batch, and wait in place of `record`, which then only names their partition. */
+  /**
+   * A group of records that must share a batch, if this entry waits for metadata on behalf of such a group.
+   * `record` then only carries their partition number.
+   */
   readonly whole?: WholeBatch | undefined;
   readonly timestamp: number;
   readonly settled: Settled | undefined;
@@ -21,11 +27,17 @@ export interface HeldRecord {
   readonly bytes: number;
   readonly sinceMs: number;
   readonly deadlineMs: number;
-  /** Earlier ids of the topic under which the record may already be stored. Taken from its previous batch. */
+  /**
+   * Earlier ids of this topic, from before it was recreated, under which a send of the record had an unknown
+   * outcome. The record may be stored there.
+   */
   readonly inDoubtTopicIds?: readonly TopicId[] | undefined;
 }
 
-/** Turns a sealed batch back into held records. Only those that named their partition keep it. */
+/**
+ * Decodes a batch back into records that wait for a partition, after their topic was recreated. Only records whose
+ * sender chose the partition keep it.
+ */
 export function* heldRecordsOf(
   batch: PendingBatch,
   partition: number,

@@ -9,13 +9,14 @@ import type { BatchSequence, PendingBatch } from "./pending-batch.ts";
 /** The highest producer epoch, which is an int16. */
 export const producerEpochMax = 32_767;
 /**
- * From this epoch on, abandoning an in-doubt batch bumps the epoch only if the broker reports a
- * gap. Otherwise a long outage would exhaust the epochs.
+ * The producer epoch from which the producer saves epochs. Below it, giving up on a batch that may be stored
+ * always bumps the epoch. From here on, that happens only if the broker reports a sequence gap, or a long outage
+ * would exhaust the epochs.
  */
 export const conservingEpochMin = 1_024;
 /**
- * The sequence number up to which a run may continue past in-doubt batches without a new epoch. At half the
- * sequence space, skipping them cannot wrap to stored sequences.
+ * The highest sequence number at which a producer may continue in the same epoch after giving up on batches that
+ * may be stored. It is half the sequence space, so that the numbers cannot wrap around to stored ones.
  */
 const conservingSequenceMax = 2 ** 30;
 
@@ -65,23 +66,27 @@ export function isSequenceGap(code: ErrorCode): boolean {
 export type RetryAction =
   /** Send the batch again with the same sequence number. */
   | "resend"
-  /**
-   * Send the batch with a new sequence number, in the partition's next run of them, since no earlier attempt can
-   * be stored.
-   */
+  /** Send the batch with a new sequence number. That cannot duplicate it, since no earlier attempt can be stored. */
   | "resequence";
 
 /**
- * A partition's batches with one producer epoch and consecutive sequence numbers. Abandoning a
- * batch breaks the run. Its successor starts once the remaining batches are settled or requeued.
+ * Assigns sequence numbers to one partition's batches, as a run: consecutive numbers in one producer epoch. Giving
+ * up on a numbered batch leaves a gap, which ends the run. The next run starts once the remaining batches are
+ * acknowledged, failed or queued for a new number.
  */
 export class SequenceRun {
   readonly topicId: TopicId;
-  /** The producer id that the run's batches carry. Undefined when the producer is not idempotent. */
+  /**
+   * The producer id that is stamped on the batches along with their sequence numbers. Undefined when the producer
+   * is not idempotent.
+   */
   readonly producerId: number | undefined;
   readonly epoch: number;
   #nextSequence: number;
-  /** The last acked batch, and the sequence number after it. */
+  /**
+   * The last acknowledged batch's position in the partition's order of batches, and the sequence number that
+   * follows its last record.
+   */
   #storedEnd: { ordinal: number; sequence: number };
   /** The position, in the partition's order of batches, of the first batch whose sequence number was abandoned. */
   #brokenAt = Number.POSITIVE_INFINITY;
@@ -91,7 +96,7 @@ export class SequenceRun {
    */
   #missingAt = Number.POSITIVE_INFINITY;
   #needsEpochBump = false;
-  /** Whether an abandoned batch may be in the log, or may still arrive. */
+  /** Whether the producer has given up on a numbered batch that may nevertheless be in the log, or may still arrive. */
   #leavesDoubt = false;
   #followsDoubt = false;
 
@@ -108,8 +113,8 @@ export class SequenceRun {
   }
 
   /**
-   * Whether this run of sequence numbers has no ack yet, and follows batches that may or may not be stored. A
-   * sequence gap then does not imply data loss.
+   * Whether these sequence numbers continue after batches that may or may not be stored, and no batch has been
+   * acknowledged since. A sequence gap error then does not imply data loss.
    */
   get followsDoubt(): boolean {
     return this.#followsDoubt;
@@ -130,8 +135,9 @@ export class SequenceRun {
   }
 
   /**
-   * Abandons the batch's sequence number.
-   * @param isMissing no attempt was or will be stored.
+   * Notes that a batch with a sequence number has failed for good, which may leave a gap in the partition's
+   * sequence.
+   * @param isMissing whether it is certain that no attempt was or will be stored.
    */
   abandon(batch: PendingBatch, isMissing: boolean): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
@@ -140,8 +146,8 @@ export class SequenceRun {
   }
 
   /**
-   * Ends the run at this batch because the broker expects another sequence number. The next run gets a higher
-   * epoch.
+   * Ends the current numbering at this batch, because the broker expects another sequence number. The numbering
+   * then restarts at 0 in a higher producer epoch.
    */
   requireEpochBump(batch: PendingBatch): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
@@ -176,14 +182,18 @@ export class SequenceRun {
     return this.topicId === topicId && this.producerId === producerId;
   }
 
-  /** Whether the run belongs to another transaction than the one with this identity. */
+  /**
+   * Whether these sequence numbers were assigned under another producer id or epoch than the given one. For a
+   * transactional producer, they then belong to an earlier transaction.
+   */
   isOutdated({ producerId, producerEpoch }: ProducerIdentity): boolean {
     return this.producerId !== producerId || this.epoch !== producerEpoch;
   }
 
   /**
-   * The next run, or undefined if epochs are exhausted. A run that restarts at sequence 0 uses a
-   * new epoch, so the broker cannot mistake its batches for duplicates.
+   * Returns the run of consecutive sequence numbers that follows this one, or undefined if the producer epochs are
+   * exhausted. A run that restarts at sequence 0 uses a new epoch, so the broker cannot mistake its batches for
+   * duplicates.
    */
   successor(topicId: TopicId, producerId: number | undefined): SequenceRun | undefined {
     if (this.matches(topicId, producerId) && !this.#needsEpochBump) {

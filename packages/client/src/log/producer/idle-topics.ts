@@ -6,21 +6,36 @@ import { producerEpochMax, type SequenceRun } from "./idempotence.ts";
 import type { ProducerTopic } from "./producer-topic.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 
-/** A producer with no more topics than this forgets only those that it has abandoned. */
+/**
+ * Once a producer has this many topics, it drops its state for all that are idle. With fewer, it drops only topics
+ * that have had no record since the previous cleanup, normally a day or more earlier.
+ */
 export const rememberedTopicsMax = 10_000;
-/** The most topics that one producer may have. Bounds the memory of those that cannot be forgotten. */
+/**
+ * The most topics for which one producer keeps state at a time; a record for a further topic is rejected. This
+ * bounds memory when topics cannot be dropped as idle.
+ */
 export const producerTopicsMax: number = 2 * rememberedTopicsMax;
-/** How many new topics trigger a sweep for idle ones. Each sweep visits every topic and uses up an epoch. */
+/**
+ * A producer with very many topics drops its state for the idle ones after this many new topics. Each such cleanup
+ * visits every topic, and uses up a producer epoch.
+ */
 const newTopicsPerSweep = 1_000;
-/** A topic is abandoned if it gets no record between two sweeps that are this far apart. */
+/**
+ * The least time between a producer's routine cleanups of unused topics. A topic that gets no record from one
+ * cleanup to the next has its state dropped.
+ */
 const sweepIntervalMs = 86_400_000;
-/** The highest epoch that forgetting topics may use up. The other half is left for each partition's own retries. */
+/**
+ * The highest producer epoch that may be reached by dropping idle topics, whose partitions must later restart in a
+ * higher epoch. The upper half of the epochs is left for each partition's own retries.
+ */
 const forgottenEpochMax = producerEpochMax >> 1;
 
 export class IdleTopics {
   /**
-   * The epoch of a partition's first batch. It is above that of every forgotten partition, so that no broker takes
-   * a new batch for a duplicate.
+   * The producer epoch for the first batch to a partition. It is above the epoch of every partition whose state
+   * the producer has dropped, so that no broker takes a new batch for a duplicate.
    */
   firstEpoch = 0;
   readonly #clock: Clock;
@@ -44,14 +59,18 @@ export class IdleTopics {
     this.#onForgotten = onForgotten;
   }
 
-  /** Whether the owner should replace this producer, since pinned topics cannot be forgotten. */
+  /**
+   * Whether this producer should be replaced by a new one, because it has too many topics, or an unused topic that
+   * it cannot drop. Topics that are tied to a topic id by `Producer.pin` are never dropped.
+   */
   get needsReplacement(): boolean {
     return this.#topics.size >= rememberedTopicsMax || this.#hadAbandonedPin || this.#hasAbandonedPin;
   }
 
   /**
-   * Counts a topic that is about to be added, and sweeps for idle topics if that is due.
-   * @param isRejected whether the producer has no space for the topic.
+   * Counts a topic that is about to be added to the producer, and schedules a cleanup of idle topics if one is
+   * due.
+   * @param isRejected whether the producer is at its topic limit, and so rejects this topic.
    */
   noteNewTopic(isRejected: boolean): void {
     this.#newTopics += 1;
@@ -60,7 +79,10 @@ export class IdleTopics {
     if (isDue || this.#isSweepOverdue) this.#clock.defer(() => this.#newTopics > 0 && this.sweep());
   }
 
-  /** Forgets the idle topics. Call it only from a new turn of the event loop, or while the producer holds no record. */
+  /**
+   * Drops the producer's state for its idle topics, to bound its memory. Call it only from a new turn of the event
+   * loop, or while the producer holds no record.
+   */
   sweep(): void {
     this.#newTopics = 0;
     this.#hadAbandonedPin ||= this.#hasAbandonedPin;
@@ -90,8 +112,8 @@ export class IdleTopics {
   }
 
   /**
-   * Whether a partition can start in a higher epoch after it is forgotten. A transactional producer cannot choose
-   * its epoch, but each transaction has a new one.
+   * Whether a partition's sequence state can be dropped, because its next batch could start in a higher producer
+   * epoch. A transactional producer cannot choose its epoch, so it must have moved on to a later transaction.
    */
   #canRestart(run: SequenceRun): boolean {
     return this.#transaction === undefined ? run.epoch < forgottenEpochMax : run.isOutdated(this.#transaction.identity);

@@ -1,5 +1,5 @@
-// Passes a producer's records with job options on once their topic is checked. The topic's later records
-// wait behind them, with or without job options.
+// Holds a producer's records with job options until their topic is known to support those options. The topic's
+// later records wait behind them, with or without job options.
 
 import { toFailure } from "@varve/model";
 import { CallOrder } from "../../base/async/call-order.ts";
@@ -19,7 +19,8 @@ export class JobSends {
   readonly #order = new CallOrder();
 
   /**
-   * Creates the queue of a producer's job sends.
+   * Creates the stage of a producer in which records with job options, such as a delay, wait until their topic is
+   * known to support them.
    * @param ending aborts when the producer has closed or failed.
    */
   constructor(context: ClientContext, accumulator: Accumulator, ending: AbortSignal) {
@@ -29,20 +30,25 @@ export class JobSends {
     this.#jobChecks = new JobChecks(context);
   }
 
-  /** Whether records of this topic are waiting, so that a new one must `follow` them. */
+  /**
+   * Whether records for this topic are waiting for a check of their job options. A new record must then queue
+   * behind them through `follow`, to keep the order.
+   */
   isHolding(topic: string): boolean {
     return this.#order.hasWaiting(topic);
   }
 
-  /** The number of waiting calls, over all topics. */
+  /** How many sends, over all topics, are waiting for a check of job options or behind such a send. */
   get waiting(): number {
     return this.#order.waiting;
   }
 
   /**
-   * Calls `pass` once the topic's waiting records have been passed on or have failed.
+   * Queues a send behind the topic's records that wait for a check of their job options. Calls `pass` once those
+   * have entered the producer or failed.
    * @param bytes count as buffered until then.
-   * @param pass gets the flush generation of this call. It must not throw.
+   * @param pass gets the flush counter's value at this call, which decides which flushes wait for the send. It
+   * must not throw.
    */
   follow(topic: string, bytes: number, pass: (generation: number) => void): void {
     const accumulator = this.#accumulator;

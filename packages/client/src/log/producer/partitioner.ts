@@ -11,7 +11,10 @@ const utf8BytesPerUnitMax = 3;
 /** Keys up to this size are encoded without allocating. */
 const scratchBytes = 256;
 const scratch = new Uint8Array(scratchBytes);
-/** Preallocated views of `scratch`, indexed by length. */
+/**
+ * Preallocated views of the first N bytes of the buffer in which short keys are encoded, indexed by N. They save
+ * an allocation per key.
+ */
 const prefixes: Uint8Array[] = Array.from({ length: scratchBytes + 1 }, (_, length) => scratch.subarray(0, length));
 
 /**

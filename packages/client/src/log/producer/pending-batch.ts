@@ -5,8 +5,9 @@ import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/rec
 import type { Settled } from "../../base/records/receipt.ts";
 
 /**
- * A record's callback. This is a class because, after one burst, V8 would allocate all later literals in its old
- * generation, where each keeps its promise and receipt alive until a full collection.
+ * The delivery callback of one record in a batch, with the record's index and timestamp. This is a class rather
+ * than an object literal because, after one burst, V8 would allocate all later literals in its old generation.
+ * There each would keep its promise and receipt alive until a full collection.
  */
 export class Waiter {
   /** The record's index in its batch. */
@@ -28,7 +29,10 @@ export interface BatchSequence {
   readonly sequence: number;
 }
 
-/** One send of a batch. Compared by identity. */
+/**
+ * Identifies one attempt to send a batch. Attempts are compared by object identity, so that a late response to an
+ * earlier one is ignored.
+ */
 export interface Attempt {
   readonly stream: object;
 }
@@ -43,8 +47,8 @@ export interface Attempt {
 export type BatchState = "waiting" | "in-flight" | "resend" | "settled";
 
 /**
- * The producer that a transactional batch names if it is sealed before it has a sequence number. Such a batch must
- * name one.
+ * A dummy producer id, epoch and sequence for a transactional batch that is encoded before it has a sequence
+ * number. The format requires them, and they are overwritten before the batch is sent.
  */
 const placeholder: BatchProducer = { id: 0, epoch: 0, baseSequence: 0 };
 
@@ -57,11 +61,14 @@ export class PendingBatch {
   number: BatchSequence | undefined;
   /** Whether an attempt ended with an unknown outcome, so that the batch may be stored. */
   isInDoubt = false;
-  /** Earlier topic ids under which the batch may be stored. */
+  /**
+   * Earlier ids of the topic, from before it was recreated, under which a send of this batch had an unknown
+   * outcome. The batch may be stored there.
+   */
   inDoubtTopicIds: readonly TopicId[] | undefined;
   /** The latest attempt. Results of earlier ones are ignored. */
   attempt: Attempt | undefined;
-  /** The leader epoch that the latest attempt has named. */
+  /** The partition's leader epoch that was sent with the latest attempt to write this batch. */
   leaderEpoch: number | undefined;
   /** When the latest attempt was sent (monotonic). */
   sentMs: number = Number.NEGATIVE_INFINITY;
@@ -71,13 +78,19 @@ export class PendingBatch {
   isBufferShared = false;
   /** Bytes counted against the producer's buffer. */
   chargedBytes: number;
-  /** The batch's flush generation, which decides the flushes that wait for it. See flush-tracker.ts. */
+  /**
+   * The value of the producer's flush counter when this batch's oldest record was sent. Every later flush waits
+   * for the batch.
+   */
   generation: number;
   waiters: Waiter[] | undefined;
   recordCount = 0;
   /** The number of records without a delivery callback. */
   noCallbackCount = 0;
-  /** For each record, its send order and whether the caller chose its partition, packed by `ticketOf`. */
+  /**
+   * For each record, one number that encodes its send order and whether the caller chose its partition. Both are
+   * needed to assign partitions again if the topic is recreated.
+   */
   readonly tickets: number[] = [];
   /**
    * The error with which the broker rejected some of the batch's records. The batch is split before
@@ -86,9 +99,15 @@ export class PendingBatch {
   rejection: Failure | undefined;
   /** If set, the batch fails with this error instead of being sent. */
   failure: Failure | undefined;
-  /** With `stopOnError`: the failure of an earlier batch, after which this one gets no new number. */
+  /**
+   * With `stopOnError`: the failure of an earlier batch of this partition. If set, this batch fails instead of
+   * getting a new sequence number.
+   */
   stoppedBy: Failure | undefined;
-  /** The indexes of the records that a split must not separate from their predecessors, such as a flow's children. */
+  /**
+   * The indexes of the records that must stay in the same batch as the preceding record if this batch is split,
+   * such as child jobs that were added with their parent.
+   */
   joinedIndexes: Set<number> | undefined;
   #builder: BatchBuilder | undefined;
   #bytes: Uint8Array | undefined;
@@ -109,22 +128,28 @@ export class PendingBatch {
     this.#builder = builder;
   }
 
-  /** The builder to which records are appended. Undefined once the batch is sealed. */
+  /**
+   * The builder to which records are appended. Undefined once the batch is sealed (encoded, and closed to new
+   * records).
+   */
   get builder(): BatchBuilder | undefined {
     return this.#builder;
   }
 
-  /** The encoded batch, once sealed. Callers must not modify it. */
+  /** The batch in its wire format, or undefined while it still accepts records. Callers must not modify it. */
   get bytes(): Uint8Array | undefined {
     return this.#bytes;
   }
 
-  /** The batch's size: uncompressed while it is open, and as encoded once it is sealed. */
+  /** The batch's size: uncompressed while it accepts records, and in its wire format once it is encoded. */
   get sizeBytes(): number {
     return this.#builder?.sizeBytes ?? this.#bytes!.length;
   }
 
-  /** Whether the batch holds one group of inseparable records and nothing else, so that it cannot be split. */
+  /**
+   * Whether the batch cannot be split, because all its records were sent as one group that must get consecutive
+   * offsets.
+   */
   get isWhole(): boolean {
     return this.joinedIndexes?.size === this.tickets.length - 1;
   }
@@ -151,7 +176,8 @@ export class PendingBatch {
   }
 
   /**
-   * Encodes the batch, or restamps it if it is already sealed.
+   * Encodes the batch with this sequence number, and closes it to new records. If it is already encoded, only its
+   * producer id, epoch and sequence are rewritten.
    * @returns on the first call, the emptied builder for reuse.
    */
   seal(
@@ -194,7 +220,7 @@ export class PendingBatch {
     this.isOvertaken = false;
   }
 
-  /** Marks the batch settled and drops its buffers. */
+  /** Marks the batch as done (acknowledged, failed or replaced), and drops its buffers and callbacks. */
   release(): void {
     this.state = "settled";
     this.#builder = undefined;

@@ -30,7 +30,7 @@ export class ProducerId {
   #isRequesting = false;
 
   /**
-   * Requests nothing until `request` is called.
+   * Creates the holder of an idempotent producer's id. It contacts no broker until `request` is called.
    * @param signal stops the retries.
    */
   constructor(clock: Clock, brokers: Brokers, backoff: Backoff, signal: AbortSignal, owner: ProducerIdOwner) {
@@ -84,8 +84,8 @@ export class ProducerId {
 }
 
 /**
- * Rewords a denied request for a producer id; undefined for other errors. A broker gives an id to any user who may
- * write to a topic, so that is the permission to ask for.
+ * Turns a denied request for a producer id into the failure to report; undefined for other errors. A broker gives
+ * an id to any user who may write to some topic, so the message names that permission.
  */
 function denialOf(error: ClusterError): Failure | undefined {
   if (error.code !== "CLUSTER_AUTHORIZATION_FAILED") return isAccessError(error) ? error : undefined;

@@ -21,7 +21,8 @@ export interface ProducerOptions {
    */
   readonly stopOnError?: boolean | undefined;
   /**
-   * Whether the next record fails when a log has lost acknowledged ones. Default true with acks "all".
+   * Whether a send fails if the broker's sequence check reveals that the partition has lost acknowledged records.
+   * Otherwise the producer continues in a new epoch. Default true with acks "all".
    * @internal
    */
   readonly reportLoss?: boolean | undefined;
@@ -57,8 +58,8 @@ export interface ProducerOptions {
   /** Time limit for delivering a record, including buffering and retries. Default 120,000. */
   readonly deliveryTimeoutMs?: number | undefined;
   /**
-   * A batch of this age fails when a leader rejects it for a full disk, without waiting for
-   * deliveryTimeoutMs. Default 86,400,000.
+   * If a leader rejects a batch because its disk is full, the batch is retried only until it is this old, even if
+   * `deliveryTimeoutMs` is longer. Default 86,400,000.
    */
   readonly fullDiskTimeoutMs?: number | undefined;
   /** How long to wait for a produce response before resending the batch. Default 30,000. */

@@ -12,22 +12,34 @@ export class ProducerTopic {
   readonly queues: BatchQueue[] = [];
   readonly sticky: StickyPartition;
   metadata: TopicMetadata | undefined;
-  /** The metadata used to partition the queued records. Unlike `metadata`, it outlives the topic. */
+  /**
+   * The topic metadata by which the queued records were assigned to partitions. Unlike `metadata`, it is kept when
+   * the topic is deleted, so that a recreated topic's partition count can be compared with it.
+   */
   placedBy: TopicMetadata | undefined;
   /** The topic id set by `Producer.pin`. Records then fail rather than go to another topic of this name. */
   pinnedId: TopicId | undefined;
-  /** With `stopOnError`: the failure of a record that had no partition yet. No further record is taken after it. */
+  /**
+   * With `stopOnError`: the failure of a record that had no partition yet. If set, the producer rejects all
+   * further records for this topic.
+   */
   stoppedBy: Failure | undefined;
-  /** With `stopOnError`: whether a record has waited outside the buffer, where it can fail and so stop the topic. */
+  /**
+   * With `stopOnError`: whether a record for this topic has waited outside the buffer. That record may yet fail
+   * and stop the topic, so the producer must not drop this state as idle.
+   */
   mayBeStopped = false;
   /**
    * The records that wait for metadata, in order. Once the topic is known, these are the records whose partition
    * is unknown, and with `stopOnError` all later ones.
    */
   held: HeldRecord[] = [];
-  /** Records accepted so far. */
+  /** How many records the producer has accepted for this topic so far. */
   recordCount = 0;
-  /** `recordCount` at the last sweep for idle topics. */
+  /**
+   * The topic's record count at the producer's last cleanup of idle topics. If it is unchanged at the next
+   * cleanup, the topic counts as unused.
+   */
   sweptRecordCount: number | undefined;
   readonly #isAvailable: (partition: number) => boolean;
 
@@ -48,7 +60,10 @@ export class ProducerTopic {
     this.#isAvailable = isAvailable;
   }
 
-  /** Whether the topic has no unsettled record, and nothing to remember but its sequence numbers. */
+  /**
+   * Whether the producer could drop this topic's state: no record is pending, and it has nothing to remember but
+   * sequence numbers.
+   */
   get isIdle(): boolean {
     if (this.pinnedId !== undefined || this.stoppedBy !== undefined || this.mayBeStopped) return false;
     return this.held.length === 0 && !this.queues.some((queue) => queue?.isActive || queue?.isStopped);

@@ -96,7 +96,8 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * The last failure in a partition of the topic that has had no ack since.
+   * Returns the error because of which one of the topic's partitions is being retried. Undefined if each has had
+   * an ack since its last failure.
    * @internal
    */
   retryCauseOf(topic: string): Failure | undefined {
@@ -104,9 +105,10 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Makes the topic's records fail with UNKNOWN_TOPIC_ID rather than go to another topic of that name.
-   * @returns false if this producer has used the name without that id, or has too many topics or
-   * abandoned ones. It never forgets a pinned one.
+   * Ties a topic name to `topicId`, so that its records fail with UNKNOWN_TOPIC_ID rather than go to a recreated
+   * topic of that name. The producer then keeps that topic's state for good.
+   * @returns false if this producer has used the name without that id, or should be replaced because it keeps too
+   * many or unused topics.
    * @internal
    */
   pin(topic: string, topicId: TopicId): boolean {
@@ -144,8 +146,9 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Stores records without job options at consecutive offsets, in the partition that the first names.
-   * @returns the receipt of the first.
+   * Sends records in one batch, so that they get consecutive offsets. They go to the partition that the first
+   * record names, and must have no job options.
+   * @returns the first record's receipt.
    * @internal
    */
   sendWhole(topic: string, records: readonly ProducerRecord[]): Promise<Receipt> {
@@ -193,7 +196,8 @@ export class Producer implements AsyncDisposable {
 
   /**
    * Buffers one record, or makes it wait for space, and resolves on its ack.
-   * @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open.
+   * @param acceptedIn set for a record that was accepted earlier and has waited for a check of its job options:
+   * the flush counter's value at that time. Such a record is sent even if the producer is closing.
    */
   #send(topic: string, record: ProducerRecord, signal: AbortSignal | undefined, acceptedIn?: number): Promise<Receipt> {
     const { tracing } = this.#context;

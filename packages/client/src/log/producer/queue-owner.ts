@@ -13,8 +13,8 @@ export interface QueueOptions {
   /** Returns the monotonic time in milliseconds. Read once per new batch. */
   readonly now: () => number;
   /**
-   * Returns the current flush generation, a number that each flush raises. Batches of earlier generations do not
-   * linger.
+   * Returns the producer's flush counter, which each flush increments. A batch that was created under a lower
+   * value is being flushed, and so does not linger.
    */
   readonly generation: () => number;
   readonly acks: Acks;
@@ -40,7 +40,10 @@ export interface QueueOwner {
   readonly firstEpoch: number;
   /** Called when buffer usage changes by `bytes`, which may be negative. */
   charged(bytes: number): void;
-  /** Called when a batch is replaced by `parts`, which hold its records. */
+  /**
+   * Called when a batch is split into the batches `parts`, so that the producer's buffer and flush accounting can
+   * move to them.
+   */
   split(batch: PendingBatch, parts: readonly PendingBatch[]): void;
   /** Called when a batch was acked or has failed, and its memory is free. */
   settled(batch: PendingBatch, error: DeliveryError | undefined): void;

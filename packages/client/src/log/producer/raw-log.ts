@@ -27,8 +27,8 @@ interface RawEpochLookup extends TopicPartition {
   readonly topicId: TopicId;
   readonly epoch: number;
   /**
-   * The latest leader epoch that the caller knows. A leader of an earlier epoch does not serve the
-   * lookup.
+   * The partition's latest leader epoch that the caller knows. A leader with an earlier epoch is stale, and
+   * rejects the lookup.
    */
   readonly leaderEpoch: number;
 }

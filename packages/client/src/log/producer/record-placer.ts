@@ -29,7 +29,7 @@ export interface PlacerOptions {
 }
 
 export interface PlacerOwner {
-  /** Called when the queue may have a batch to send. */
+  /** Called when a partition's queue of batches may have one to send. */
   ready(queue: BatchQueue): void;
   /** Called when the partition's leader or leader epoch has changed. */
   leaderChanged(queue: BatchQueue): void;
@@ -39,10 +39,13 @@ export interface PlacerOwner {
   unreported(error: DeliveryError, recordCount: number): void;
 }
 
-/** What the placer needs of the accumulator. */
+/**
+ * The parts of a producer's buffer that are needed to add records which have waited for metadata, once their
+ * partition is known.
+ */
 export interface RecordBuffer extends Pick<QueueOwner, "split"> {
   readonly flushes: FlushTracker;
-  /** Adds a checked record to its partition's queue. */
+  /** Appends an already validated record to a batch of the given partition. */
   append(
     topic: ProducerTopic,
     partition: number,
@@ -55,7 +58,10 @@ export interface RecordBuffer extends Pick<QueueOwner, "split"> {
     deadlineMs: number | undefined,
     ticket: number,
   ): void;
-  /** Adds checked records to one batch of their partition's queue. `settled` gets the first record's receipt. */
+  /**
+   * Appends already validated records that must get consecutive offsets to a single batch of the partition.
+   * `settled` gets the first record's receipt.
+   */
   appendWhole(
     topic: ProducerTopic,
     partition: number,
@@ -66,9 +72,15 @@ export interface RecordBuffer extends Pick<QueueOwner, "split"> {
     deadlineMs: number | undefined,
     ticket: number,
   ): void;
-  /** Counts a change in the size of the held records against the buffer. The caller reports freed space. */
+  /**
+   * Adds `bytes`, which may be negative, to the buffer usage for records that wait outside any batch, as for
+   * metadata. It does not wake sends that wait for space; the caller must do that.
+   */
   chargeHeld(bytes: number): void;
-  /** Reports a rejected record. With `stopOnError`, later records for its topic are rejected too. */
+  /**
+   * With `stopOnError`, makes the producer reject all later records for the topic, because one has failed with
+   * `failure`. Does nothing without that option.
+   */
   stop(topicName: string, failure: Failure): void;
 }
 

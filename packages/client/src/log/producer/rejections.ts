@@ -14,7 +14,10 @@ export interface SizeLimit {
 
 export const sizeKeys: readonly string[] = ["max.message.bytes", "segment.bytes"];
 
-/** Identifies the records that caused a rejection. */
+/**
+ * A topic's rule for single records, such as needing a key, by which a broker has rejected a batch. It lets the
+ * producer fail only the records that break the rule.
+ */
 export interface RecordRule {
   readonly isBrokenBy: (record: LogRecord) => boolean;
   readonly message: string;
@@ -24,7 +27,10 @@ export function isTooLarge({ code }: Failure): boolean {
   return code === "MESSAGE_TOO_LARGE" || code === "RECORD_LIST_TOO_LARGE";
 }
 
-/** Whether some of the batch's records could be accepted without the others. */
+/**
+ * Whether a broker rejected a batch for its size or for invalid records, so that some of its records might be
+ * accepted if it is split.
+ */
 export function blamesRecords(failure: Failure): boolean {
   return isTooLarge(failure) || failure.code === "INVALID_TIMESTAMP" || failure.code === "INVALID_RECORD";
 }

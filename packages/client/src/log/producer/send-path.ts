@@ -12,7 +12,10 @@ import type { ProducerSettings } from "./producer-settings.ts";
 import { Sender } from "./sender.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 
-/** What the accumulator and the sender need from their producer, besides its settings. */
+/**
+ * The callbacks and options that a producer gives to its accumulator, which batches records, and to its sender,
+ * which delivers the batches.
+ */
 export interface SendPathOptions {
   readonly reportLoss: boolean | undefined;
   readonly transaction: TransactionLink | undefined;
@@ -20,9 +23,15 @@ export interface SendPathOptions {
   readonly recordBytesMax: number | undefined;
   /** Aborts when the producer has closed or failed. */
   readonly ending: AbortSignal;
-  /** The monotonic time of the last progress that extends delivery timeouts. */
+  /**
+   * Returns the monotonic time of the producer's last progress, such as an ack. Delivery timeouts count from no
+   * earlier than that.
+   */
   readonly progressMs: () => number;
-  /** Called when a batch is stored or an upload advances. */
+  /**
+   * Called when a batch is acknowledged, or a large request is still being uploaded. Either may extend the
+   * delivery timeouts.
+   */
   readonly progressed: () => void;
   /** Called when buffer space becomes free. */
   readonly released: () => void;
@@ -30,7 +39,10 @@ export interface SendPathOptions {
   readonly unreported: (error: DeliveryError) => void;
   /** Gets a failure that ends the whole producer. */
   readonly failed: (failure: Failure) => void;
-  /** Expires records that are in no batch yet, and returns the monotonic time at which the next expires. */
+  /**
+   * Called when the producer's timer fires. Fails the timed-out records that are in no batch yet, and returns the
+   * monotonic time at which the next one times out.
+   */
   readonly onTimer: (nowMs: number) => number | undefined;
 }
 

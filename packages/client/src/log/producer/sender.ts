@@ -35,24 +35,30 @@ export interface SenderOptions {
   /** Called while a large request may still be uploading on a live connection. */
   readonly onUploading: () => void;
   /**
-   * Called when the timer fires.
-   * @returns the caller's next deadline, if any.
+   * Called when the producer's single timer fires, so that records outside any batch can time out.
+   * @returns the monotonic time at which to be called again, if any.
    */
   readonly onTimer: (nowMs: number) => number | undefined;
 }
 
-/** An upload that takes this long extends the delivery timeout. Shorter ones are not worth it. */
+/**
+ * While a produce request may take longer than this to upload, the upload counts as progress and extends the
+ * records' delivery timeout.
+ */
 const longUploadMs = 5_000;
 
 interface Route {
   readonly stream: StreamRoute<ProduceCall>;
-  /** Queues that may have a batch for this broker, least recently served first. */
+  /** The batch queues of the partitions that may have a batch to send to this broker, least recently served first. */
   queues: Set<BatchQueue>;
-  /** With acks "none": why the last stream was rejected, if no record has failed with it yet. */
+  /**
+   * With acks "none": the access error with which the broker closed the last stream, if no record has failed with
+   * it yet. The next records for this broker report it.
+   */
   denial?: ClusterError | undefined;
 }
 
-/** A request in flight, with one batch per queue. */
+/** A produce request in flight, with at most one batch per partition. */
 interface Request extends Attempt {
   readonly route: Route;
   readonly queues: BatchQueue[];
@@ -64,9 +70,12 @@ export class Sender {
   readonly #alarm: Alarm;
   readonly #limits: TopicLimits;
   readonly #routes = new Map<string, Route>();
-  /** The partitions' batch queues that the sender checks for batches in its next pass. */
+  /**
+   * The batch queues of the partitions that the sender will check for sendable batches at the end of this event
+   * loop turn.
+   */
   #ready = new Set<BatchQueue>();
-  /** Queues with unsettled batches. */
+  /** The batch queues of the partitions that have batches which are neither acknowledged nor failed. */
   #active = new Set<BatchQueue>();
   #isScheduled = false;
   #isClosed = false;
@@ -77,21 +86,24 @@ export class Sender {
     this.#limits = new TopicLimits(options.clock, options.brokers, () => this.wakeAll());
   }
 
-  /** Schedules a visit to a queue that may have something to send. */
+  /** Schedules a check of one partition's queue for batches to send. */
   wake(queue: BatchQueue): void {
     this.#ready.add(queue);
     this.#scheduleDrain();
   }
 
-  /** Schedules a visit to every active queue, as when the producer id or a topic's size limit becomes known. */
+  /**
+   * Schedules a check of all partitions with pending batches, as when the producer id or a topic's size limit
+   * becomes known.
+   */
   wakeAll(): void {
     for (const queue of this.#active) this.#ready.add(queue);
     this.#scheduleDrain();
   }
 
   /**
-   * Wakes a queue whose leader has changed, and skips that broker's reconnect backoff, since it was alive a moment
-   * ago.
+   * Schedules sending for a partition whose leader has changed. Skips the reconnect backoff for the new leader,
+   * since it was alive a moment ago.
    */
   leaderChanged(queue: BatchQueue): void {
     const leader = this.#options.accumulator.destinationOf(queue)?.leader;
@@ -135,8 +147,8 @@ export class Sender {
   }
 
   /**
-   * Schedules a pass over the queues that may have batches to send. It is deferred, so that records from one event
-   * loop turn are sent together.
+   * Schedules the sending of all batches that are ready. It is deferred, so that records from one event loop turn
+   * are sent together.
    */
   #scheduleDrain(): void {
     if (this.#isScheduled || this.#isClosed) return;
@@ -185,7 +197,10 @@ export class Sender {
     queue.unreachable(nowMs, { code: "LEADER_NOT_AVAILABLE", message });
   }
 
-  /** Polls metadata while the leader is suspect: each refresh wakes the queue again. */
+  /**
+   * Refreshes a partition's metadata if its leader seems down or replaced. Each refresh leads here again, so the
+   * polling continues until the partition recovers.
+   */
   #lookForLeader(queue: BatchQueue, nowMs: number, leader: string | undefined): void {
     const sinceMs = queue.suspectSinceMs(nowMs);
     if (sinceMs === undefined) return this.#refreshIfSilent(queue, leader);
@@ -285,7 +300,10 @@ export class Sender {
     }
   }
 
-  /** Fails all that waits for a broker that does not admit this client. A later record tries again. */
+  /**
+   * Fails the batches that are waiting for a broker which has denied this client access. A later record tries the
+   * broker again.
+   */
   #deny(route: Route, error: ClusterError): void {
     const { queues, stream } = route;
     const denied = [...queues];
@@ -297,7 +315,10 @@ export class Sender {
     }
   }
 
-  /** Schedules a reconnect to an unreachable broker, and has its queues check for a new leader. */
+  /**
+   * Schedules a reconnect to an unreachable broker, and makes the partitions that wait for it check for a new
+   * leader.
+   */
   #postpone({ queues, stream }: Route, nowMs: number): void {
     if (queues.size === 0) return;
     this.#alarm.at(stream.retryAtMs);

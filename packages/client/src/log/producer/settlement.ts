@@ -52,7 +52,10 @@ export function deliveryError(
   return new DeliveryError(failure.code, message, { topic, partition, outcome, cause: lastFailure });
 }
 
-/** The error for a record that `stopOnError` keeps out of the log. */
+/**
+ * Builds the error for a record that is not sent, because an earlier record has failed and the producer has
+ * `stopOnError`.
+ */
 export function skippedError(topic: string, partition: number | undefined, cause: Failure): DeliveryError {
   const message = `topic ${topic}: not sent, because an earlier record failed: ${cause.message}`;
   return new DeliveryError(cause.code, message, { topic, partition, outcome: "refused", skipped: true, cause });
@@ -64,7 +67,10 @@ export function unplacedError(topic: string, cause: Failure): DeliveryError {
   return new DeliveryError(cause.code, cause.message, { topic, partition: undefined, outcome: "refused", cause });
 }
 
-/** The failure of a partition that cannot continue without a new producer epoch. */
+/**
+ * Builds the failure for a partition whose next batch needs a new producer epoch, when none is available: the
+ * epochs are exhausted, or a transaction fixes the epoch.
+ */
 export function noEpochFailure({ topic, partition }: PartitionName, isTransactional: boolean): Failure {
   return isTransactional
     ? {

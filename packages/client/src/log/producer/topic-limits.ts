@@ -7,12 +7,15 @@ import type { Brokers } from "../../connection/brokers/brokers.ts";
 import type { BatchQueue } from "./batch-queue.ts";
 import { type SizeLimit, sizeKeys } from "./rejections.ts";
 
-/** A batch up to this size fits into a request of any broker version, even behind `requestBytes` of others. */
+/**
+ * The largest batch that may share a produce request with other batches. Together with `requestBytes` of others,
+ * it still fits the request size limit of every broker version.
+ */
 export const sharedBatchBytesMax = 5_242_880;
 const refreshMs = 10_000;
 /**
- * How long to wait after a denied lookup. Producing does not need the describe-configs permission, and every
- * denial is audited.
+ * How long a producer waits before asking for a topic's batch size limit again, after an ACL has denied that.
+ * Producing does not need the describe-configs permission, and every denial is audited.
  */
 const deniedRefreshMs = 600_000;
 
@@ -38,8 +41,9 @@ export class TopicLimits {
   }
 
   /**
-   * Tells a partition's queue the topic's batch size limit, if its next batch needs it.
-   * @returns false while the queue must wait for a lookup of that limit.
+   * Passes the topic's batch size limit to a partition's queue, if the broker would not report an oversized batch
+   * itself: with acks "none", or for a very large batch.
+   * @returns false while the partition must wait for a lookup of that limit.
    */
   prepare(queue: BatchQueue, hasAcks: boolean): boolean {
     const batch = queue.firstWaiting;

@@ -6,8 +6,8 @@ import type { DeliveryError } from "../../base/errors/errors.ts";
 export interface TransactionLink {
   readonly write: TransactionalWrite;
   /**
-   * The producer id and epoch of the current transaction. They may change only while the producer
-   * has no unsettled record.
+   * The producer id and epoch of the current transaction. They may change only once every record has been
+   * acknowledged or has failed.
    */
   readonly identity: ProducerIdentity;
   /** Called when a record that was posted without a callback has failed. */

@@ -12,20 +12,32 @@ import type { PartitionName } from "./settlement.ts";
 import { type AppendResult, deliveryError, notifyStored, skippedError } from "./settlement.ts";
 
 export class UnsettledBatches {
-  /** Unsettled batches sent in the current sequence run, in order. At most `inFlightMax`. */
+  /**
+   * The partition's batches that have been sent with their current sequence numbers, and have neither been
+   * acknowledged nor failed, in order. At most `inFlightMax`.
+   */
   sent: PendingBatch[] = [];
-  /** Batches awaiting a sequence number, in order. The last may still be open. */
+  /**
+   * The partition's batches that have yet to get a sequence number and be sent, in order. The last may still
+   * accept records.
+   */
   waiting: PendingBatch[] = [];
   run: SequenceRun | undefined;
   inFlight = 0;
   readonly retry: RetryState;
   /** The last retriable failure. An ack clears it. */
   lastFailure: Failure | undefined;
-  /** The wait that began with the first retriable failure. It ends when a batch settles. */
+  /**
+   * Tracks how long this partition has been retrying, to warn the application if that lasts. Set at the first
+   * retriable failure, and cleared when a batch is acknowledged or fails.
+   */
   #wait: Wait | undefined;
-  /** The stream of the last ack. Its broker has this producer's state, so pipelining there is safe. */
+  /**
+   * The produce stream on which this partition's last ack arrived. That broker knows the producer's sequence
+   * number, so several batches may be in flight on this stream.
+   */
   confirmedOn: object | undefined;
-  /** With `stopOnError`: the first failure. */
+  /** With `stopOnError`: the failure of the partition's first failed batch, because of which all later batches fail. */
   stoppedBy: Failure | undefined;
   readonly topic: string;
   readonly partition: number;
@@ -67,8 +79,8 @@ export class UnsettledBatches {
   }
 
   /**
-   * Marks a batch's attempt as no longer in flight.
-   * @returns false if the attempt is obsolete, because the batch was settled or resent.
+   * Marks an attempt to send a batch as no longer in flight.
+   * @returns false if the attempt is obsolete, because the batch has since been acknowledged, failed or resent.
    */
   endAttempt(batch: PendingBatch, attempt: Attempt | undefined): boolean {
     if (batch.state !== "in-flight" || batch.attempt !== attempt) return false;
@@ -87,8 +99,9 @@ export class UnsettledBatches {
   }
 
   /**
-   * Fails the batches that may be stored under the topic id `to`. That topic was wrongly thought deleted, and may
-   * hold them under discarded sequence numbers.
+   * Fails the batches that had an unknown outcome under the topic id `to`, when metadata switches back to that id.
+   * The topic was wrongly thought deleted and may already hold them, so sending them with new sequence numbers
+   * could duplicate them.
    */
   failInDoubt(to: TopicId): void {
     const failure: Failure = {
@@ -99,7 +112,10 @@ export class UnsettledBatches {
       this.fail(batch, failure);
   }
 
-  /** Requeues the batches after an abandoned one, unless a new sequence number could duplicate them. */
+  /**
+   * Queues batches for new sequence numbers, after an earlier batch has left a gap in the sequence. A batch that
+   * may already be stored keeps its number, since a new one could duplicate it.
+   */
   requeueAfterBreak(): void {
     const run = this.run!;
     for (const batch of this.sent.filter(({ state }) => state === "resend"))

@@ -23,7 +23,10 @@ export interface WaitingSendsOptions {
   progressMs(): number;
 }
 
-/** The sends that wait for space in the buffer, or behind a job of their topic whose options are being checked. */
+/**
+ * Holds a producer's sends that cannot enter its buffer yet, and passes them on in call order. A send waits if the
+ * buffer is full, or if an earlier record for its topic is having its job options checked.
+ */
 export class WaitingSends {
   readonly #options: WaitingSendsOptions;
   readonly #waiters: BufferWaiters;
@@ -48,7 +51,10 @@ export class WaitingSends {
     return this.#wait(topic, this.#copy(topic, record, 0), settled, generation);
   }
 
-  /** Takes a record without job options while earlier ones of its topic wait for their check. */
+  /**
+   * Queues a copy of an ordinary record behind earlier records of its topic whose job options, such as a delay,
+   * are still being checked. That keeps the records in order.
+   */
   follow(jobSends: JobSends, topic: string, record: ProducerRecord, settled: Settled): void {
     const { accumulator, ending } = this.#options;
     const copy = this.#copy(topic, record, accumulator.hasSpace ? undefined : jobSends.waiting);
@@ -67,14 +73,14 @@ export class WaitingSends {
     this.#options.accumulator.stop(send.topic, toFailure(reason));
   }
 
-  /** Passes on the sends for which the buffer has space. Call when it has freed some. */
+  /** Moves waiting sends into the producer's buffer, as far as they fit. Call it when buffer space has been freed. */
   released(): void {
     const { accumulator, sender } = this.#options;
     if (accumulator.usedBytes === 0 && !this.#waiters.hasSends) sender.cancelTimer();
     if (this.#waiters.hasWaiters) this.#admitWhile(() => accumulator.hasSpace);
   }
 
-  /** Passes on all sends, although the buffer is full. */
+  /** Moves all waiting sends into the producer's buffer, even if that exceeds its limit. */
   admitAll(): void {
     this.#admitWhile(() => this.#waiters.hasSends);
   }
@@ -97,14 +103,19 @@ export class WaitingSends {
     for (const send of this.#waiters.close(error)) this.#fail(send, error);
   }
 
-  /** No send times out before this monotonic time. */
+  /**
+   * The monotonic time before which no waiting send times out, because the producer's last ack has restarted their
+   * delivery timeout.
+   */
   get #extendedMs(): number {
     return this.#options.progressMs() + this.#options.settings.deliveryTimeoutMs;
   }
 
   /**
-   * Copies a record that has to wait, after checking that it may.
-   * @param waitingCount the sends that wait outside `#waiters`; undefined if the buffer has space for this one.
+   * Returns a deep copy of a record that has to wait. Throws if the record is invalid, or too many sends are
+   * waiting already.
+   * @param waitingCount further waiting sends that count towards that limit. Undefined skips the limit, for a
+   * record for which the buffer has space.
    */
   #copy(topic: string, record: ProducerRecord, waitingCount: number | undefined): ProducerRecord {
     const { accumulator } = this.#options;

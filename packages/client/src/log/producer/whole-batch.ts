@@ -13,7 +13,10 @@ export interface WholeBatch {
 
 const noRecord: ProducerRecord = { value: null };
 
-/** Checks and measures the records. @throws {ClusterError} INVALID_RECORD */
+/**
+ * Validates records that must share one batch, and returns them with an upper bound on their size.
+ * @throws {ClusterError} INVALID_RECORD
+ */
 export function wholeBatchOf(given: readonly ProducerRecord[]): WholeBatch {
   const records = given.map(({ key = null, value, headers = [] }) => {
     checkFields(key, value);
@@ -27,7 +30,7 @@ export function bytesBoundOf(records: WholeBatch["records"]): number {
   return records.reduce((sum, { key, value, headers }) => sum + recordBytesBound(key, value, headers), 0);
 }
 
-/** Calls `send` within one span, whose trace all the records continue. */
+/** Calls `send` for a group of records within one producer span, and adds that span's trace headers to each record. */
 export function traceWhole<Stored extends Receipt>(
   tracing: Tracing,
   topic: string,

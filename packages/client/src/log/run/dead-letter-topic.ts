@@ -70,7 +70,10 @@ export class DeadLetterTopic {
     }
   }
 
-  /** Sends the dead letter in the trace of the failed attempt. */
+  /**
+   * Sends a failed record to the dead-letter topic through `sender`, such as a pipeline's transaction. The send
+   * joins the trace of the failed handler call.
+   */
   sendThrough(sender: LetterSender, record: ConsumerRecord, error: unknown, attempts: number): Promise<unknown> {
     const { log, tracing } = this.#context;
     log.deadLettered(record, this.#group, this.name);
@@ -104,7 +107,10 @@ export class DeadLetterTopic {
     return new HandlerError(record, `cannot write to the dead-letter topic ${this.name}`, cause);
   }
 
-  /** Drops unsent records. Their source records are not committed, so they are delivered again. */
+  /**
+   * Closes the producer of dead letters, and drops those that are not sent yet. The failed records' offsets are
+   * not committed, so those records are delivered again.
+   */
   async close(): Promise<void> {
     await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
   }

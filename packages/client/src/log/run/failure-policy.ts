@@ -43,12 +43,18 @@ export class FailurePolicy {
     this.deadLetters = deadLetter === undefined ? undefined : new DeadLetterTopic(context, deadLetter, group, topics);
   }
 
-  /** Whether a failed attempt always ends the run. */
+  /**
+   * Whether the first handler error ends the consumer or pipeline, because there is neither a retry nor a
+   * dead-letter topic.
+   */
   get isFailFast(): boolean {
     return this.#attempts === 1 && this.deadLetters === undefined;
   }
 
-  /** Calls `onError`. Without it, the first failure is a warning, since a retry or a dead letter would hide it. */
+  /**
+   * Reports a handler's error to the application's `onError`. Without that callback, it warns of the first error,
+   * since a retry or a dead letter would hide it.
+   */
   report(member: Member, error: unknown, record: ConsumerRecord, attempt: number): void {
     const { onError } = this.#options;
     if (onError !== undefined) return void member.notify(() => onError(error, record, attempt), record);

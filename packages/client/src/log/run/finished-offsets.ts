@@ -3,18 +3,27 @@
 //
 // Format: `finished:OFFSET:LEADER_EPOCH:HEX`. Bit b of hex digit d stands for OFFSET + 4d + b.
 
-/** The widest range of finished offsets that fits into the 4,096 bytes of a commit's metadata. */
+/**
+ * How far above the committed offset `varve.run` can record which records have finished out of order. A bitmap of
+ * this many offsets fits into the 4,096 bytes of a commit's metadata.
+ */
 export const finishedSpanMax = 16_000;
 
 export interface FinishedOffsets {
-  /** No offset from here on is finished. */
+  /** An exclusive upper bound on the offsets whose records have finished out of order. */
   readonly end: number;
-  /** The highest leader epoch among the finished records. A record with a higher one has replaced them. */
+  /**
+   * The highest leader epoch among the records that have finished out of order. A fetched record with a higher
+   * epoch means that they may have been truncated and replaced, so this set no longer applies.
+   */
   readonly leaderEpoch: number;
   has(offset: number): boolean;
 }
 
-/** Encodes the finished offsets above `committed` as commit metadata. Returns the empty string if there are none. */
+/**
+ * Encodes which records above the committed offset have already finished, as metadata for the offset commit. The
+ * partition's next owner then skips them. Returns the empty string if there are none.
+ */
 export function encodeFinished(committed: number, finished: FinishedOffsets): string {
   const end = Math.min(finished.end, committed + finishedSpanMax);
   const digits: number[] = [];
@@ -30,8 +39,8 @@ export function encodeFinished(committed: number, finished: FinishedOffsets): st
 }
 
 /**
- * Reads the finished offsets from commit metadata. Undefined for other metadata, and if the offset was moved since
- * it was written.
+ * Reads from an offset commit's metadata which records above the committed offset have already finished. Undefined
+ * for metadata in another format, and if the offset was moved since the metadata was written.
  */
 export function decodeFinished(committed: number, metadata: string): FinishedOffsets | undefined {
   const [, base, leaderEpoch, digits] = /^finished:(\d+):(\d{1,10}):([0-9a-f]+)$/.exec(metadata) ?? [];

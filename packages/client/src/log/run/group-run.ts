@@ -5,8 +5,9 @@ import type { Member } from "../group/member.ts";
 import type { GroupRun } from "./run-options.ts";
 
 /**
- * Adds `ready` and `close` to the promise of a run.
- * @param explain may replace the error that ends the run.
+ * Builds the object that `varve.run` and `varve.pipeline` return: the promise of their end, with `ready` and
+ * `close` methods.
+ * @param explain may replace the error with which that promise rejects.
  */
 export function toGroupRun(
   member: Member,

@@ -9,15 +9,18 @@ import type { ClientContext } from "../../connection/client-context.ts";
 const delayMsMin = 200;
 const delayMsMax = 10_000;
 /**
- * The delay before a handler's next attempt, as a share of the outage so far. It bounds how much longer the work
- * may stop than the outage lasts.
+ * After a handler throws `OutageError`, its next call is delayed by this fraction of the outage's duration so far.
+ * That bounds how long processing stays stopped after the outage has ended.
  */
 const delayShare = 0.25;
-/** An outage is over when no handler call has reported it for this long. */
+/** An outage counts as over when no handler call has thrown `OutageError` for this long. */
 const outageGapMs = 30_000;
 const warningIntervalMs = 60_000;
 
-/** The outage that the handler of one `run`, pipeline or worker waits for. All of its records share it. */
+/**
+ * Tracks an outage that a handler reports by throwing `OutageError`, such as its database being down, and computes
+ * the retry delays. All records of one `run`, pipeline or worker share one instance.
+ */
 export class OutageWaits {
   readonly #context: ClientContext;
   readonly #kind: "group" | "queue";
@@ -33,7 +36,8 @@ export class OutageWaits {
   }
 
   /**
-   * Notes a handler call that has met the outage. Warns at its start, and then every minute.
+   * Notes that a handler has thrown `OutageError` for a record. Warns at the outage's start, and then every
+   * minute.
    * @returns how long the record must wait for its next call, in whole milliseconds.
    */
   report(error: OutageError, record: ConsumerRecord): number {

@@ -27,7 +27,7 @@ export interface Task {
   readonly previousEpoch: number | undefined;
   /** The record's estimated size, which counts against the memory budget for decoded records. */
   bytes: number;
-  /** The next record with the same key. */
+  /** The partition's next record with the same key, which may start only once this record has finished. */
   successor: Task | undefined;
 }
 
@@ -49,13 +49,16 @@ export class PartitionQueue {
   readonly #lastOfKey = new Map<number, Task>();
   /** The records that may start now, because the previous record with their key has finished. */
   readonly #unblocked: Task[] = [];
-  /** The first offset that is not decoded, and the leader epoch of the one before it. */
+  /** The offset of the partition's first record that has not been decoded for a handler yet. */
   #cursor: Offset;
   #cursorEpoch: number | undefined;
   #highestEpoch = 0;
   /** A lower bound on the partition's first unfinished offset. */
   #floor = 0;
-  /** The offsets that an earlier owner of the partition has finished. */
+  /**
+   * The offsets above the committed one whose records the partition's previous owner has already finished,
+   * according to the commit's metadata. They are skipped.
+   */
   #inherited: FinishedOffsets | undefined;
 
   constructor(options: PartitionQueueOptions) {
@@ -70,7 +73,11 @@ export class PartitionQueue {
     this.#batches.push(batch);
   }
 
-  /** A record that may start now. @throws {DamagedRecordsError} */
+  /**
+   * Returns the partition's next record that may be handed to a handler. Undefined if none is fetched, or all must
+   * wait for earlier records.
+   * @throws {DamagedRecordsError}
+   */
   take(): Task | undefined {
     if (this.#unblocked.length > 0) return this.#unblocked.shift();
     while (this.#mayDecode()) {
@@ -106,7 +113,10 @@ export class PartitionQueue {
     return { offset, leaderEpoch: first === undefined ? this.#cursorEpoch : first.previousEpoch, metadata };
   };
 
-  /** Returns the queue's share of the budgets. Tasks that are running may still finish. */
+  /**
+   * Drops the partition's queued batches, and frees the memory budget that they and its decoded records used.
+   * Handler calls that are running may still finish.
+   */
   dispose(): void {
     for (const batch of this.#batches.splice(0)) this.#options.batchEnded(batch);
     for (const task of this.#pending.values()) {

@@ -20,7 +20,10 @@ export interface RetryOptions {
 export interface FailureOptions {
   /** How often, and with what backoff, the handler is called again for a record that has failed. */
   readonly retry?: RetryOptions | undefined;
-  /** The topic for records whose last attempt failed. Without it such a record ends the run with a `HandlerError`. */
+  /**
+   * The topic for records whose last attempt failed. Without it, such a record stops the consumer or pipeline with
+   * a `HandlerError`.
+   */
   readonly deadLetter?: string | undefined;
   /** Called after every failed attempt. Without it, the first failure causes a warning. */
   readonly onError?: ((error: unknown, record: ConsumerRecord, attempt: number) => void) | undefined;
@@ -60,6 +63,6 @@ export type RecordHandler = (record: ConsumerRecord, context: HandlerContext) =>
 export interface GroupRun extends Promise<void> {
   /** Resolves when the member has joined its group, and knows where its first partitions start. */
   ready(options?: CallOptions): Promise<void>;
-  /** Ends the run after the records in progress. It returns at once, so a handler may call it. */
+  /** Stops the consumer or pipeline after the records in progress. It returns at once, so a handler may call it. */
   close(): void;
 }

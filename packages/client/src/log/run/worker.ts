@@ -101,7 +101,10 @@ export class Worker {
     }
   }
 
-  /** Waits before the next attempt. Resolves early if the member closes or gives up the partition. */
+  /**
+   * Waits before a failed record's handler is called again. Resolves early if the group member closes or gives up
+   * the partition.
+   */
   #backOff(delayMs: number, partition: OwnedPartition): Promise<void> {
     const { context, closing } = this.#shared.member;
     return sleep(context.ports.clock, delayMs, anySignal([partition.signal, closing])).catch(() => {});

@@ -22,7 +22,10 @@ export type DecodedField = { readonly schemaId: number; readonly size: number } 
       readonly json: () => string;
       readonly error?: undefined;
     }
-  /** The bytes do not fit the schema, and may only look like they have an id; or an optional lookup failed. */
+  /**
+   * The key or value could not be decoded. Either its bytes do not fit the schema, perhaps because they only look
+   * like they start with a schema id, or an optional schema lookup failed.
+   */
   | { readonly error: string }
 );
 
@@ -116,8 +119,10 @@ function decodeField(bytes: Uint8Array, lookup: SchemaLookup | undefined, need: 
 }
 
 /**
- * The `decoded` member of a record's JSON, as in `{"valueSchemaId":7,"value":{"total":5}}`.
- * @param isQuoted writes `key` and `value` as strings that hold JSON, which `JSON.parse` cannot round.
+ * Formats a record's decoded key and value with their schema ids as JSON, as in
+ * `{"valueSchemaId":7,"value":{"total":5}}`. This is the `decoded` field of a record's JSON output.
+ * @param isQuoted writes `key` and `value` as strings that hold JSON, so that `JSON.parse` cannot round their
+ * numbers.
  * @returns undefined if neither field has a registered id.
  */
 export function decodedJson(decoded: DecodedRecord, isQuoted = false): string | undefined {

@@ -105,7 +105,7 @@ export class SchemaAdmin {
     return this.#call("looking up schemas", (api, within) => api.getHighestId(within), signal);
   }
 
-  /** The subject's version that equals a schema. */
+  /** Finds the version under which a subject has registered this schema. */
   async find(subject: string, schema: SchemaInput, { signal }: CallOptions = {}): Promise<api.VersionedSchema> {
     const query = { subject, schema: toDefinition(schema) };
     return this.#call(`searching subject ${subject}`, (api, within) => api.lookUp(query, within), signal);
@@ -173,8 +173,9 @@ export class SchemaAdmin {
   }
 
   /**
-   * Says whether the serializers of a subject count map entries in a Protobuf record's message indexes.
-   * @param counting null returns to the global choice, or to none.
+   * Sets whether a subject's Protobuf serializers count the implicit map entry types in the message indexes that
+   * start each record. Decoding needs this to pick the right nested message.
+   * @param counting null resets the subject to the global setting, or unsets the global setting.
    */
   async setProtobufMapEntries(
     subject: string | undefined,

@@ -14,7 +14,10 @@ export const schemaCacheLimits = {
   entryCharacters: 512,
   /** After this long a schema is fetched again, so that a deletion or a changed ACL takes effect. */
   schemaMs: 60_000,
-  /** How long a failed lookup is not repeated for a reader that can do without. */
+  /**
+   * How long a failed schema lookup is cached. Only callers for which the schema is optional get the cached
+   * failure.
+   */
   failureMs: 10_000,
 } as const;
 
@@ -41,8 +44,8 @@ export interface SchemaQuery {
   readonly scope: string;
   readonly calls: SchemaCalls;
   /**
-   * A monotonic time by which the record had been read. An older cached "absent" does not apply to
-   * the record.
+   * A monotonic time by which the record to decode had been fetched. A cached "no such schema" from before then is
+   * ignored, since the schema may have been registered in between.
    */
   readonly readMs: number;
   /**
@@ -59,9 +62,12 @@ interface Entry {
   readonly characters: number;
 }
 
-/** The id under which the cache keeps the registry's highest id. No record has this id. */
+/** A dummy schema id, under which the cache stores the registry's highest id. No record has this id. */
 const highestIdSlot = 0;
-/** The scope of the schemas that callers have fetched themselves. No reader has this scope. */
+/**
+ * The cache namespace for schemas that callers have fetched themselves and only want parsed. No namespace of a
+ * caller that looks schemas up by id has this name.
+ */
 const fetchedScope = "\0fetched";
 
 /**
@@ -78,8 +84,8 @@ export class SchemaCache {
   #parsesAfterMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Creates an empty cache.
-   * @param weightPerCharacter what a character of a schema takes from `allowance`.
+   * Creates an empty schema cache.
+   * @param weightPerCharacter how much of the memory budget `allowance` each character of a cached schema uses.
    */
   constructor(
     clock: Clock,
@@ -144,8 +150,8 @@ export class SchemaCache {
   }
 
   /**
-   * Parses a schema. After a slow parse the next one waits for as long, since a node shares its event loop with
-   * its cache.
+   * Parses a schema. After a slow parse, the next one is delayed by as long as that took, so that parsing cannot
+   * monopolize the event loop of a broker that uses this cache.
    */
   async #parse(schema: ResolvedSchema): Promise<Serde> {
     const { Serde } = await import("@varve/schemas");

@@ -37,7 +37,10 @@ export interface AclSpec {
   readonly permission?: Acl["permission"] | undefined;
   /** The client's IP address. Defaults to `*`. */
   readonly host?: string | undefined;
-  /** Narrows `read` or `write` on a topic to some keys, as in `"devices/${user}/"`. Only the gateways grant these. */
+  /**
+   * Limits an ACL for `read` or `write` on a topic to the record keys with this prefix, as in
+   * `"devices/${user}/"`. Such an ACL grants access only through the protocol gateways.
+   */
   readonly keyPrefix?: string | undefined;
 }
 
@@ -51,14 +54,17 @@ export interface AccessTest {
   readonly resource: { readonly type: AclResourceType; readonly name?: string | undefined };
   /** One key of a topic, for `read` or `write`. Without it, the test is for the whole resource. */
   readonly key?: string | undefined;
-  /** The value of `${clientId}` in key prefixes. */
+  /** The client id to substitute for `${clientId}` in the key prefixes of the ACLs being tested. */
   readonly clientId?: string | undefined;
 }
 
 /** The quota values to change. `null` removes a value. Absent keys are left unchanged. */
 export type QuotaChanges = { readonly [Key in QuotaKey]?: number | null | undefined };
 
-/** Kafka clients with one `client.id`. `*` is the default: it gives each client id, or each user, a quota of its own. */
+/**
+ * Selects the Kafka clients to which a quota applies, by their `client.id` and optionally their user. `*` sets the
+ * default, which gives each client id, or each user, a quota of its own.
+ */
 export interface QuotaClient {
   readonly clientId: string;
   /**

@@ -5,7 +5,7 @@ import type { Receipt } from "../../base/records/receipt.ts";
 import type { InvalidRecordOptions, OutputOf } from "../typed/inference.ts";
 import type { Topic } from "../typed/topic.ts";
 
-/** The values of a table: its schema's output, or text. */
+/** The type of a table's values: the output of the topic's schema, or a string for an untyped topic. */
 export type RowOf<T> = T extends Topic ? OutputOf<T> : string;
 
 /** The options of `varve.table`. The signal ends the wait for the table to catch up. */
@@ -20,8 +20,8 @@ export interface TableOptions extends CallOptions, InvalidRecordOptions {
   /** The partition to which the topic's writers send a key. Default: murmur2, as in this SDK. */
   readonly partitioner?: ((key: string, partitionCount: number) => number) | undefined;
   /**
-   * Called as the table opens, in place of a warning, for each value that is stored outside its
-   * key's partition, or that a write to another partition has replaced.
+   * Called while the table opens, in place of a warning, for each stored value that compaction may never remove:
+   * one outside its key's partition, or one that a write to another partition has replaced.
    */
   readonly onMisplaced?: ((row: { readonly key: string; readonly partition: number }) => void) | undefined;
 }

@@ -7,19 +7,25 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 interface Write {
   readonly partition: number;
   readonly timestamp: number;
-  /** Whether the record was written after the table began to open, so that it follows all that were there. */
+  /**
+   * Whether the record was written after the table began to load. If so, it counts as newer than all records that
+   * existed then, whatever their timestamps.
+   */
   readonly isLive: boolean;
   /** The decoded value, or undefined for a tombstone. */
   readonly row: unknown;
 }
 
-/** An open table remembers at least this many deleted keys, for older values in partitions that lag. */
+/**
+ * The least number of deleted keys that a table remembers. Otherwise an older value that arrives late from another
+ * partition would bring its key back.
+ */
 const deletionsKept = 50_000;
 
 export class LatestWrites {
   readonly #ends: readonly number[];
   readonly #partitioner: (key: string, partitionCount: number) => number;
-  /** The writes of each key, latest first. */
+  /** For each key, its last record in every partition that has one, newest first. */
   readonly #byKey = new Map<string, Write[]>();
   /** The keys without a value in any partition, oldest first. */
   readonly #deleted = new Set<string>();
@@ -56,8 +62,9 @@ export class LatestWrites {
   }
 
   /**
-   * The values that compaction will never remove. Even a key's only value counts if it is outside the
-   * key's partition, since a tombstone there may have deleted it and expired.
+   * Yields the key and partition of each value that compaction may never remove: one that a write to another
+   * partition has replaced, or one outside the partition that its key hashes to. The latter counts even as the
+   * key's only value, since a tombstone in the proper partition may have deleted it and expired.
    */
   *misplaced(): Iterable<{ key: string; partition: number }> {
     for (const [key, writes] of this.#byKey) {

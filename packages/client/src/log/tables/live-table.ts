@@ -37,13 +37,13 @@ export class LiveTable<Value> implements Table<Value> {
   readonly #source: RowSource;
   readonly #consumer: Consumer;
   readonly #rows: Rows<Value>;
-  /** By partition: the first offset that the rows do not reflect. */
+  /** By partition, the offset of the first record that has not been applied to the table yet. */
   readonly #applied = new Map<number, number>();
   readonly #closed = Promise.withResolvers<void>();
   readonly #waiters = new Set<() => void>();
   readonly #ended = new AbortController();
 
-  /** Resolves when the table has caught up. */
+  /** Creates a table that follows a topic, and resolves with it once it has caught up with the topic's end. */
   static async open<Value>(options: LiveTableOptions<Value>, signal: AbortSignal | undefined): Promise<Table<Value>> {
     const ends = await endOffsets(options.varve, options.name, signal);
     const table = new LiveTable(options, ends);
@@ -176,7 +176,10 @@ export class LiveTable<Value> implements Table<Value> {
     }
   }
 
-  /** Whether a record is a redriven dead letter, which repeats an old value for one queue or group. */
+  /**
+   * Whether a record is a dead letter that was put back into the topic for one queue or group. It repeats an old
+   * value, which the table must not apply.
+   */
   async #isRedriven(record: ConsumerRecord): Promise<boolean> {
     const { metadata, ports, retryBackoffMs, retryBackoffMsMax } = this.#context;
     const { signal } = this.#ended;

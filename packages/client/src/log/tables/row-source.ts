@@ -18,17 +18,20 @@ export interface RowSourceHost {
 export interface RowSource {
   /** Applies a committed record to the rows. An error ends the table. */
   apply(record: ConsumerRecord): MaybePromise<unknown>;
-  /** Called once the table has caught up. An error fails the opening. */
+  /** Called once the table has first caught up with its topic. If this throws, opening the table fails. */
   opened(): void;
   /** Whether some records of the partition were read, but do not show in the rows yet. */
   holdsBack?(partition: number): boolean;
   /** Removes expired rows before a read. */
   expire?(): void;
-  /** Translates the error that ends the table. */
+  /** Replaces the error with which the table fails by one that is more helpful to the application. */
   explain?(error: unknown): unknown;
 }
 
 export type CreateRowSource = (host: RowSourceHost) => RowSource;
 
-/** The internal option of `varve.table` through which `stateTable` supplies its source. */
+/**
+ * The key of an internal option of `varve.table` that replaces how records become rows. `stateTable` uses it to
+ * build a table from a pipeline's changelog.
+ */
 export const rowSourceOption: unique symbol = Symbol.for("varve.table.source");

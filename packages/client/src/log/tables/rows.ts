@@ -3,7 +3,10 @@
 import { brandClass } from "@varve/model";
 import type { TableChange } from "./contract.ts";
 
-/** Stands for a row that cannot be read. */
+/**
+ * Stands in for a table's value that cannot be read, as when it fails its schema. Reading its key throws the
+ * stored error.
+ */
 export class FailedRow {
   static {
     brandClass(FailedRow, "FailedRow");
@@ -18,7 +21,10 @@ export class FailedRow {
 
 export class Rows<Value> {
   readonly listeners: Set<(change: TableChange<Value>) => void> = new Set();
-  /** The value of each key. A failed key keeps its last value here, as the `previous` of its next change. */
+  /**
+   * The table's value for each key. A key whose latest record is invalid keeps its last valid value here, to be
+   * reported as `previous` in its next change.
+   */
   readonly #values = new Map<string, Value | undefined>();
   readonly #failures = new Map<string, FailedRow>();
   readonly #freezes: boolean;
@@ -55,8 +61,8 @@ export class Rows<Value> {
   }
 
   /**
-   * Iterates over all keys and values.
-   * @throws at a failed row, since a total without it would be wrong.
+   * Iterates over all keys and values of the table.
+   * @throws the error of a key whose latest record is invalid, since a total without that key would be wrong.
    */
   *entries(): Iterator<[string, Value]> {
     for (const key of this.#values.keys()) yield [key, this.get(key) as Value];

@@ -20,7 +20,7 @@ export class TopicSource implements RowSource {
   readonly #topic: TopicRef;
   readonly #options: TableOptions;
   readonly #writes: LatestWrites;
-  /** The events that this table has reported. It warns once of each. */
+  /** The kinds of warning that this table has already emitted. Each is emitted only once. */
   readonly #reported = new Set<string>();
   #isOpen = false;
 

@@ -47,7 +47,7 @@ export async function createTopicIfMissing(
   return topicId;
 }
 
-/** Sends one request to create topics, and tells the metadata cache. */
+/** Sends one request to create topics, and records the new topics in the client's metadata cache. */
 export async function sendNewTopics(
   { brokers, metadata }: ClientContext,
   topics: readonly NewTopic[],

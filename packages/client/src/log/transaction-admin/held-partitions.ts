@@ -113,7 +113,10 @@ async function findHolders(
   return holders;
 }
 
-/** One sentence per transaction: what it holds back, its age, and how to end it. */
+/**
+ * Describes for an operator the open transactions that block read-committed readers, one sentence each: the
+ * partitions it blocks, its age, and how to end it.
+ */
 export function heldPartitionNotes(held: readonly HeldPartition[]): readonly string[] {
   return [...Map.groupBy(held, ({ transaction }) => transaction?.transactionalId).values()].map((partitions) => {
     const { transaction } = partitions[0]!;

@@ -20,8 +20,8 @@ const listing: ShardListing<TransactionSummary> = {
 };
 
 /**
- * Inspects and aborts transactions, as `varve.admin.transactions`. Every call follows a change of
- * coordinator.
+ * Inspects and aborts transactions, as `varve.admin.transactions`. A call is retried at the new coordinator if the
+ * transaction's coordinator moves.
  */
 export class TransactionAdmin {
   readonly #context: ClientContext;

@@ -41,7 +41,10 @@ export class TransactionTimeoutError extends ClusterError {
     brandClass(TransactionTimeoutError, "TransactionTimeoutError");
   }
 
-  /** Set if the function was waiting for the cluster at the timeout, so that it is not to blame. */
+  /**
+   * Whether the transaction's callback was waiting for the cluster when the transaction timed out. If so, an
+   * outage is to blame rather than a slow callback.
+   */
   isOutage = false;
 
   constructor(transactionalId: string, timeoutMs: number) {
@@ -55,12 +58,18 @@ export function hasCode(error: unknown, code: ErrorCode): boolean {
 
 const remediedErrors = new WeakSet<ClusterError>();
 
-/** Makes a transaction's failure repeatable, because the repetition will remove its cause. */
+/**
+ * Marks a transaction's error as one after which the transaction may be run again, because running it again will
+ * remove the cause.
+ */
 export function markRepeatable(error: ClusterError): void {
   remediedErrors.add(error);
 }
 
-/** Whether the same transaction may commit if it is run again, with a new id if this one is fenced. */
+/**
+ * Whether a transaction that has failed with this error may succeed if it is run again. A fenced producer needs a
+ * new transactional id for that.
+ */
 export function isRepeatable(error: unknown): boolean {
   if (error instanceof CommitUnknownError) return true;
   if (!(error instanceof ClusterError)) return false;

@@ -7,9 +7,12 @@ import type { Tracing } from "../../base/telemetry/tracing.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import type { PipelineTransaction } from "./options.ts";
 
-/** Output that one handler call may hold back. Beyond it, the call's failure aborts the whole transaction. */
+/**
+ * The most bytes of one pipeline handler call's output that are buffered until the call succeeds. More goes
+ * straight into the transaction, so that a failure of the call then aborts the whole transaction.
+ */
 export const stagedBytesMax = 16_777_216;
-/** Estimated heap size of a staged record or header, without its bytes. */
+/** The estimated heap size of a buffered output record or header of a pipeline's handler, without its bytes. */
 const objectBytes = 200;
 
 const hasSpace: Promise<void> = Promise.resolve();
@@ -43,15 +46,18 @@ export class StagedOutput {
     this.view = { signal: direct.signal, send: (topic, records, options) => this.#send(topic, records, options) };
   }
 
-  /** Passes the output on to the transaction, now and from now on. */
+  /**
+   * Sends the handler call's buffered records in the transaction, and stops buffering, so that its later sends go
+   * there directly.
+   */
   release(): void {
     this.#state = "released";
     for (const send of this.#sends.splice(0)) void send();
   }
 
   /**
-   * Drops the output, including what the failed call still sends.
-   * @returns false if some of it is already in the transaction.
+   * Drops the buffered records of a failed handler call, and any that it sends later.
+   * @returns false if some of its records are already in the transaction, which must then abort.
    */
   discard(): boolean {
     const wasStaging = this.#state === "staging";
@@ -74,8 +80,9 @@ export class StagedOutput {
   }
 
   /**
-   * Holds back records until the attempt succeeds.
-   * @returns false if the records do not fit, or are invalid, which the transaction then reports.
+   * Buffers records that a handler call sends, until the call succeeds.
+   * @returns false if the records exceed the buffer or are invalid. They then go to the transaction, which reports
+   * invalid ones.
    */
   #stage(topic: string, records: ProducerRecord | readonly ProducerRecord[], options: JobOptions | undefined): boolean {
     const copies: ProducerRecord[] = [];

@@ -10,7 +10,10 @@ import type { Transaction } from "./options.ts";
 import type { TransactionalId } from "./transactional-id.ts";
 
 const isWhole = Symbol("isWhole");
-/** The options of a `send` whose records get consecutive offsets. See `Producer.sendWhole`. */
+/**
+ * A marker to pass as the options of a transaction's `send`. It puts all the records into one batch, so that they
+ * get consecutive offsets.
+ */
 export const wholeSend = { [isWhole]: true } as JobOptions;
 
 export class OpenTransaction implements Transaction {
@@ -140,8 +143,8 @@ export class OpenTransaction implements Transaction {
   }
 
   /**
-   * The rejected promise for a send after the transaction's end. After a commit nothing else would report the lost
-   * record, so that rejection stays unhandled.
+   * Returns a rejected promise for a send that comes after the transaction has ended. After a commit, nothing else
+   * would report the lost record, so the rejection is deliberately not marked as handled.
    */
   #rejected(): Promise<never> {
     const rejected = Promise.reject(this.#whyClosed());

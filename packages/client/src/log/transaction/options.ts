@@ -43,8 +43,8 @@ export interface TransactionOptions {
    */
   readonly id?: string | undefined;
   /**
-   * Takes `id` over again, as this client's first call with it did, even if another client has fenced this one
-   * since. Pass it when an election has made this process the id's owner. Default false.
+   * Whether to take over the transactional `id` again, even if another client has fenced this one since its first
+   * use. Pass it when a leader election has made this process the id's owner. Default false.
    */
   readonly takeOver?: boolean | undefined;
   /** A transaction that has not begun to commit after this long aborts. Default 60,000. */
@@ -55,7 +55,10 @@ export interface TransactionOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The transaction that covers the handler's record, and usually many others. */
+/**
+ * The `tx` that a pipeline's handler gets. Records sent through it commit atomically with the input record's
+ * offset. One transaction usually covers many input records.
+ */
 export interface PipelineTransaction {
   /** Aborts, with the cause, as soon as the transaction can no longer commit. */
   readonly signal: AbortSignal;

@@ -19,7 +19,10 @@ import type { PipelineHandler, PipelineTransaction } from "./options.ts";
  */
 export type AttemptResult = "finished" | "commit" | "again";
 
-/** Identifies the work within its partition: an offset, or the name of a result that no input record stands for. */
+/**
+ * Identifies what a pipeline's handler is called for within one partition, to count its failed attempts: an input
+ * record's offset, or the name of a result such as a closed window.
+ */
 export type AttemptId = number | string;
 
 interface FailedRecord {
@@ -32,18 +35,27 @@ interface FailedRecord {
 }
 
 export class PipelineAttempts {
-  /** Set if a failed attempt has aborted the current transaction: whether the pipeline ends or rewinds. */
+  /**
+   * What the pipeline does after a handler's failure has aborted the current transaction: "end" with an error, or
+   * "rewind" to process the transaction's input again. Undefined if no handler failure has aborted it.
+   */
   afterAbort: "end" | "rewind" | undefined;
-  /** Names the record whose dead letter has failed the current transaction. */
+  /**
+   * The error to report if the current transaction failed because a dead letter could not be written. It names the
+   * input record.
+   */
   deadLetterError: HandlerError | undefined;
-  /** Converts a failed record to the record that its dead letter holds. By default it is unchanged. */
+  /** Returns the record to write to the dead-letter topic for a failed input record. By default, the record itself. */
   letterOf = (record: ConsumerRecord): ConsumerRecord => record;
   /** Whether the failed attempt's changes to the pipeline's state can be rolled back without an abort. */
   canUndo = (): boolean => true;
   readonly #member: Member;
   readonly #handler: PipelineHandler;
   readonly #policy: FailurePolicy;
-  /** The failed attempts of each unfinished record. A partition's next owner starts their attempts over. */
+  /**
+   * By partition, the attempt count, last error and next retry time of each record whose handler has failed. They
+   * outlast a transaction, but a partition's next owner counts from zero.
+   */
   readonly #failed = new WeakMap<OwnedPartition, Map<AttemptId, FailedRecord>>();
   #tx!: OpenTransaction;
   #view!: PipelineTransaction;
@@ -54,7 +66,7 @@ export class PipelineAttempts {
     this.#policy = policy;
   }
 
-  /** Sets the transaction of the following attempts. */
+  /** Sets the transaction in which the following handler calls send their output. */
   begin(tx: OpenTransaction): void {
     this.#tx = tx;
     this.#view = directView(tx);
@@ -66,7 +78,10 @@ export class PipelineAttempts {
     this.deadLetterError = undefined;
   }
 
-  /** Aborts the transaction, after which the pipeline reads its records again. */
+  /**
+   * Throws to abort the current transaction, and marks it so that the pipeline processes its input records again
+   * instead of failing.
+   */
   rewind(reason: string): never {
     this.afterAbort = "rewind";
     throw new DOMException(reason, "AbortError");

@@ -11,12 +11,18 @@ import type { PipelineHandler, PipelineOptions, pipelineBounds } from "./options
 import type { PipelineAttempts } from "./pipeline-attempts.ts";
 import type { PipelineInputs } from "./pipeline-inputs.ts";
 
-/** How a pipeline's transaction has ended. After "unknown", the inputs are back at their committed offsets. */
+/**
+ * How a pipeline's transaction has ended. After "unknown", the pipeline has already moved its input partitions
+ * back to the group's committed offsets.
+ */
 export type TransactionOutcome = "committed" | "aborted" | "unknown";
 
-/** Fills a pipeline's transactions. */
+/**
+ * The source of a pipeline's work: it waits for input records, and runs the handler on them within each
+ * transaction. Plain and stateful pipelines each have an implementation.
+ */
 export interface Feed {
-  /** The record of the handler call in progress. */
+  /** The input record that the pipeline's handler is processing now, if any. */
   readonly inHand: ConsumerRecord | undefined;
   /** The record that the handler was processing when the current transaction timed out. */
   readonly timedOut: ConsumerRecord | undefined;
@@ -25,14 +31,26 @@ export interface Feed {
    * @returns false if the member is closing.
    */
   waitForInput(): Promise<boolean>;
-  /** Adds the partition of the waiting input to a new transaction. @returns false if it was revoked meanwhile. */
+  /**
+   * Starts a new transaction's work, by registering the partition whose input is ready with `inputs`.
+   * @returns false if that partition was revoked meanwhile.
+   */
   begin(inputs: PipelineInputs): boolean;
   fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void>;
-  /** Called with a transaction's outcome, before its partitions may be released. */
+  /**
+   * Called after each of the pipeline's transactions with its outcome, before its input partitions can be handed
+   * to another member.
+   */
   end?(outcome: TransactionOutcome): Promise<void>;
-  /** Waits until a failed record is due again. No transaction is open meanwhile, so readers are not blocked. */
+  /**
+   * Waits until the retry backoff of a record whose handler failed has ended. No transaction is open meanwhile, so
+   * read-committed readers are not blocked.
+   */
   awaitBackoff(): Promise<void>;
-  /** Frees the feed's resources, after the member has left. */
+  /**
+   * Frees the resources used to process the pipeline's input, such as state stores, after the member has left its
+   * group.
+   */
   close?(): Promise<void>;
 }
 
@@ -69,7 +87,10 @@ export interface StateInputOptions<Item> {
 
 export type ExtendedPipeline = readonly [PipelineOptions, PipelineHandler, PipelineExtension];
 
-/** What a `StateDefinition` is at run time. */
+/**
+ * The run-time form of a pipeline's `state` option. Its `attach` turns the application's options and handler into
+ * those of a stateful pipeline.
+ */
 export interface StateAttacher {
   attach(context: ClientContext, options: object, handler: unknown): ExtendedPipeline;
 }

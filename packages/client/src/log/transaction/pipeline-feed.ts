@@ -16,7 +16,10 @@ import type { PipelineInputs } from "./pipeline-inputs.ts";
 interface OpenBatch extends AssignedBatch {
   readonly records: Iterator<ConsumerRecord>;
   readonly seekCount: number;
-  /** A record that was taken from `records`, and waits for its next attempt. */
+  /**
+   * The batch's current record, if its handler has not succeeded yet. It is tried again before the batch's next
+   * record.
+   */
   unfinished: ConsumerRecord | undefined;
 }
 

@@ -11,7 +11,7 @@ import type { Member } from "../group/member.ts";
 import { type OwnedPartition, toTopicPartitions } from "../group/owned-partition.ts";
 import type { Ownership } from "../group/ownership.ts";
 
-/** How far the transaction has read in one partition. */
+/** The offset that a pipeline's transaction will commit for one input partition, with its leader epoch and metadata. */
 export interface Progress {
   offset: Offset;
   leaderEpoch: number | undefined;
@@ -21,8 +21,8 @@ export interface Progress {
 export class PipelineInputs {
   readonly #member: Member;
   /**
-   * The session in which the transaction began. A session does not end while one of its partitions has work in
-   * progress.
+   * The group session, with its assigned partitions, in which the transaction began. The member starts no new
+   * session while one of those partitions has work in progress.
    */
   readonly #ownership: Ownership;
   readonly #progress = new Map<OwnedPartition, Progress>();
@@ -50,7 +50,11 @@ export class PipelineInputs {
     this.#ended.abort(null);
   }
 
-  /** Adds an active partition, unless the transaction has it already. */
+  /**
+   * Adds an input partition to the transaction, so that its offset is committed there and it is not given up
+   * before the transaction ends. Returns the offset to commit, which the caller advances. Repeated calls return
+   * the same object.
+   */
   add(partition: OwnedPartition): Progress {
     let progress = this.#progress.get(partition);
     if (progress === undefined) {
@@ -139,8 +143,9 @@ export class PipelineInputs {
   }
 
   /**
-   * Ends or fails the transaction when `signal` aborts. A partition's signal also aborts for a plain revocation,
-   * which waits for the commit.
+   * Listens to a partition's or the member's abort signal. If the member is closing or has lost its session, an
+   * abort fails the transaction. After a plain revocation, the transaction only stops taking records, and still
+   * commits.
    */
   #watch(signal: AbortSignal): void {
     const listener = () => {

@@ -31,7 +31,11 @@ export function sourceOf(
   return { topics, from: resolvePlace(context, "from", from as LogPlaceInput) };
 }
 
-/** Adds advice if a position was taken for the name of the input topic. A topic may well be named "start". */
+/**
+ * Adds advice to a pipeline's "unknown topic" error, if its `from` option looks like a start position but was read
+ * as a topic name because `topics` is missing. This cannot be rejected up front, since a topic may well be named
+ * "start".
+ */
 export function explainMissingTopic({ topics, from }: PipelineOptions, error: unknown): unknown {
   const isPosition = topics === undefined && typeof from === "string" && "place" in parseLogPlace("from", from, 0);
   if (!isPosition || !hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION")) return error;

@@ -27,7 +27,10 @@ import { generatedId, generatedSuffixLength, TransactionalProducer } from "./tra
 
 /** The most characters in a pipeline's id, which is the prefix of its transactional ids. */
 export const pipelineIdLengthMax: number = transactionalIdLengthMax - generatedSuffixLength;
-/** Transactions in a row that one handler call may outlast before the pipeline fails. */
+/**
+ * A pipeline fails once this many of its transactions have timed out during a handler call, without a commit in
+ * between.
+ */
 const handlerTimeoutsMax = 3;
 
 type Limits = Values<typeof pipelineBounds>;
@@ -86,7 +89,10 @@ class PipelineRunner {
   #failures = 0;
   /** The number of transactions that timed out in the handler since the last commit. */
   #handlerTimeouts = 0;
-  /** The record whose handler has waited for its own transaction, which counts as a timeout. */
+  /**
+   * The input record whose handler has aborted the current transaction by waiting for a job that cannot run until
+   * this transaction ends. Such a deadlock counts like a handler timeout.
+   */
   #selfWaiter: ConsumerRecord | undefined;
 
   constructor(
@@ -177,9 +183,9 @@ class PipelineRunner {
   }
 
   /**
-   * Fills a transaction from the feed. A handler's call may wait for a job behind the jobs that earlier records
-   * have added to the transaction. Then the transaction aborts at once instead of at its timeout, and its
-   * repetition adds them behind that job.
+   * Runs the pipeline's handler on input records within one transaction. A handler may wait for a job that is
+   * stored after this transaction's own uncommitted jobs, which would deadlock. The transaction then aborts at
+   * once instead of at its timeout, so that its retry stores its jobs after the awaited one.
    */
   #fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void> {
     const feed = this.#feed;
@@ -199,7 +205,10 @@ class PipelineRunner {
     return this.#context.ports.transactionScope?.run(forCall, fill) ?? fill();
   }
 
-  /** Whether the caller has left the handler's failures to its own `catch`. */
+  /**
+   * Whether the application has passed none of `retry`, `deadLetter` and `onError`, and so expects a handler's
+   * error in its own `catch`.
+   */
   get #isPlain(): boolean {
     const { retry, deadLetter, onError } = this.#options;
     return retry === undefined && deadLetter === undefined && onError === undefined;

@@ -7,10 +7,16 @@ import type { CoordinatorCalls } from "../../connection/brokers/coordinator-call
 import type { ClientContext } from "../../connection/client-context.ts";
 import { abortedByCoordinatorError, CommitUnknownError, hasCode } from "./errors.ts";
 
-/** After this long without a commit, the id is initialized again, in case it has expired. */
+/**
+ * If the producer's epoch was obtained this long ago, the transactional id is initialized again before the next
+ * transaction, in case the coordinator has expired it.
+ */
 const idleMsMax = 60_000;
 
-/** A commit request that fails with one of these had no effect. An earlier attempt may have had one. */
+/**
+ * The error codes which prove that a commit request had no effect. An earlier attempt of the same commit may still
+ * have succeeded.
+ */
 const rejectionCodes: readonly ErrorCode[] = [
   "PRODUCER_FENCED",
   "INVALID_PRODUCER_ID_MAPPING",
@@ -30,14 +36,20 @@ export class TransactionalId {
   readonly name: string;
   readonly #context: TransactionContext;
   /**
-   * A random key for this producer's requests. It keeps a delayed attempt of the first request from fencing this
-   * producer.
+   * A random key by which the coordinator recognizes this producer's initialization requests. Without it, a
+   * delayed duplicate of the first request would look like a new producer, and fence this one.
    */
   readonly #producerKey: string;
-  /** The timeouts of the requests that were sent before there was an identity. */
+  /**
+   * The transaction timeouts of all initialization requests sent before this producer got its first id and epoch.
+   * The coordinator keeps whichever arrived first, so if they differ, the producer initializes again.
+   */
   readonly #firstTimeoutsMs = new Set<number>();
   #identity: ProducerIdentity | undefined;
-  /** Since when, and with which timeout, `#identity` is known to be current. Undefined once a request has used it. */
+  /**
+   * When the current producer epoch was obtained, and with which transaction timeout. Undefined once a request has
+   * used that epoch, so that the next transaction needs a new one.
+   */
   #unused: { readonly timeoutMs: number; readonly sinceMs: number } | undefined;
   #timeoutMs = 0;
   #fenced: ClusterError | undefined;
@@ -48,7 +60,7 @@ export class TransactionalId {
     this.#producerKey = uuidToText(context.ports.entropy.bytes(16));
   }
 
-  /** The error that says that another producer has taken the id. Once set, it stays. */
+  /** The PRODUCER_FENCED error, once another producer has taken over this transactional id. It is never cleared. */
   get fenced(): ClusterError | undefined {
     return this.#fenced;
   }

@@ -9,7 +9,7 @@ import { abortedByCoordinatorError, CommitUnknownError, hasCode, TransactionTime
 import { OpenTransaction } from "./open-transaction.ts";
 import { TransactionalId, type TransactionContext } from "./transactional-id.ts";
 
-/** How long a failed transaction tries to tell its coordinator. */
+/** The time limit for asking the coordinator to abort a failed transaction. */
 const abortMs = 3_000;
 /**
  * A record's delivery timeout, as a share of the transaction's. The record times out first, because its error
@@ -21,15 +21,18 @@ export interface TransactionPlan<T> {
   readonly timeoutMs: number;
   readonly compression: Codec;
   readonly signal: AbortSignal;
-  /** The transaction's work. It is awaited until the timeout or `signal`, even after the transaction has failed. */
+  /**
+   * The function that does the transaction's work. It is awaited until the timeout or `signal`, even after the
+   * transaction has failed.
+   */
   body(tx: OpenTransaction): T | Promise<T>;
   /** Runs beside the final flush, and may add consumer offsets to the transaction. */
   commitOffsets?(sender: Sender, signal: AbortSignal): Promise<void>;
 }
 
 /**
- * A `Producer` and the settings that it was made with. It outlives a commit, which keeps its streams and buffers,
- * but never a failure.
+ * The transactional identity and settings with which a `Producer` was created. That producer is reused after a
+ * commit, which keeps its streams and buffers, but never after a failure.
  */
 interface Writer extends TransactionLink {
   identity: ProducerIdentity;
@@ -37,7 +40,7 @@ interface Writer extends TransactionLink {
   readonly compression: Codec;
 }
 
-/** What `generatedId` adds to its prefix: a dot and a UUID in base64. */
+/** The number of characters that a generated transactional id has after its prefix: a dot and a UUID in base64. */
 export const generatedSuffixLength = 23;
 
 /** A transactional id that no other producer uses. */
@@ -72,7 +75,10 @@ export class TransactionalProducer {
     return this.#aborting;
   }
 
-  /** Obtains an epoch, which ends a transaction with an unknown outcome. `run` does so too. */
+  /**
+   * Obtains the producer id and epoch for the next transaction, which also ends an earlier transaction whose
+   * outcome is unknown. `run` calls this itself.
+   */
   async initialize(timeoutMs: number, signal: AbortSignal): Promise<ProducerIdentity> {
     await abandonable(this.#aborting, signal);
     return this.#id.begin(timeoutMs, signal);

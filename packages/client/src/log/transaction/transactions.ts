@@ -23,7 +23,7 @@ import type { PipelineExtension } from "./pipeline-extension.ts";
 import type { TransactionContext } from "./transactional-id.ts";
 import { generatedId, TransactionalProducer, type TransactionPlan } from "./transactional-producer.ts";
 
-/** Transactions without an id that one client runs at once. Further calls wait. */
+/** The most `varve.transaction` calls without an `id` that one client runs at once. Further calls wait. */
 export const pooledTransactionsMax = 16;
 /**
  * The most transactional ids that one client may use. This bounds memory: a client remembers the epoch of each id,
@@ -38,7 +38,7 @@ export class Transactions {
   readonly #members: Set<Member>;
   readonly #named = new Map<string, { producer: TransactionalProducer; readonly mutex: Semaphore }>();
   readonly #poolPermits = new Semaphore(pooledTransactionsMax);
-  /** The pool's producers that are not in use. */
+  /** The idle transactional producers with generated ids, to be reused by `varve.transaction` calls without an `id`. */
   readonly #pool: TransactionalProducer[] = [];
   /** The idle producers that still have their streams and buffers, least recently used first. */
   readonly #idle = new Set<TransactionalProducer>();

@@ -61,7 +61,10 @@ export class ClientProducers {
     );
   }
 
-  /** Stores records at consecutive offsets of one partition. They keep their order with the records of `send`. */
+  /**
+   * Sends records in one batch, so that they get consecutive offsets in one partition. They keep their order with
+   * the records of `send`.
+   */
   async sendWhole(topic: string, records: readonly ProducerRecord[]): Promise<Receipt> {
     const producer = this.#sender({});
     return this.#keyOrder.send(producer, topic, records, undefined, (ready) =>

@@ -14,7 +14,10 @@ import { type TypedBatch, withRecords } from "./typed-record.ts";
 
 const partitionCalls: readonly (keyof PartitionCalls<never>)[] = ["position", "lag", "pause", "resume", "seek"];
 
-/** Replaces the methods of this one consumer that read or take a topic. Its state stays its own. */
+/**
+ * Patches a consumer instance in place, so that it yields records decoded by their topics' schemas, and accepts
+ * typed topics wherever it takes a topic name.
+ */
 export function decodeConsumer(consumer: Consumer | GroupConsumer, reader: TopicReader): void {
   if (reader.onInvalid === undefined) reader.advice = "to read past it, pass onInvalid";
   const skip = async (error: InvalidRecordError) => {
@@ -61,8 +64,9 @@ export class DecodingLoop<Raw, Item> implements AsyncIterableIterator<Item, unde
   readonly #skip: (error: InvalidRecordError) => Promise<void>;
 
   /**
-   * Wraps `source`.
-   * @param read decodes an item, or returns undefined for one that it has dealt with.
+   * Wraps an iterator of undecoded records, batches or jobs.
+   * @param read decodes an item. It returns undefined for one that it has dealt with itself, which is then
+   * skipped.
    */
   constructor(
     source: AsyncIterator<Raw>,
@@ -101,8 +105,8 @@ export class DecodingLoop<Raw, Item> implements AsyncIterableIterator<Item, unde
 }
 
 /**
- * Wraps a consumer's `take` so that it returns decoded batches. After a failure every call fails, since the next
- * batch would skip the valid records of this one.
+ * Wraps a consumer's `take` so that it returns decoded batches. Once decoding has failed, every later call fails
+ * too, since going on to the next batch would skip the valid records of the failed one.
  */
 function decodingTake<Batch>(consumer: Consumer, read: (batch: ConsumedBatch) => Promise<Batch>) {
   const take = consumer.take.bind(consumer);

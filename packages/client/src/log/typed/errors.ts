@@ -32,7 +32,10 @@ export class Rejection {
     this.#value = value;
   }
 
-  /** An issue's message without the wrong string, which some validators quote and which may be a secret. */
+  /**
+   * Returns a validation issue's message without the offending string value, which some validators quote and which
+   * may be a secret.
+   */
   unquoted({ message, path }: SchemaIssue): string {
     const field = keysOf(path).reduce((parent, key) => (parent as Record<PropertyKey, unknown>)?.[key], this.#value);
     if (typeof field !== "string" || field === "") return String(message);
@@ -54,7 +57,7 @@ export class InvalidValueError extends ClusterError {
   readonly topic: string;
   /** The first 100 ways in which the value fails its schema. */
   readonly issues: readonly ValueIssue[];
-  /** The record's index, if a list was sent. */
+  /** The index of the invalid record, if the call was given a list of records. */
   readonly index: number | undefined;
 
   constructor(topic: string, rejection: Rejection, index?: number, subject = "the value") {
@@ -115,7 +118,10 @@ function causeOf({ cause }: Rejection): { cause: unknown } | undefined {
   return cause === undefined ? undefined : { cause };
 }
 
-/** Copies a rejection's first issues. The copies are plain, since a library's own issues refer to the whole value. */
+/**
+ * Copies the first issues of a failed validation into plain objects. A validation library's own issue objects
+ * refer to the whole value, and would keep it in the error.
+ */
 function boundedIssues({ issues }: Rejection): ValueIssue[] {
   return Array.from({ length: Math.min(issues.length, issuesMax) }, (_, at) => {
     const { message, path = [] } = issues[at]!;
@@ -151,7 +157,10 @@ function shorten(text: string): string {
   return text.length > textLengthMax ? `${text.slice(0, textLengthMax).toWellFormed()}…` : text;
 }
 
-/** The first issues, as the messages of these errors list them. */
+/**
+ * Formats the first issues of a failed validation, for the message of an `InvalidValueError` or
+ * `InvalidRecordError`.
+ */
 export function describeRejection(rejection: Rejection): string {
   return summary(boundedIssues(rejection), rejection);
 }

@@ -45,7 +45,10 @@ export function decodingHandler<Options extends FailureOptions, Context>(
   ];
 }
 
-/** The arguments of `pipeline` as the untyped call takes them. Its output may be typed even if its input is not. */
+/**
+ * Converts the arguments of `varve.pipeline` into options with plain topic names, and a handler that decodes and
+ * encodes records. It is needed even for untyped input, since the handler may send to typed topics.
+ */
 export function untypedPipeline(
   context: ClientContext,
   given: object,

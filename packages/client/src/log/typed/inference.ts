@@ -14,9 +14,9 @@ import type { StandardSchema } from "./standard-schema.ts";
 import type { Topic, TopicRef, WithTopicRef } from "./topic.ts";
 import type { TypedBatch, TypedRecord } from "./typed-record.ts";
 
-/** What is sent to the topic: its schema's input. */
+/** The type of the values that an application sends to a typed topic: its schema's input. */
 export type InputOf<T> = T extends { readonly schema: StandardSchema<infer Input, unknown> } ? Input : never;
-/** What is read from the topic: its schema's output. */
+/** The type of the values that an application reads from a typed topic: its schema's output. */
 export type OutputOf<T> = T extends { readonly schema: StandardSchema<unknown, infer Output> } ? Output : never;
 
 export interface TypedProducerRecord<Value> extends Omit<ProducerRecord, "value"> {
@@ -27,7 +27,7 @@ export interface TypedProducerRecord<Value> extends Omit<ProducerRecord, "value"
   readonly value: Value;
 }
 
-/** The record to send to a topic. */
+/** The type of the records that `send` accepts for topic `T`. */
 export type ProducerRecordOf<T> = unknown extends T
   ? ProducerRecord
   : T extends Topic
@@ -45,8 +45,8 @@ type IsTyped<T> = unknown extends T
       : false;
 
 /**
- * `Typed` if `T` has a typed topic, and otherwise `Untyped`. A topic of type `any` selects the
- * typed overloads, but gets `Untyped`.
+ * Resolves to `Typed` if `T` is or includes a typed topic, and otherwise to `Untyped`. A topic of type `any`
+ * matches the overloads for typed topics, but resolves to `Untyped`.
  */
 export type IfTyped<T, Typed, Untyped> = true extends IsTyped<T> ? Typed : Untyped;
 

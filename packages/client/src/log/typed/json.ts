@@ -5,11 +5,14 @@ import { Rejection } from "./errors.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
-/** A part of a value that does not come back from JSON as it was. */
+/** A part of a value that `JSON.stringify` followed by `JSON.parse` would change, such as a `Date`. */
 export interface JsonChange {
   readonly path: PropertyKey[];
   readonly message: string;
-  /** Whether information is lost. If not, a schema may accept the changed form, as of a date. */
+  /**
+   * Whether the JSON round trip loses information here. If not, as when a `Date` becomes a string, the schema may
+   * accept the changed form.
+   */
   readonly isLoss: boolean;
 }
 
@@ -21,7 +24,7 @@ export interface JsonText {
 
 const unchanged: readonly JsonChange[] = [];
 const changesMax = 100;
-/** Bounds the search for what made `JSON.stringify` throw. */
+/** How deeply a value is searched for the part that made `JSON.stringify` throw. */
 const searchDepthMax = 32;
 
 export function toJson(value: unknown): JsonText | Rejection {
@@ -66,7 +69,10 @@ export function fromJson(stored: Uint8Array | string): unknown {
   }
 }
 
-/** A quick test for the common case, in which `changesOf` would find nothing. */
+/**
+ * A quick test for the common case that a value comes back from a JSON round trip unchanged, so that the slower
+ * search for changes can be skipped.
+ */
 function isPlain(value: unknown): boolean {
   if (typeof value !== "object")
     return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
@@ -125,8 +131,8 @@ function changeByToJson(value: object): readonly JsonChange[] {
 }
 
 /**
- * Adds the changes found under `key` to `changes`. Keeps a bounded number of each kind, so that no number of dates
- * hides a loss.
+ * Adds the parts of the field `key` that a JSON round trip would change to the list for its parent. Lossy and
+ * lossless changes are limited separately, so that many harmless ones, such as dates, cannot hide a loss.
  */
 function merged(changes: readonly JsonChange[], key: PropertyKey, found: readonly JsonChange[]): readonly JsonChange[] {
   const all = changes === unchanged ? [] : (changes as JsonChange[]);

@@ -12,7 +12,10 @@ import type { Records } from "./send-order.ts";
 
 const keyHashes = 2 ** 31 - 1;
 
-/** Consecutive unsettled sends through one producer, to one key or one topic. */
+/**
+ * A group of consecutive unacknowledged sends with the same key, or to the same topic, that go through the same
+ * shared producer. Later sends through another producer wait for the group, to keep their order.
+ */
 interface Run {
   readonly name: string;
   readonly producer: object;
@@ -39,7 +42,10 @@ export class KeyOrder {
     this.#order = new CallOrder({ clock, timeoutMs, errorFor });
   }
 
-  /** Calls `pass` to send the records through `producer`, at once unless they could overtake earlier ones. */
+  /**
+   * Calls `pass` to send records through one of the client's shared producers. It first waits for earlier sends
+   * with the same keys through other producers, which these records could overtake.
+   */
   async send<Result>(
     producer: object,
     topic: string,
@@ -118,8 +124,9 @@ function endOf(run: Run): Promise<void> {
 }
 
 /**
- * Names the topic and key whose sends must stay in order. Undefined for a record that may go to any partition. A
- * topic's name has no space, so names cannot collide.
+ * Returns a map key for the sends that must stay in order with this record: its topic, with its key's hash or its
+ * explicit partition. Undefined for a record that may go to any partition. The parts are joined by spaces, which
+ * no topic name has.
  */
 function runNameOf(topic: string, record: ProducerRecord | undefined): string | undefined {
   const key = record?.key;

@@ -1,4 +1,4 @@
-// The producer that applications get: the one of producer/, which also takes typed topics.
+// The producer that applications get. It extends the one in producer/producer.ts to accept typed topics.
 
 import { ClusterError, toFailure } from "@varve/model";
 import { DeliveryError } from "../../base/errors/errors.ts";
@@ -12,7 +12,7 @@ import type { ProducerRecordOf } from "./inference.ts";
 import { type Records, SendOrder } from "./send-order.ts";
 import { type TopicRef, topicName } from "./topic.ts";
 
-/** `post` returns false while this many records are on their way from an async schema or codec. */
+/** `post` signals backpressure by returning false while this many records are waiting for an async schema or codec. */
 export const latePostsMax = 4_096;
 
 // Declared before the class for the reason given in varve.ts.
@@ -34,7 +34,10 @@ export interface Producer {
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads
 export class Producer extends UntypedProducer {
   readonly #order: SendOrder;
-  /** Posts that had to wait for their turn, until they are settled. */
+  /**
+   * The `post` calls whose records had to wait for an async schema or codec, or behind such a record. Each stays
+   * here until its record is acknowledged or has failed.
+   */
   readonly #latePosts = new Set<Promise<void>>();
   #unreported: DeliveryError | undefined;
   #isClosing = false;

@@ -23,7 +23,10 @@ export interface SendLimits {
   readonly waitingSendsMax?: number | undefined;
 }
 
-/** A `CallOrder` that first encodes the records of typed topics, and limits how many sends wait and for how long. */
+/**
+ * Validates and encodes the records of typed topics, and passes each topic's sends on in call order even if a
+ * schema or codec is async. It limits how many sends wait, and for how long.
+ */
 export class SendOrder extends CallOrder {
   readonly #waitingMax: number;
 
@@ -47,9 +50,10 @@ export class SendOrder extends CallOrder {
   }
 
   /**
-   * Calls `now` with the encoded records if they need not wait, and otherwise `later`.
-   * @param later must call its argument, which gives the send its turn.
-   * @throws {InvalidValueError} if that is known at once; an error of `now`.
+   * Encodes a send's records, and calls `now` with them if they can go to the producer at once. If they must wait
+   * for an async schema or for earlier sends, it calls `later` instead.
+   * @param later must call its argument, which queues the send in call order.
+   * @throws {InvalidValueError} if validation fails synchronously; an error of `now`.
    */
   submit<Now, Later>(
     topic: TopicRef,

@@ -74,7 +74,7 @@ export function topicNames<Names>(what: unknown): Names {
   return what.map((item) => withTopicName(topicName(item))) as Names;
 }
 
-/** The options as the untyped call takes them. */
+/** Converts the options of a call on typed topics into those of the underlying call, which knows only topic names. */
 export function untypedOptions<Options>(options: unknown, reader: TopicReader | undefined): Options {
   if (typeof options !== "object" || options === null) return options as Options;
   const { deadLetter } = options as { readonly deadLetter?: unknown };

@@ -61,7 +61,7 @@ export function withTopicName<Item>(item: unknown): Item {
   return (isTopic(topic) ? { ...(item as object), topic: topic.name } : item) as Item;
 }
 
-/** Options whose `topics` may be typed. */
+/** The type `Options`, with its `topics` list accepting typed topics as well as topic names. */
 export type WithTopicRefs<Options> = Omit<Options, "topics"> & { readonly topics?: readonly TopicRef[] | undefined };
 
 export function withTopicNames<Options>(options: WithTopicRefs<Options>): Options {

@@ -79,7 +79,10 @@ export function typedPipelineHandler(
   };
 }
 
-/** Links a `tx.send` to its call. It is on the function, because pipelines with state copy that into their own `tx`. */
+/**
+ * The symbol under which a `tx.send` function refers to the tracker of its callback's sends (`CallSends`). It is
+ * on the function rather than on `tx`, because stateful pipelines copy `send` into their own `tx`.
+ */
 const callKey = Symbol("call");
 
 function sendOf(sends: CallSends): CallSends["send"] {
@@ -98,8 +101,8 @@ export function isTransaction(tx: unknown): boolean {
 }
 
 /**
- * Sends the records that `prepare` makes through an application's `tx`, in call order. The body or handler
- * ends only after that, and fails if `prepare` does, so the caller may ignore the promise.
+ * Sends the records that `prepare` returns in an application's transaction `tx`, in call order. The transaction's
+ * callback counts as finished only after that, and fails if `prepare` does, so the caller may ignore the promise.
  */
 export function sendPrepared(
   client: ClientContext,
@@ -114,7 +117,10 @@ export function sendPrepared(
   return Promise.reject(new ClusterError("INVALID_CONFIG", problem));
 }
 
-/** The sends of one call of a body or handler. The call ends after them, and fails if one is invalid. */
+/**
+ * Tracks the sends that one call of a transaction's callback or a pipeline's handler makes. That call counts as
+ * finished only once they are all encoded and passed to the transaction, and fails if one is invalid.
+ */
 class CallSends {
   readonly #context: ClientContext;
   readonly #tx: Transaction | PipelineTransaction;
@@ -197,8 +203,9 @@ class CallSends {
   }
 
   /**
-   * Ends the call once its sends have been passed on.
-   * @param returned what the body or handler has returned.
+   * Waits for the transaction's callback, and then for its sends to reach the transaction. Returns the callback's
+   * result, or throws the first error of a send.
+   * @param returned what the callback has returned, which may be a promise.
    */
   finish(returned: unknown): unknown {
     return isThenable(returned) ? Promise.resolve(returned).then((result) => this.#end(result)) : this.#end(returned);

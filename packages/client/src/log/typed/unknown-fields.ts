@@ -24,7 +24,10 @@ export function lacksFields(output: unknown, input: unknown): boolean {
 }
 
 export class WatchedValue {
-  /** The value to validate. */
+  /**
+   * A copy of the value, wrapped in proxies that record which fields are read. Validating it reveals the fields
+   * that the schema uses.
+   */
   readonly proxy: unknown;
   readonly #value: unknown;
   readonly #seen = new Map<object, SeenKeys>();
@@ -35,10 +38,10 @@ export class WatchedValue {
   }
 
   /**
-   * Returns the value without the fields that the schema never looked at, or whole if `output` could hide a use of
-   * them.
+   * Returns the value without the fields that the schema never read. Returns the whole value if `output` holds a
+   * function or class instance, which might use such fields later.
    * @param output the result of validating `proxy`. It may hold parts of the value that the schema passed on
-   * unseen.
+   * without reading them.
    */
   withoutUnseen(output: unknown): unknown {
     return readAll(output, new Set()) ? this.#prune(this.#value) : this.#value;
@@ -54,7 +57,10 @@ export class WatchedValue {
     return new Proxy(copy, seen);
   }
 
-  /** Removes the unseen fields from a value. Copies only the objects that change. */
+  /**
+   * Removes from a value the fields that the schema did not read during validation. Copies only the objects that
+   * change.
+   */
   #prune(value: unknown): unknown {
     if (Array.isArray(value)) return value.map((item) => this.#prune(item));
     const seen = isObject(value) ? this.#seen.get(value) : undefined;
@@ -98,7 +104,10 @@ class SeenKeys implements ProxyHandler<Fields> {
   }
 }
 
-/** Reads every field. @returns false at a function or class instance, which may hold private references. */
+/**
+ * Reads every field of a schema's output recursively, so that the proxies within it record those fields as used.
+ * @returns false at a function or class instance, which may hold private references.
+ */
 function readAll(value: unknown, visited: Set<unknown>): boolean {
   if (!isObject(value)) return typeof value !== "function";
   if (visited.has(value) || ArrayBuffer.isView(value) || isDate(value)) return true;

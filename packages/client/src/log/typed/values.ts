@@ -31,7 +31,10 @@ export interface ValueFormat {
   readonly schema: StandardSchema;
   /** The codec of the values. Undefined for JSON. */
   readonly codec: ValueCodec<never> | undefined;
-  /** What errors call a value of a queue object, as in "the result of job resize". */
+  /**
+   * For the data or result of a `varve.queue` job: how error messages name the value, as in "the result of job
+   * resize".
+   */
   readonly jobPart?: string;
 }
 
@@ -115,7 +118,10 @@ function withKnownFields<T>(
   );
 }
 
-/** Names the changes that a reader's issues point at. */
+/**
+ * For a value that fails its schema only after a JSON round trip: builds the rejection, which names the changes by
+ * JSON that the validation issues point at.
+ */
 function blameChanges(read: Rejection, changes: readonly JsonChange[]): Rejection {
   const [first] = read.issues;
   const path = keysOf(first?.path);

@@ -16,8 +16,10 @@ export class EndCheck {
   readonly #onConfirmed: () => void;
 
   /**
-   * Starts with no lookup in progress.
-   * @param toleranceMs how far stream time may move on one fetch response of an empty input.
+   * Creates the check that keeps a pipeline, which merges inputs by time, from advancing stream time far while a
+   * seemingly empty input may have earlier records.
+   * @param toleranceMs how far stream time may advance after an empty input's last fetch response, before its end
+   * offset is looked up.
    */
   constructor(member: Member, toleranceMs: number, onConfirmed: () => void) {
     this.#member = member;
@@ -26,8 +28,9 @@ export class EndCheck {
   }
 
   /**
-   * Whether a task may process the first record of `earliest` now. If not, the empty inputs are awaited
-   * until their ends have been looked up.
+   * Whether a pipeline that merges inputs by time may process the next record of `earliest` now. False if its time
+   * `timeMs` would advance stream time far while another input looks empty. The inputs' end offsets are then
+   * looked up first, in case earlier records are still on their way.
    */
   admits(task: Task, earliest: InputQueue, timeMs: number): boolean {
     const streamMs = latestOf(task.clock);

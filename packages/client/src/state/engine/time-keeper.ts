@@ -1,5 +1,5 @@
-// Moves stream time where a task's own records cannot: on idle inputs, and behind a repartition
-// topic, whose records are only as much in order as its sources are in step.
+// Advances stream time where a partition's own records cannot: on idle inputs, and in a repartition topic, whose
+// records are out of time order if the inputs are read at different speeds.
 
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { listPositions } from "../../connection/routing/list-positions.ts";
@@ -127,8 +127,8 @@ export class TimeKeeper {
   }
 
   /**
-   * Returns the high watermark of each input of each task. With the last stable offset, an input
-   * with an open transaction would look idle.
+   * Returns the high watermark of each input partition, grouped by the task (unit of work) that reads it. With the
+   * last stable offset instead, an input with an open transaction would look idle.
    */
   async #endsOfInputs(tasks: readonly Task[]): Promise<number[][]> {
     const latest = ({ topic, partition }: TopicPartition) => ({ topic, partition, position: "latest" as const });

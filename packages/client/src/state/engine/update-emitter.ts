@@ -7,7 +7,10 @@ import type { pipelineBounds } from "../../log/transaction/options.ts";
 import type { Result } from "../tasks/partition-state.ts";
 import type { Task } from "../tasks/task.ts";
 
-/** The bounds on the number of aggregate updates that one transaction may collect. */
+/**
+ * The range of the adaptive limit on how many changed aggregates one transaction collects, before it passes them
+ * to the handler and commits.
+ */
 const countLimits = { min: 16, max: 65_536 };
 
 export class UpdateEmitter {

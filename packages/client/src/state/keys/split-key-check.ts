@@ -29,9 +29,15 @@ export class SplitKeyCheck {
   readonly #member: Member;
   readonly #processor: Processor;
   readonly #tasks: Iterable<Task>;
-  /** Whether a key was found in two partitions. Nothing is left to check then. */
+  /**
+   * Whether the pipeline has already warned of a key with state in two partitions. It warns only once, so the
+   * checks stop then.
+   */
   #hasWarned = false;
-  /** The first key that a handler has used outside the key's own partition, and that its record's key does not explain. */
+  /**
+   * The first state key that a handler has used in a partition to which the key does not hash, and that does not
+   * contain the input record's key. It is named in a warning that the key's state may be split across partitions.
+   */
   #foreignKey: { readonly key: string; readonly partition: number } | undefined;
   /**
    * Whether this pipeline instance has stored state for a key that hashes to another partition. Only
@@ -64,8 +70,9 @@ export class SplitKeyCheck {
   }
 
   /**
-   * Warns if a key that the open transaction has changed also has state in another partition of
-   * this instance. Only a sample of the keys is checked. Otherwise warns of a key that `checkKey` has noted.
+   * Before a commit, warns if a key that the transaction has changed also has state in another partition of this
+   * instance. Only a sample of the keys is checked. Failing that, it warns if the handler has used a state key
+   * that hashes to another partition.
    */
   checkChanges(changed: ReadonlySet<Task>): void {
     if (!this.#isEnabled) return;

@@ -76,7 +76,7 @@ type JsonInitial<Value, Member> = { readonly initial: Value | ReadonlySet<Member
 ] extends [never]
   ? unknown
   : { readonly initial: "JSON cannot hold a Set or a Map; use an object or an array" });
-/** Makes `merge` required for sessions. */
+/** Makes it a compile error to omit the `merge` option when an aggregate uses session windows. */
 type MergeFor<Window> = { readonly window: Window } & ([Window] extends [{ readonly gapMs: number }]
   ? { readonly merge: object }
   : unknown);

@@ -18,8 +18,8 @@ export function sessionWindows(
   gapMs: number,
 ): Pick<Operator, "onRecord" | "onDue"> {
   /**
-   * The stream time at which a session closes. A record exactly one gap after its end still belongs
-   * to it.
+   * Returns the stream time at which a session window that ends at `endMs` closes. A record exactly `gapMs` after
+   * the end still belongs to the session.
    */
   const dueAfter = (endMs: number) => endMs + gapMs + 1;
 

@@ -10,7 +10,10 @@ import { Collection, type StateList, type StateMap, type StateSet } from "./coll
 import { checkDuration, checkStateOptions } from "./options.ts";
 import type { StateFormat } from "./value-format.ts";
 
-/** The state of the record's partition. Changes commit with the transaction, and a failed attempt leaves none. */
+/**
+ * The key-value state that a pipeline's handler reads and writes as `tx.state`. Each input partition has its own.
+ * Changes commit with the transaction, and those of a failed handler call are rolled back.
+ */
 export interface KeyedState<Value> {
   /**
    * Returns a copy of the key's value, or undefined if it is missing or expired. Call `set` to
@@ -35,11 +38,11 @@ export interface PipelineState<Value> extends KeyedState<Value> {
   setTimer(key: string, timeMs: number): void;
   /** Cancels the key's timer, if it has one. */
   clearTimer(key: string): void;
-  /** The key's list, which is empty at first. */
+  /** Returns the list that the state keeps for this key. It is empty until items are added. */
   listOf<Item = unknown>(key: string): StateList<Item>;
-  /** The key's set, which is empty at first. */
+  /** Returns the set of strings that the state keeps for this key. It is empty until members are added. */
   setOf(key: string): StateSet;
-  /** The key's map, which is empty at first. */
+  /** Returns the map that the state keeps for this key. It is empty until items are added. */
   mapOf<Item = unknown>(key: string): StateMap<Item>;
 }
 
@@ -49,7 +52,7 @@ export interface ViewSettings<Value> {
   readonly format: StateFormat<Value>;
   /** The JSON codec for the items of lists and maps in the state. It applies no schema. */
   readonly itemFormat: StateFormat<unknown>;
-  /** The default time to live. May be infinite. */
+  /** The default time to live of the state's keys. May be infinite. */
   readonly ttlMs: number;
   readonly allowsTimers: boolean;
   /**

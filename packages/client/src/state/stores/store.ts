@@ -2,7 +2,10 @@
 
 import type { Changes, Entry } from "./entry.ts";
 
-/** Up to where a store reflects its changelog. */
+/**
+ * How far a pipeline's local state store has applied its changelog topic, so that a restart can resume the replay
+ * there.
+ */
 export interface StoreCheckpoint {
   /**
    * Identifies the changelog topic that the state store was built from: the cluster id, the topic id,

@@ -1,4 +1,5 @@
-// The `k` entries of one changelog partition, as of its last header. See docs/formats/changelog.md.
+// The keyed values in one changelog partition, as of the last transaction that was read in full. See
+// docs/formats/changelog.md.
 
 import { DueHeap } from "../stores/due-heap.ts";
 import { dueOf, type Entry, never } from "../stores/entry.ts";

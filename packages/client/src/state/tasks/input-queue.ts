@@ -47,11 +47,14 @@ export interface QueuedRecord {
 
 export class InputQueue {
   readonly partition: OwnedPartition;
-  /** The position that the open transaction will commit for this partition. */
+  /** The offset that the open transaction will commit for this input partition, with its leader epoch and metadata. */
   progress: Progress | undefined;
   /** The parsed metadata of the partition's committed offset. */
   note: OffsetNote;
-  /** The topics that the partition was restored from, oldest first. Empty where they are of no use to the state. */
+  /**
+   * If this input's topic was restored from a backup: the topics that it descends from, oldest first. They keep
+   * restored records from being counted twice. Empty if the pipeline's state does not need them.
+   */
   origins: readonly RestoreOrigin[] = [];
   readonly #member: Member;
   #batches: ConsumedBatch[] = [];
@@ -70,9 +73,15 @@ export class InputQueue {
   #receivedEnd = 0;
   #response: { readonly respondedMs: number; readonly streamMs: number } | undefined;
   #isCheckingEnd = false;
-  /** The records below this offset had been fetched when the last lookup of the task's ends began. */
+  /**
+   * The offset up to which this partition had been fetched when the pipeline last began to look up the end offsets
+   * of its inputs. Records below it need no further lookup before they may advance stream time far.
+   */
   #confirmedBelow = 0;
-  /** The end that the last lookup found. Fetch responses from `untilMs` on replace it, since a log can be truncated. */
+  /**
+   * The partition's high watermark, as last looked up to check whether this input is really empty. A fetch
+   * response from the monotonic time `untilMs` on overrides it, since a log can be truncated.
+   */
   #checkedEnd = { offset: 0, untilMs: 0 };
   #seekCount: number;
   /**
@@ -105,32 +114,45 @@ export class InputQueue {
     return this.partition.position!.end === undefined;
   }
 
-  /** How long a fetch response shows that the partition has no further records. */
+  /**
+   * For how long an empty fetch response counts as proof that the partition has no further records: `maxWaitMs`,
+   * plus a margin for the next response.
+   */
   get trustMs(): number {
     return (this.#member.options.maxWaitMs ?? consumerBounds.maxWaitMs.default) + responseMsMax;
   }
 
-  /** Whether the ends of the task's inputs have been looked up since the first record was fetched. */
+  /**
+   * Whether the next queued record may advance stream time far, because the end offsets of the inputs that it is
+   * merged with were looked up after it was fetched.
+   */
   get isFirstConfirmed(): boolean {
     return this.#taken[0]!.record.offset < this.#confirmedBelow;
   }
 
-  /** The task's stream time when the latest fetch response was first seen. @param streamMs its stream time now. */
+  /**
+   * Returns the stream time as it was when this partition's latest fetch response was first noticed. It shows how
+   * far stream time has advanced since the partition was last known to be empty.
+   * @param streamMs the current stream time, which is recorded if the response is new.
+   */
   streamTimeAtResponse(streamMs: number): number {
     const { respondedMs } = this.partition.position!;
     if (this.#response?.respondedMs !== respondedMs) this.#response = { respondedMs, streamMs };
     return this.#response.streamMs;
   }
 
-  /** Holds the input back until `finishEndCheck`. The lookup covers the records that are fetched now. */
+  /**
+   * Suspends the processing of this input while the end offsets of the merged inputs are looked up, until
+   * `finishEndCheck`. The records fetched so far will need no further lookup.
+   */
   beginEndCheck(): void {
     this.#isCheckingEnd = true;
     this.#confirmedBelow = this.#receivedEnd;
   }
 
   /**
-   * Releases the input that `beginEndCheck` has held back.
-   * @param end the partition's high watermark, unless the lookup has failed.
+   * Resumes the processing of this input after the lookup of its end offset.
+   * @param end the partition's high watermark, or undefined if the lookup has failed.
    */
   finishEndCheck(end: number | undefined): void {
     this.#isCheckingEnd = false;

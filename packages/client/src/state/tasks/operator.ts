@@ -30,14 +30,17 @@ export interface Arrival {
    */
   readonly placeMs: number;
   /**
-   * The next offset to process in this partition of the pipeline's first input topic. In a
-   * stream-table join, that topic is the table.
+   * The next offset to process in this partition of the pipeline's first input topic. A stream-table join, whose
+   * first input is the table, reads from it how far the table has been loaded.
    */
   readonly firstInputOffset: number;
   readonly tx: TypedPipelineTransaction;
   /** Counts the record as late, and sends it to the topic for late records. */
   late(): unknown;
-  /** Reports a state key that the application has chosen for this record. */
+  /**
+   * Reports a state key that the handler has used for this record, so that the pipeline can warn if that key
+   * belongs to another partition.
+   */
   readonly onKey: (key: string) => void;
 }
 
@@ -55,8 +58,8 @@ export interface EventTimeSettings {
    */
   readonly marginMs: number;
   /**
-   * Whether a run with `until` closes every window at its end. If undefined, open windows cause a
-   * warning.
+   * Whether a pipeline that reaches its `until` position closes all open windows. If undefined, open windows cause
+   * a warning.
    */
   readonly closeAtEnd: boolean | undefined;
   /**
@@ -75,8 +78,8 @@ export interface EventTimeSettings {
 
 export interface Operator extends StateInputOptions<ConsumerRecord> {
   /**
-   * Describes the operator, such as "sessions with gaps of 500 ms". The text is stored with the
-   * state, and a pipeline with another signature cannot use that state.
+   * Describes the pipeline's stateful logic, such as "sessions with gaps of 500 ms". The text is stored with the
+   * state, and a pipeline with a different text cannot use that state.
    */
   readonly signature: string;
   readonly streams: readonly TopicRef[];

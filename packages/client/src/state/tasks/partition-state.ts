@@ -42,7 +42,10 @@ export interface StateHeader extends EventClock {
    * have been applied to this state.
    */
   readonly offsets: Record<string, number>;
-  /** By the id of an input topic: what identifies its records if they come back in a recreated topic. */
+  /**
+   * By input topic id, a fingerprint of the records that were applied to the state. It reveals if the same records
+   * come back in a recreated topic, where they would be counted twice.
+   */
   samples?: Record<string, InputSample> | undefined;
   /**
    * For a stream-table join: identifies the latest scan of the table's topic from its start. The topic
@@ -83,11 +86,17 @@ export interface StateHeader extends EventClock {
 
 export interface InputSample {
   readonly topic: string;
-  /** By partition: the timestamp of the first record that was applied, and a hash of its key and value. */
+  /**
+   * By partition, the timestamp and a hash of the key and value of the first record that was applied to the state.
+   * An equal record in a recreated topic shows that the topic holds copies.
+   */
   readonly firsts: Record<number, readonly [timestamp: number, hash: number]>;
-  /** The highest timestamp of the records that were applied. */
+  /** The highest timestamp among this input topic's records that were applied to the pipeline's state. */
   newestMs: number;
-  /** The highest `newestMs` of the earlier topics of this name. Only records up to this time can be their copies. */
+  /**
+   * If this input topic was recreated: the highest timestamp that was applied from earlier topics of its name.
+   * Only records up to this time can be copies of records that the state already includes.
+   */
   readonly replacedMs: number | undefined;
 }
 

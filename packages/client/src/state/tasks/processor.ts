@@ -49,7 +49,10 @@ export class Processor {
   readonly isTimed: boolean;
   readonly times: RecordTimes;
   readonly warnOnce: OperatorHost["warnOnce"];
-  /** Gets each state key that the application chooses for a record, with the key that has placed that record. */
+  /**
+   * Called with each state key that the handler uses, and with the record key that decided the input record's
+   * partition. It serves the warning about state keys that belong to another partition.
+   */
   onStateKey: (task: Task, key: string, recordKey: string | Uint8Array | null) => void = () => {};
   readonly #onKey = (key: string): void => this.onStateKey(this.#task, key, this.#groupKey ?? this.#raw.key);
   readonly #context: ClientContext;

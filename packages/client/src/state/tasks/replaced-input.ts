@@ -45,14 +45,18 @@ export async function checkRestoredInput(
   throw new StateError(topics.id, "rewound", `${problem}; seek it to ${safeOffset}, or ${rebuildAdvice(topics.id)}`);
 }
 
-/** Whether the state includes records of a topic that is not among these inputs, as it does after a restore. */
+/**
+ * Whether a pipeline's state includes records from a topic id that is not among its current inputs, as after an
+ * input was restored from a backup.
+ */
 export function knowsOtherTopics({ offsets }: StateHeader, inputs: readonly InputQueue[]): boolean {
   return Object.keys(offsets).some((key) => inputs.every(({ partition }) => partitionKey(partition.id) !== key));
 }
 
 /**
- * Notes a restored record under the topic that it was first written to. Another restore of the same backup names only
- * that topic, and not the one in which the pipeline has read the record.
+ * For a record of a topic that was restored from a backup: marks it as applied to the state under the id of its
+ * original topic too. A second restore of the same backup names only that original, so this is how its records are
+ * recognized as already counted.
  */
 export function includeInOrigin(state: PartitionState, input: InputQueue, record: ConsumerRecord): void {
   if (input.origins.length === 0) return;
@@ -62,8 +66,9 @@ export function includeInOrigin(state: PartitionState, input: InputQueue, record
 }
 
 /**
- * The key in `StateHeader.offsets` for a record that is being repartitioned. A restored record keeps the key of the
- * topic that it was first written to, so that the state skips it if it includes it, as after a seek.
+ * Returns the `<topic id>-<partition>` under which a pipeline's state tracks the offset of an input record, to
+ * skip duplicates. A record restored from a backup uses its original topic's id, so that it is skipped if the
+ * state already includes it.
  */
 export function sourceOf({ partition, origins }: InputQueue, { leaderEpoch = 0 }: ConsumerRecord): string {
   const origin = origins.find(({ epoch }) => leaderEpoch < epoch);
@@ -71,9 +76,10 @@ export function sourceOf({ partition, origins }: InputQueue, { leaderEpoch = 0 }
 }
 
 /**
- * Notes a record in its topic's sample, and compares it with the samples of earlier topics of that name.
- * Warns if it is as old as their records, which proves nothing, since an application may set timestamps.
- * @throws {StateError} if the state includes an equal record of such a topic.
+ * Detects an input topic that was recreated and refilled with records that the pipeline's state already includes.
+ * It adds the record to its topic's fingerprint, and compares it with the fingerprints of earlier topics of that
+ * name. An old timestamp alone only causes a warning, since an application may set timestamps.
+ * @throws {StateError} if the record equals one that was applied from such a topic.
  */
 export function checkCopiedRecord(
   { id, warnOnce, fail }: OperatorHost,

@@ -1,5 +1,5 @@
-// Moves a join's table to where the state needs it, wherever the group's offset is. If the state may
-// have missed a deletion, the table is read again, and rows that do not come again end.
+// Seeks a join's table topic to the offset that the state needs, regardless of the group's committed offset. If
+// the state may have missed a deletion, the table is read again, and rows that do not reappear count as deleted.
 
 import { partitionKey, toFailure, topicConfigTable } from "@varve/model";
 import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";

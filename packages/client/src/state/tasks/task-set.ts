@@ -119,7 +119,7 @@ export class TaskSet {
     this.#restores.set(task.partition, run().catch(fail));
   }
 
-  /** Resolves when no restore is running. */
+  /** Resolves when no partition's state is being restored from the changelog. */
   async settled(): Promise<void> {
     await Promise.all(this.#restores.values());
   }
@@ -170,8 +170,9 @@ export class TaskSet {
   }
 
   /**
-   * Checks that the task's state has no work that a failover discarded.
-   * @throws {StateError} if this cluster has returned as a mirror, and dropped work that the state still includes.
+   * Checks that a pipeline's state includes no work that was discarded after a failover. A former primary cluster
+   * discards its unreplicated records when it returns as a mirror.
+   * @throws {StateError} if the state still includes such work.
    */
   #rejectDiscarded({ inputs }: Task): void {
     if (!inputs.some(({ partition }) => partition.startMetadata === discardedStateNote)) return;

@@ -33,11 +33,14 @@ export class Task {
   readonly partition: number;
   readonly inputs: readonly InputQueue[];
   /**
-   * Whether the task has no state, and only merges its inputs or copies them to the repartition
-   * topic.
+   * Whether this unit of a pipeline's work has no state, and only merges its input partitions by time or copies
+   * their records to the repartition topic.
    */
   readonly isSource: boolean;
-  /** The state of the task's partition. Undefined during a restore, and for a stateless task. */
+  /**
+   * The state of the partition that this task processes. Undefined while it is restored from the changelog, and
+   * for a stateless task.
+   */
   state: PartitionState | undefined;
   grant: TimeGrant | undefined;
   /**
@@ -66,8 +69,8 @@ export class Task {
    */
   heldUntilMs = 0;
   /**
-   * In a run with `until`: the stream time at which the repartitioned inputs ended. Set once this
-   * task has read all their records.
+   * In a pipeline with an `until` option and a repartition topic: the stream time at which the original inputs
+   * ended. Set once this task has read all their repartitioned records.
    */
   sourceFinalMs: number | undefined;
   /**

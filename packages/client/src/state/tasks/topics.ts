@@ -87,7 +87,7 @@ export class StateTopics {
   changelog!: Changelog;
   readonly #context: ClientContext;
   readonly #lateTopic: string | undefined;
-  /** The results of `originsOf`, by topic id. */
+  /** By input topic id, the cached list of earlier topics from whose backups that topic was restored. */
   readonly #origins = new Map<string, readonly RestoreOrigin[]>();
 
   /**
@@ -197,8 +197,8 @@ export class StateTopics {
   }
 
   /**
-   * The topics that an input was restored from, oldest first, except those that are inputs themselves.
-   * Empty if the user may not read the topic's settings.
+   * If an input topic was restored from a backup, returns the topics that it descends from, oldest first, except
+   * those that are inputs themselves. Empty if the user may not read the topic's settings.
    */
   async originsOf({ id, topic }: OwnedPartition, signal: AbortSignal): Promise<readonly RestoreOrigin[]> {
     const known = this.#origins.get(id.topicId);

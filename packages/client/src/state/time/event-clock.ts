@@ -10,8 +10,8 @@ export const leapMsMax = 60_000;
 export const noTime = -1;
 
 /**
- * The stream time of a task: its highest event time, protected against single records with a wrong
- * clock.
+ * Tracks stream time: the highest event time that a pipeline has seen in a partition, protected against single
+ * records with a wrong clock.
  */
 export interface EventClock {
   /** The stream time: the highest confirmed event time so far, or `noTime`. */

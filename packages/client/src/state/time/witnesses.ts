@@ -1,5 +1,6 @@
-// Judges from the records behind it whether a record's clock is fast. A witness is a follower that continues at the
-// earlier time. A few scattered ones are merely late, so they must outnumber the followers that agree with the record.
+// Judges from later records whether a record's producer has a clock that runs ahead. A witness is a later record
+// whose event time continues from before the jump. A few scattered ones are merely late, so they must outnumber
+// the later records that agree with the jump.
 
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { leapMsMax } from "./event-clock.ts";
