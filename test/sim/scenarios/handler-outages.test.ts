@@ -21,13 +21,15 @@ async function withRecords() {
   return { ...world, read };
 }
 
-test.each<[string, (varve: Varve, store: Store) => unknown]>([
+const handlers: [string, (varve: Varve, store: Store) => unknown][] = [
   ["run", (varve, store) => varve.run("q", { group: "q", from: "earliest", ...oneAttempt }, store)],
   ["a pipeline", (varve, store) => varve.pipeline({ id: "q", topics: "q", ...oneAttempt }, store)],
   ["work", (varve, store) => varve.work("q", { group: "q", orderBy: "key", ...oneAttempt }, store)],
   ["a queue", (varve, store) => varve.queue("q", oneAttempt).work({ store: (job) => store(job.raw) })],
   ["batches", (varve, store) => varve.workBatches("q", { group: "q", ...oneAttempt }, (jobs) => jobs.forEach(store))],
-])("in %s, an outage uses no attempt, and is reported each minute", async (_, start) => {
+];
+
+test.each(handlers)("in %s, an outage uses no attempt, and is reported each minute", async (_, start) => {
   await using world = await withRecords();
   const endMs = world.nowMs() + 100_000;
   const stored: string[] = [];
@@ -45,6 +47,21 @@ test.each<[string, (varve: Varve, store: Store) => unknown]>([
     expect.stringMatching(/q waits out an outage at q-0 offset 0: the database is down: connection refused$/),
     expect.stringMatching(/\([67]\d s so far\): the database is down/),
   ]);
+});
+
+test.each(handlers)("in %s, a short outage soon after a long one has a short delay", async (_, start) => {
+  await using world = await withRecords();
+  let endMs = world.nowMs() + 40_000;
+  const stored: string[] = [];
+  void start(world.varve, (record) => {
+    if (world.nowMs() < endMs) throw down();
+    stored.push(record.text());
+  });
+  await world.cluster.pass(55_000);
+  endMs = world.nowMs() + 500;
+  await world.run(world.varve.send("q", { key: "k", value: "3", headers: { "varve.job.name": "store" } }));
+  await world.cluster.pass(3_000);
+  expect(stored).toContain("3");
 });
 
 test("other errors still use attempts, and only they reach onError", async () => {

@@ -216,6 +216,7 @@ class HandlerLanes {
   #returned(lane: Lane, job: Job, hasResult: boolean, result: unknown, nowMs: number): void {
     const lease = leaseOf(job);
     lane.release?.();
+    this.#outages.succeeded(job);
     const action = actionOnReturn(this.#worker, lease);
     this.#finish(lease, job, hasResult && action === accept ? acceptWith(result) : action, nowMs);
   }

@@ -13,9 +13,10 @@ const delayMsMax = 10_000;
  * That bounds how long processing stays stopped after the outage has ended.
  */
 const delayShare = 0.25;
-/** An outage counts as over when no handler call has thrown `OutageError` for this long. */
+/** An outage also counts as over when no handler call has thrown `OutageError` for this long. */
 const outageGapMs = 30_000;
 const warningIntervalMs = 60_000;
+const waitingOffsetsMax = 1_000;
 
 /**
  * Tracks an outage that a handler reports by throwing `OutageError`, such as its database being down, and computes
@@ -25,6 +26,11 @@ export class OutageWaits {
   readonly #context: ClientContext;
   readonly #kind: "group" | "queue";
   readonly #group: string;
+  /**
+   * The offsets of the first records that have met the current outage; empty if there is none. Partitions are not
+   * told apart, which at worst shortens a delay once.
+   */
+  readonly #waitingOffsets = new Set<number>();
   #sinceMs = 0;
   #lastMs = Number.NEGATIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
@@ -43,15 +49,25 @@ export class OutageWaits {
   report(error: OutageError, record: ConsumerRecord): number {
     const { clock, entropy } = this.#context.ports;
     const nowMs = clock.monotonicMs();
-    const isNew = nowMs - this.#lastMs > outageGapMs;
-    if (isNew) this.#sinceMs = nowMs;
+    const followsGap = nowMs - this.#lastMs > outageGapMs;
+    if (followsGap) this.#waitingOffsets.clear();
+    if (this.#waitingOffsets.size === 0) this.#sinceMs = nowMs;
+    if (this.#waitingOffsets.size < waitingOffsetsMax) this.#waitingOffsets.add(record.offset);
     this.#lastMs = nowMs;
     const waitedMs = Math.round(nowMs - this.#sinceMs);
-    if (isNew || nowMs - this.#warnedMs >= warningIntervalMs) {
+    if (followsGap || nowMs - this.#warnedMs >= warningIntervalMs) {
       this.#warnedMs = nowMs;
       this.#warn(error, record, waitedMs);
     }
     return Math.ceil(withJitter(entropy, Math.min(delayMsMax, Math.max(delayMsMin, waitedMs * delayShare))));
+  }
+
+  /**
+   * Notes a handler call that has succeeded. The outage is over if that record had waited for it. Other records prove
+   * nothing, since they may not need the service that is down.
+   */
+  succeeded({ offset }: Pick<ConsumerRecord, "offset">): void {
+    if (this.#waitingOffsets.has(offset)) this.#waitingOffsets.clear();
   }
 
   #warn({ message, cause }: OutageError, { topic, partition, offset }: ConsumerRecord, waitedMs: number): void {

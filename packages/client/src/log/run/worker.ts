@@ -74,6 +74,7 @@ export class Worker {
       this.#watchdog.start(clock.monotonicMs() + member.timeouts.processingTimeoutMs);
       try {
         await member.context.tracing.handle(handler, record, member.options.group, attempt, running.context);
+        policy.outages.succeeded(record);
         if (!running.context.hasReadSignal) return true;
         if (partition.signal.aborted) return false;
         if (running.timeout !== undefined) policy.reportLateReturn(member, record);

@@ -113,11 +113,11 @@ export class PipelineAttempts {
     } catch (error) {
       returned = Promise.reject(error);
     }
-    if (output === undefined && !isThenable(returned)) return this.#finish(partition, id, earlier);
+    if (output === undefined && !isThenable(returned)) return this.#succeed(partition, record, id, earlier);
     return Promise.resolve(returned).then(
       () => {
         output?.release();
-        return this.#finish(partition, id, earlier);
+        return this.#succeed(partition, record, id, earlier);
       },
       (error: unknown) => {
         const isClean = output?.discard() === true && this.canUndo();
@@ -127,6 +127,16 @@ export class PipelineAttempts {
         return "again";
       },
     );
+  }
+
+  #succeed(
+    partition: OwnedPartition,
+    record: ConsumerRecord,
+    id: AttemptId,
+    earlier: FailedRecord | undefined,
+  ): AttemptResult {
+    if (earlier !== undefined) this.#policy.outages.succeeded(record);
+    return this.#finish(partition, id, earlier);
   }
 
   #finish(partition: OwnedPartition, id: AttemptId, earlier: FailedRecord | undefined): AttemptResult {
