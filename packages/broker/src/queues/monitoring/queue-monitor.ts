@@ -146,7 +146,10 @@ export class QueueMonitor {
     return reports.flatMap(({ problems }) => problems.filter(({ kind }) => workerKinds.includes(kind)));
   }
 
-  /** The recent deliveries per second of a group that this broker coordinates, in one topic. */
+  /**
+   * How many deliveries per second were recently accepted, and how many failed, in one topic of a group that this
+   * broker coordinates. Empty if the rates are not known yet.
+   */
   ratesOf(groupId: string, topicName: string): QueueRates {
     const report = this.#reports.get(groupId)?.find(({ labels }) => labels.topic === topicName);
     return report === undefined ? {} : this.#rates.of(groupId, report);

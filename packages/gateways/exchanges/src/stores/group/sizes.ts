@@ -108,7 +108,10 @@ export class Sizes {
     return from === undefined || isShared ? count : Math.max(count, estimate);
   }
 
-  /** Estimates a long partition's ready jobs, less the jobs at its head that are being dead-lettered. */
+  /**
+   * Estimates the ready jobs of a partition that has too many to count exactly (over `exactLengthMax`). Subtracts the
+   * jobs at its head that are being dead-lettered.
+   */
   async #estimateWithoutDead(partition: Partition): Promise<number> {
     const head = await this.#list(partition, offsetZero, exactLengthMax, []);
     const now = (await this.#partitions()).find((each) => each.partition === partition.partition) ?? partition;
