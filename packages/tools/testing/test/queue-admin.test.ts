@@ -218,8 +218,9 @@ test.each([
     const queue = await admin.queues.describe("q");
     expect(queue).toMatchObject({ counts: { depth: 0 }, deletedTopics: ["gone"] });
     expect(queue.partitions).toMatchObject(["kept", "renewed"].map((topic) => ({ topic, status: { startOffset: 1 } })));
-    const records = await Array.fromAsync(varve.consume("renewed", { from: "earliest", until: "end" }));
-    expect(records).toHaveLength(1);
+    const values: string[] = [];
+    for await (const record of varve.consume("renewed", { from: "earliest", until: "end" })) values.push(record.text());
+    expect(values).toEqual(["old"]);
     await admin.queues.delete("q");
     expect(await admin.queues.list()).toEqual([]);
   };

@@ -31,12 +31,11 @@ export class TailPool {
   readonly bytesMax: number;
   readonly copies: TailCopies = new TailCopies();
   readonly #sharedBlockBytes: number;
-  /**
-   * The log that owns each cached batch. This and the next two arrays, for the batch's block and its position
-   * there, are indexed by the batch's serial number modulo their length.
-   */
+  /** The log that owns each cached batch, indexed by the batch's serial number modulo the array's length. */
   #owners: (TailOwner | undefined)[] = new Array<undefined>(slotsMin).fill(undefined);
+  /** The block of memory that holds each cached batch, indexed like `#owners`. */
   #blocks: (Block | undefined)[] = new Array<undefined>(slotsMin).fill(undefined);
+  /** The position of each cached batch in its block of memory, indexed like `#owners`. */
   #positions: number[] = new Array<number>(slotsMin).fill(0);
   #oldest = 0;
   #next = 0;

@@ -109,7 +109,7 @@ function missingClaim(name: string, setting: string): ClusterError {
 
 /** Whether the token only points to a claim, as Entra's do for a person in over 200 groups (OIDC Core, 5.6.2). */
 function isOverage(claims: Claims, name: string): boolean {
-  return Object.hasOwn(Object(claims._claim_names), name);
+  return Object.hasOwn(Object(claimOf(claims, "_claim_names")), name);
 }
 
 function tooManyGroups(name: string): ClusterError {
