@@ -13,7 +13,7 @@ export interface TokenRequest {
   readonly clientId: string;
   readonly secret: string;
   /** The request's parameters, without the client's credentials. */
-  readonly form: URLSearchParams;
+  readonly form: Iterable<readonly [name: string, value: string]>;
   /** The way of sending the client's secret to try first, in the first request. */
   readonly firstMethod: SecretMethod;
 }
@@ -52,13 +52,11 @@ export class OAuthClient {
       const authorization = authorizationOf(method, request);
       if (sentHeaders.has(authorization)) continue;
       sentHeaders.add(authorization);
-      const form = new URLSearchParams(request.form);
-      if (method === "form") {
-        form.set("client_id", request.clientId);
-        form.set("client_secret", request.secret);
-      }
+      const fields = new Map(request.form);
+      if (method === "form") fields.set("client_id", request.clientId).set("client_secret", request.secret);
+      const form = Array.from(fields, (field) => field.map(encodeURIComponent).join("=")).join("&");
       this.#method = method;
-      const response = await post(authorization === undefined ? {} : { authorization }, form.toString());
+      const response = await post(authorization === undefined ? {} : { authorization }, form);
       if (!rejectsClient(response)) return response;
       rejection ??= response;
     }
