@@ -44,6 +44,13 @@ export function uncountedWarning({ groupId, partitions, deletedTopics = [] }: De
   return printable(`varve: queue ${groupId} has read no topic, so the jobs of a restored one are not counted`);
 }
 
+/** The topics whose records `queue empty` deletes: those that the queue has read, and a recreated one with its name. */
+export function emptiedTopics({ groupId, config, partitions, deletedTopics = [] }: Description): string[] {
+  const isQueueObject = (config["share.policy"] ?? "workers") !== "workers";
+  const lacksOwn = deletedTopics.includes(groupId) || (isQueueObject && partitions.length === 0);
+  return [...new Set([...partitions.map(({ topic }) => topic), ...(lacksOwn ? [groupId] : [])])];
+}
+
 export function uncommittedWarning(groupId: string): string {
   return printable(
     `varve: warning: queue ${groupId} keeps the jobs of an open transaction, which run if it commits; see varve txn ls`,

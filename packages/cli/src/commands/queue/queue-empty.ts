@@ -4,7 +4,7 @@ import type { Invocation } from "../../definition/command.ts";
 import { counted, printable } from "../../terminal/table.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { exitOfPlan, isApproved } from "../plan.ts";
-import { countDropped, uncommittedWarning, uncountedWarning } from "./dropped-jobs.ts";
+import { countDropped, emptiedTopics, uncommittedWarning, uncountedWarning } from "./dropped-jobs.ts";
 import type { emptyFlags, QueueFlags } from "./flags.ts";
 import { withQueue } from "./with-queue.ts";
 
@@ -13,19 +13,23 @@ export async function run(
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const emptied = isApproved(flags);
-  const { counts, partitions, done, isUnread } = await withQueue(invocation, async (queues, groupId) => {
+  const { counts, topics, done, isUnread } = await withQueue(invocation, async (queues, groupId) => {
     const before = await queues.describe(groupId, { signal });
     if (emptied) await queues.empty(groupId, { force: flags.force, signal });
     const describe = () => queues.describe(groupId, { signal });
-    // Emptying also drops the jobs of restored topics, in which the queue had no state, but leaves their records.
+    // Emptying also drops the jobs of restored topics, in which the queue had no state.
     const warning = uncountedWarning(before);
     if (!emptied && warning !== undefined) invocation.say(warning);
     const { partitions } = emptied && warning !== undefined ? await describe() : before;
     const isUnread = partitions.length > before.partitions.length;
-    return { ...before, isUnread, done: emptied ? await countDropped(before, describe) : undefined };
+    return {
+      ...before,
+      topics: emptiedTopics(before),
+      isUnread,
+      done: emptied ? await countDropped(before, describe) : undefined,
+    };
   });
   const { depth, deadLetters = 0 } = counts;
-  const topics = [...new Set(partitions.map(({ topic }) => topic))];
   if (done?.hasUncommitted) invocation.say(uncommittedWarning(args[0]!));
   const records = done?.hasUncommitted ? "all committed records" : "all records";
   const jobs = isUnread ? "the uncounted jobs" : counted(done?.dropped ?? depth, "unfinished job");

@@ -24,13 +24,14 @@ export async function empty(context: ClientContext, groupId: string, { force, si
   const hasLetters = Boolean(queue.config[deadLetterTopicKey]);
   for (const noLetters of hasLetters ? [{ dryRun: true, limit: 1 }, { letters: [] }] : [])
     await discard(context, queueOwner(queue), { ...noLetters, signal });
-  // A topic that only has the name of a deleted one may be another application's, so it keeps its records.
-  const read = queue.partitions.filter(({ topic }) => !queue.unreadTopics.includes(topic));
+  // A recreated topic may be another application's, so it keeps its records unless it has the queue's name.
+  const others = queue.unreadTopics.filter((topic) => topic !== groupId);
+  const read = queue.partitions.filter(({ topic }) => !others.includes(topic));
   const topics = [...new Set(read.map((each) => each.topic))];
   for (const topic of topics) await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
   warnOfUnknownTopics(context, queue);
   if (topics.length > 0) await deleteJobs(context, groupId, { topics, signal });
-  if (queue.unreadTopics.length > 0) await purge(context, groupId, { topics: queue.unreadTopics, signal });
+  if (others.length > 0) await purge(context, groupId, { topics: others, signal });
   if (hasLetters) await discard(context, queueOwner(queue), { signal });
 }
 
