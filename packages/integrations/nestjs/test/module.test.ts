@@ -221,7 +221,9 @@ test("a shutdown logs the error of every worker, also of one that fails after it
   workers[0].reject(early);
   await new Shutdown({ admin: { describeCluster } }).stopWorkers(runs);
   workers[1].reject(late);
-  await expect.poll(() => logged.mock.calls, patiently).toEqual([[early], [late]]);
+  // The workers that the previous test has left may log their errors meanwhile.
+  const own = () => logged.mock.calls.filter(([error]) => error === early || error === late);
+  await expect.poll(own, patiently).toEqual([[early], [late]]);
 });
 
 const conflicts = defineQueue("conflicts", { jobs });
