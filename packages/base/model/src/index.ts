@@ -30,6 +30,7 @@ export * from "./config/units.ts";
 export { zeromqRepliesTopic } from "./config/zeromq-config.ts";
 export * from "./crc32c.ts";
 export * from "./demotions.ts";
+export * from "./epoch-days.ts";
 export * from "./error-table.ts";
 export * from "./errors.ts";
 export * from "./extra-brokers.ts";

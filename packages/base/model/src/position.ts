@@ -1,6 +1,7 @@
 // Parses positions in a log, as the SDK, replay, the command line and the gateways take them.
 
 import { parseDuration } from "./config/units.ts";
+import { epochDaysOf } from "./epoch-days.ts";
 
 export type LogPlace = "earliest" | "latest" | { readonly offset: number } | { readonly timestamp: number };
 
@@ -67,17 +68,10 @@ function parseDateTime(text: string): number | undefined {
     .map((digits) => Number(digits ?? 0));
   const millisecond = Number((match[7] ?? "").padEnd(3, "0").slice(0, 3));
   const timeMs = ((hour * 60 + minute) * 60 + second) * 1_000 + millisecond;
-  const days = daysBefore(year, month) + day - 1;
-  if (month < 1 || month > 12 || day < 1 || days >= daysBefore(year, month + 1)) return undefined;
+  const days = epochDaysOf(year, month, day);
+  if (month < 1 || month > 12 || day < 1 || days >= epochDaysOf(year, month + 1, 1)) return undefined;
   if (minute > 59 || second > 59 || timeMs > 86_400_000 || zoneHours > 23 || zoneMinutes > 59) return undefined;
   return days * 86_400_000 + timeMs - (match[8] === "-" ? -1 : 1) * (zoneHours * 60 + zoneMinutes) * 60_000;
-}
-
-/** Days from 1970-01-01 to the first of a month, 1 to 13. Years count from March, which puts the leap day last. */
-function daysBefore(year: number, month: number): number {
-  const years = month <= 2 ? year - 1 : year;
-  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
-  return years * 365 + leapDays + Math.floor((153 * ((month + 9) % 12) + 2) / 5) - 719_468;
 }
 
 function hint(text: string): string {

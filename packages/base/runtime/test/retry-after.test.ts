@@ -14,3 +14,8 @@ test.each([
 ])("Retry-After: %s asks for %i ms", (header, waitMs) => {
   expect(parseRetryAfterMs(header, nowMs)).toBe(waitMs);
 });
+
+test("a date is read correctly on every day around a leap year", () => {
+  for (let dayMs = nowMs; dayMs < nowMs + 1_200 * 86_400_000; dayMs += 86_400_000)
+    expect(parseRetryAfterMs(new Date(dayMs + 45_296_000).toUTCString(), dayMs + 45_295_000)).toBe(1_000);
+});

@@ -1,5 +1,6 @@
 // Converts counts of time units to ISO 8601 text and back, without losing microseconds or nanoseconds.
 
+import { epochDaysOf } from "@varve/model";
 import { mismatch, ValueError } from "./value.ts";
 
 const secondsPerDay = 86_400n;
@@ -45,7 +46,7 @@ export function parseInstant(value: unknown, digits: number, hasZone: boolean): 
   const [, date = "", hour, minute, second = 0, fraction = "", zone, offsetHour = 0, offsetMinute = 0] =
     instantPattern.exec(String(text)) ?? [];
   const [year, month, day] = date.split("-").map(Number) as [number, number, number];
-  const days = daysOf(year, month, day);
+  const days = epochDaysOf(year, month, day);
   // The round trip rejects February 30.
   if (date === "" || (zone !== undefined) !== hasZone || dayText(days) !== date)
     throw mismatch(`a time such as 2026-05-01T12:00:00${hasZone ? "Z" : ", without a zone"}`, value);
@@ -88,21 +89,11 @@ export function isDate(value: unknown): value is { toJSON(): string | null } {
   return Object.prototype.toString.call(value) === "[object Date]";
 }
 
-/**
- * Converts a Gregorian date to days since 1970. The calculation starts years in March, so that a leap day comes
- * last.
- */
-function daysOf(year: number, month: number, day: number): number {
-  const years = month <= 2 ? year - 1 : year;
-  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
-  return 365 * years + leapDays + Math.floor((153 * ((month + 9) % 12) + 2) / 5) + day - 719_469;
-}
-
 function dayText(days: number): string {
   let [year, month] = [1971 + Math.floor(days / 365.2425), 12];
-  while (daysOf(year, 1, 1) > days) year -= 1;
-  while (daysOf(year, month, 1) > days) month -= 1;
-  return `${String(year).padStart(4, "0")}-${padded(month)}-${padded(days - daysOf(year, month, 1) + 1)}`;
+  while (epochDaysOf(year, 1, 1) > days) year -= 1;
+  while (epochDaysOf(year, month, 1) > days) month -= 1;
+  return `${String(year).padStart(4, "0")}-${padded(month)}-${padded(days - epochDaysOf(year, month, 1) + 1)}`;
 }
 
 function padded(number: number): string {
