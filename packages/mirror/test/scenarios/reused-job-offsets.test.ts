@@ -133,6 +133,8 @@ test("with LogAppendTime, a lost job does not reach a flow at its offset", async
   const lost = [await run(queue.add("x", "alice")), varve.job("q", await run(varve.send("q", { value: "amy" })))];
   await sites.switchBack((other) => other.addFlow(flowOf("bob")));
   for (const job of lost) expect(await run(job.status())).toMatchObject({ state: "unknown" });
+  // A client's jobs, flows and records share one sequence, so its next write reports the lost ones.
+  await expect(run(queue.addFlow(flowOf("carol")))).rejects.toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
   const { children } = await run(queue.addFlow(flowOf("carol")));
   expect(await run(children[0].status())).toMatchObject({ state: "ready" });
 });
