@@ -5,7 +5,7 @@ import type { Varve } from "@varve/client";
 import { isLost } from "../base/log-entry.ts";
 import type { Database } from "../database/database.ts";
 import { requeueLostRows, settleStoredRows } from "./lost-records.ts";
-import type { Markers } from "./markers.ts";
+import type { Markers, Stored } from "./markers.ts";
 import { type RelayState, RelayStore, readState } from "./relay-store.ts";
 import type { OutboxTables } from "./tables.ts";
 
@@ -37,8 +37,7 @@ export async function takeOver(term: Term): Promise<RelayStore> {
     varve.admin.describeCluster({ signal }),
   ]);
   if (state.id !== term.tablesId) throw new Error("the tables have been created again; starting over");
-  const isSameTopic = state.markerTopicId === topicId;
-  if (isSameTopic && (fence.leaderEpoch ?? Number.POSITIVE_INFINITY) < (state.markerEpoch ?? 0))
+  if (await isReplaced(term, state, { clusterId, topicId, fence }))
     throw new Error(
       `cluster ${clusterId} has been replaced by ${state.clusterId}, to which rows were sent since; ` +
         "connect to that one, or call outbox.resume(pool) to use this one",
@@ -65,6 +64,21 @@ export async function takeOver(term: Term): Promise<RelayStore> {
   }
   await store.anchor(clusterId, topicId, fence);
   return store;
+}
+
+/** Whether the outbox has left this cluster for another, as after the promotion of a standby. */
+async function isReplaced(
+  { markers, signal }: Term,
+  state: RelayState,
+  { clusterId, topicId, fence }: { readonly clusterId: string; readonly topicId: string; readonly fence: Stored },
+): Promise<boolean> {
+  // `resume` clears the epoch, to accept any cluster.
+  if (state.markerEpoch === null) return false;
+  if (state.markerTopicId === topicId) return (fence.leaderEpoch ?? Number.POSITIVE_INFINITY) < state.markerEpoch;
+  if (state.clusterId === clusterId) return false;
+  // The successor had no copy of the marker topic, so epochs cannot be compared. A marker shows an earlier stay here.
+  for await (const _ of markers.between(undefined, fence, signal)) return true;
+  return false;
 }
 
 /**

@@ -69,6 +69,24 @@ describe.skipIf(server === undefined)("after a disaster", { timeout }, () => {
     expect(await shop.stored(source.varve)).toEqual(range(0, 10));
   });
 
+  test("a relay does not return to the replaced cluster, also if the standby lacked the marker topic", async () => {
+    const { shop, source, standby } = await failOver({});
+    await standby.varve.admin.deleteTopics([`outbox.${shop.name}`]).catch((error) => {
+      if (error.code !== "UNKNOWN_TOPIC_OR_PARTITION") throw error;
+    });
+    const relay = shop.relay(standby.varve);
+    await expect.poll(() => shop.stored(standby.varve), patiently).toEqual(range(0, 11));
+    await shop.untilSent();
+    await stop(relay);
+    await source.restart();
+    await shop.order([11]);
+    shop.relay(source.varve);
+    await shop.untilError(/has been replaced by/);
+    expect(await shop.stored(source.varve)).toEqual(range(0, 10));
+    await shop.outbox.resume(pool);
+    await expect.poll(() => shop.stored(source.varve), patiently).toEqual(range(0, 12));
+  });
+
   test("a forced promotion without kept rows: both stop, and resume without a repeat", async () => {
     const { shop, standby } = await failOver({ keepSentMs: 0 });
     shop.relay(standby.varve);
