@@ -17,7 +17,7 @@ export function generator(seed: number): (bound: number) => number {
 const membersMax = 7;
 
 /**
- * How often each kind of event and fault happens in one history. Drawn anew for each history, so that histories
+ * How often each kind of event and fault happens in one history. Each history draws its own, so that histories
  * differ in kind and not only in order.
  */
 interface Weather {

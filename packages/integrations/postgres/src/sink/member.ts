@@ -1,5 +1,5 @@
 // One membership of a sink in its consumer group. It starts each partition at the stored position, and ends as soon
-// as the database disagrees with it. The sink then joins again, and reads the positions anew.
+// as the database disagrees with it. The sink then rejoins its group, and reloads the positions.
 
 import { ClusterError, type ConsumedBatch, type GroupConsumer, type TopicPartition, type Varve } from "@varve/client";
 import { abandonable, Scope, sleep } from "../base/signals.ts";
