@@ -34,6 +34,7 @@ export * from "./epoch-days.ts";
 export * from "./error-table.ts";
 export * from "./errors.ts";
 export * from "./extra-brokers.ts";
+export * from "./feature-gates.ts";
 export * from "./feature-levels.ts";
 export * from "./flow-node.ts";
 export * from "./generation.ts";

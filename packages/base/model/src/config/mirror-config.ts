@@ -2,7 +2,8 @@
 
 import { hostOf } from "../address.ts";
 import { ClusterError } from "../errors.ts";
-import { featureLevels, requireFeature } from "../feature-levels.ts";
+import { requireFeature } from "../feature-gates.ts";
+import { featureLevels } from "../feature-levels.ts";
 import { userNameProblem, userOf } from "../security/principal.ts";
 import { topicNameProblem } from "../topic-name.ts";
 import { topicPatternProblem } from "../topic-pattern.ts";

@@ -1,6 +1,7 @@
 // The feature level that each queue setting needs. An older node rejects a newer key, also as one to unset.
 
-import { featureLevels, requireFeature } from "../feature-levels.ts";
+import { requireFeature } from "../feature-gates.ts";
+import { featureLevels } from "../feature-levels.ts";
 import { usesLists } from "../job-filter.ts";
 import { parseQueueConfig, type QueueConfigKey } from "./queue-config.ts";
 
