@@ -227,6 +227,7 @@ export function createBroker(
     membership,
     silentBrokers: () => peerMonitor.report.silentBrokers ?? [],
     peers,
+    callGateway: options.callGateway,
     repairs,
     deadlines,
     view,

@@ -50,6 +50,17 @@ export interface BrokerMetrics {
   readonly redirectedFetches: Counter;
 }
 
+/**
+ * Calls a gateway's service on a node, which may be this one.
+ * @returns undefined if the node does not serve it.
+ */
+export type CallGateway = (
+  nodeId: NodeId,
+  service: string,
+  request: Uint8Array,
+  signal: AbortSignal,
+) => Promise<Uint8Array | undefined>;
+
 export interface BrokerContext {
   readonly nodeId: NodeId;
   readonly clock: Clock;
@@ -65,6 +76,7 @@ export interface BrokerContext {
   /** Returns the peer brokers that this one pings, and that have not responded for `broker.silence.timeout.ms`. */
   readonly silentBrokers: () => readonly NodeId[];
   readonly peers: PeerLinks;
+  readonly callGateway?: CallGateway | undefined;
   readonly producerIds: ProducerIds;
   readonly deadlines: RequestDeadlines;
   readonly fetchBudget: FetchBudget;

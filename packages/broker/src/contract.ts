@@ -39,6 +39,7 @@ import type { MetadataImage } from "@varve/metadata";
 import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { LimitWatcher, MeasureCapacity, StateMemory } from "@varve/runtime";
+import type { CallGateway } from "./context.ts";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
 import type { HealthSource } from "./health-sources.ts";
 import type { StartMirrors } from "./mirror/mirror-host.ts";
@@ -61,6 +62,8 @@ export interface BrokerOptions {
   readonly groups: GroupOptions;
   readonly schedules: ScheduleOptions;
   readonly settings: ServerConfig;
+  /** Lets retention ask the MQTT nodes what their sessions need. Absent in a cluster without gateways. */
+  readonly callGateway?: CallGateway | undefined;
   /** Starts the service that copies topics from other clusters. Without it, the broker runs no mirrors. */
   readonly startMirrors?: StartMirrors | undefined;
   /**

@@ -199,6 +199,7 @@ async function start(
           memoryCapacity: hooks.memoryCapacity,
           isStopping: () => status.phase === "waiting" || status.phase === "leaving",
           onImage,
+          callGateway: (...call) => links!.call(...call),
           clockErrorMs: () => clocks?.errorMs,
           checkClock: () => clocks?.compare(),
           startMirrors: (host) => startMirrors(host, ports, () => gateways!.protocolContext()),
@@ -223,7 +224,7 @@ async function start(
   const { version = "" } = hooks;
   let protocolAddresses: RunningServer["protocolAddresses"] = {};
   const figures = nodeFigures(ports, { identity, version, broker, tap, protocolAddresses: () => protocolAddresses });
-  const links = broker && new PeerLinks(config, clock, { broker, connect: peers?.connect });
+  const links: PeerLinks | undefined = broker && new PeerLinks(config, clock, { broker, connect: peers?.connect });
   const closing = components.add(new AbortController(), (closed) => closed.abort()).signal;
   const controllerBudget = controller && controllerBudgetOf(controller, config, ports, hooks, closing);
   const api = peerApi({ quorum, controller, controllerBudget, broker, figures, links }, describe);

@@ -128,6 +128,7 @@ export class Stage implements Time {
       gateway: { Gateway },
       post: ((request, signal) => this.post(request, signal)) satisfies HttpPost,
       protocols: this.#modules,
+      objectStore: config["remote.storage.url"] === "" ? undefined : this.world.node(name).objectStore,
       loadNetwork: async () => ports.network,
     };
     const fatal = (_: unknown, error: Error) => void Promise.reject(error);

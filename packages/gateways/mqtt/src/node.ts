@@ -8,6 +8,7 @@ import { Admission } from "./admission.ts";
 import { anyTopic } from "./codec/index.ts";
 import { type Retained, RetainedStore } from "./retained/index.ts";
 import { Checkpoints } from "./session/checkpoints.ts";
+import { serveRetentionQueries } from "./session/retention-queries.ts";
 import { SharedGroups, type SharedSubscriptions } from "./shared/index.ts";
 import { OfflineQueues } from "./store/offline-queues.ts";
 import { RetentionHold } from "./store/retention-hold.ts";
@@ -58,6 +59,8 @@ export class MqttNode {
     const hold = new RetentionHold(gateway, context.catalog, this.expiryMsMax);
     this.#offline = new OfflineQueues(gateway, this.store, hold, this.copiesPerIdentifier);
     this.checkpoints = new Checkpoints(gateway, this.store, this.#offline, this.#draining.signal);
+    const { store, checkpoints } = this;
+    serveRetentionQueries({ gateway, store, offline: this.#offline, checkpoints }, this.#closed.signal);
     // A hold on retention may have outlasted its sessions.
     this.checkpoints.start();
     this.skipped = metrics.counter({

@@ -32,6 +32,7 @@ function setUp(filterCounts: readonly number[]) {
   const gateway = {
     nodeId: 1,
     ports: { clock },
+    links: { liveNodes: () => [1] },
     permissionsOf: () => allPermissions,
     memory: {
       add: (_, source) => Object.assign(budget, { source }),

@@ -15,7 +15,8 @@ import { isInternal } from "../../coordinators/internal-topic.ts";
 import type { QueueRouter } from "../routing/queue-router.ts";
 import { BacklogGuard, type Blocker, hasDefaultLimit, queueBlocker, sessionBlocker } from "./backlog-guard.ts";
 import { DelayHolds } from "./delay-holds.ts";
-import { SessionHolds, type SessionLimit } from "./session-holds.ts";
+import { SessionHolds } from "./session-holds.ts";
+import type { SessionLimit } from "./session-queries.ts";
 
 /** A group whose unfinished jobs keep records that the topic's retention or compaction would otherwise remove. */
 export interface RetentionHold {

@@ -1,5 +1,5 @@
 // Keeps retention from deleting records that an offline MQTT session needs, but that its node has not read for
-// lack of memory. The MQTT nodes store these offsets (holds) in the catalog.
+// lack of memory or time. The MQTT nodes store these offsets (holds) in the catalog, and are asked for newer ones.
 
 import { type CatalogApi, listSessionHolds, type SessionHold } from "@varve/api";
 import { topicByName } from "@varve/metadata";
@@ -18,6 +18,7 @@ import type { Partition } from "@varve/partition";
 import { attempt } from "../../calls/attempt.ts";
 import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health-sources.ts";
+import { type SessionLimit, SessionQueries } from "./session-queries.ts";
 
 /**
  * The name of the MQTT gateway's own topic. Every subscription reads it, so no MQTT session needs any record while
@@ -36,13 +37,6 @@ const freshMs = 1_000;
 const readTimeoutMs = 2_000;
 const retryAfterMs = 10_000;
 
-/** The first offset that a partition must keep for offline MQTT sessions. */
-export interface SessionLimit {
-  readonly offset: Offset;
-  /** The node whose MQTT sessions need the records. Undefined if the offsets that sessions need cannot be read. */
-  readonly nodeId: NodeId | undefined;
-}
-
 /** Returns the phrase by which a warning names a node's offline MQTT sessions, after the words "keeps records for". */
 export function waitingSessionsText(nodeId: NodeId): string {
   return `absent MQTT sessions that node ${nodeId} has yet to read for`;
@@ -57,6 +51,7 @@ export class SessionHolds {
   readonly #broker: BrokerContext;
   readonly #catalog: CatalogApi;
   readonly #signal: AbortSignal;
+  readonly #queries: SessionQueries;
   /** The offsets that offline MQTT sessions keep from retention, as of the last successful read of them. */
   #holds: readonly SessionHold[] = [];
   /** The error of the last attempt to read from the catalog which offsets MQTT sessions need, if it failed. */
@@ -73,6 +68,7 @@ export class SessionHolds {
     this.#broker = broker;
     this.#catalog = catalog;
     this.#signal = signal;
+    this.#queries = new SessionQueries(broker, signal);
   }
 
   get mayExist(): boolean {
@@ -90,13 +86,19 @@ export class SessionHolds {
       if (this.#failure === undefined) await this.#reading;
     }
     const { topicName, id } = partition;
-    if (this.#failure !== undefined && this.#isMqttTopic(topicName)) return { offset: offsetZero, nodeId: undefined };
+    const isMqttTopic = this.#isMqttTopic(topicName);
+    if (this.#failure !== undefined && isMqttTopic)
+      return { offset: offsetZero, nodeId: undefined, source: catalogTopicName, failure: this.#failure };
     let lowest: SessionLimit | undefined;
     for (const { nodeId, offsets } of this.#holds) {
       if (!offsets.has(topicName)) continue;
       const offset = (offsets.get(topicName)![id.partition] ?? 0) as Offset;
       if (offset < (lowest?.offset ?? wanted)) lowest = { offset, nodeId };
     }
+    const end = lowest?.offset ?? wanted;
+    if (!isMqttTopic || end <= partition.history.logStart) return lowest;
+    for (const limit of await this.#queries.limitsOf({ topic: topicName, partition: id.partition, wanted: end }))
+      if (limit.offset < (lowest?.offset ?? wanted)) lowest = limit;
     return lowest;
   }
 
@@ -125,11 +127,11 @@ export class SessionHolds {
         severity: "warning",
         what:
           nodeId === undefined
-            ? `${keeps}, since it cannot learn which of them absent MQTT sessions need: ${this.#failure?.message}`
+            ? `${keeps}, since it cannot learn which of them absent MQTT sessions need: ${limit.failure.message}`
             : `${keeps} for ${waitingSessionsText(nodeId)}`,
         next:
           nodeId === undefined
-            ? `retention resumes when ${catalogTopicName} is available`
+            ? `retention resumes when ${limit.source} is available`
             : waitingSessionsAdvice(nodeId, topicName),
         resources: [{ type: "topic", name: topicName }],
       });

@@ -117,6 +117,11 @@ export class BusReader<Value> implements TrackOwner {
     return [...placed, ...stored];
   }
 
+  /** Whether the reader waits for its subscriber or its fetch quota, and not for the log. */
+  get isWaiting(): boolean {
+    return this.#isPaused || this.#delay !== undefined;
+  }
+
   /** The reader's lag in offsets, summed over its topics. Records that match no subscription count too. */
   lag(): number {
     return this.#tracks.reduce((sum, [topic, track]) => sum + topic.lagOf(track), 0);

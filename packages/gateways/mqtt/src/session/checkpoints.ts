@@ -7,9 +7,10 @@ import { type Clock, forEachInSlices, type Timer } from "@varve/runtime";
 import { withDeadline } from "../deadline.ts";
 import type { OfflineQueues } from "../store/offline-queues.ts";
 import type { SessionStore } from "../store/session-store.ts";
-import { aheadOf } from "./matching.ts";
+import { aheadOf, latestOf } from "./matching.ts";
 
 export interface Checkpointed {
+  readonly key: string;
   /** Starts to store the session. @returns about how many bytes that takes. */
   checkpoint(): number;
   /**
@@ -17,6 +18,8 @@ export interface Checkpointed {
    * records deleted.
    */
   isStale(nowMs: number, logStarts: BusCursor): boolean;
+  /** Where the node is reading the log for a persistent session. Undefined while it waits for the client instead. */
+  scanCursor(): BusCursor | undefined;
   evict(cause: "lost"): void;
 }
 
@@ -52,6 +55,8 @@ export class Checkpoints {
   #timer: Timer | undefined;
   #ticks = 0;
   #lastPass = { tick: 0, logStarts: [] as BusCursor };
+  /** The log starts that retention has asked for since the last pass, and that a session kept it from. */
+  #wantedStarts: BusCursor = [];
   #epoch: number | undefined;
 
   constructor({ ports, bus }: Gateway, store: SessionStore, offline: OfflineQueues, signal: AbortSignal) {
@@ -61,6 +66,17 @@ export class Checkpoints {
     this.#offline = offline;
     this.#signal = signal;
     signal.addEventListener("abort", () => this.#timer?.cancel());
+  }
+
+  /** The sessions that run on this node's connections. */
+  get sessions(): ReadonlySet<Checkpointed> {
+    return this.#sessions;
+  }
+
+  /** Has the next pass come soon, and store the progress of the sessions whose cursors are before these offsets. */
+  prepareFor(logStarts: BusCursor): void {
+    this.#wantedStarts = latestOf(this.#wantedStarts, logStarts);
+    this.start();
   }
 
   add(session: Checkpointed): void {
@@ -122,12 +138,14 @@ export class Checkpoints {
       this.#bus.subscribedLogStarts(signal),
     ).catch((): BusCursor => []);
     const last = this.#lastPass;
-    const isDue = this.#offline.isCrowded || this.#ticks - last.tick >= ticksPerPass;
+    const isDue = this.#offline.isCrowded || this.#wantedStarts.length > 0 || this.#ticks - last.tick >= ticksPerPass;
     if (isDue || aheadOf(logStarts, last.logStarts).length > 0) await this.#pass(logStarts);
   }
 
-  async #pass(logStarts: BusCursor): Promise<void> {
-    this.#lastPass = { tick: this.#ticks, logStarts };
+  async #pass(presentStarts: BusCursor): Promise<void> {
+    this.#lastPass = { tick: this.#ticks, logStarts: presentStarts };
+    const logStarts = latestOf(presentStarts, this.#wantedStarts);
+    this.#wantedStarts = [];
     const nowMs = this.#clock.monotonicMs();
     await forEachInSlices(this.#clock, this.#sessions, (session) => {
       if (session.isStale(nowMs, logStarts)) this.#changed.add(session);

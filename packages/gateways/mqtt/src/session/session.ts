@@ -249,6 +249,14 @@ export class Session implements SessionHost, Checkpointed {
     return cursor !== undefined && isWorthStoring(this.#storedCursor, cursor, nowMs - this.#storedAtMs, logStarts);
   }
 
+  get key(): string {
+    return this.#claim.key;
+  }
+
+  scanCursor(): BusCursor | undefined {
+    return this.expiryMs > 0 ? this.#subscriptions.scanCursor() : undefined;
+  }
+
   capacityFreed(): void {
     this.#subscriptions.resume();
   }

@@ -208,6 +208,11 @@ export class Subscriptions implements OrderOwner {
     return this.followed().some(({ qos }) => qos > 0) ? this.#order.reader.cursor() : undefined;
   }
 
+  /** As `queueCursor`, but undefined while the reader waits for the client or its quota. */
+  scanCursor(): BusCursor | undefined {
+    return this.#order.reader.isWaiting ? undefined : this.queueCursor();
+  }
+
   state(): Pick<SessionState, "subscriptions" | "formers" | "lossMarks" | "cursor"> {
     this.#dropFinished();
     const cursor = this.#order.reader.cursor();

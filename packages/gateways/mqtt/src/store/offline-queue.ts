@@ -156,6 +156,11 @@ export class OfflineQueue implements BusSubscriber<Match> {
     return !this.isStarved && this.#deliveries.size < queuedMax;
   }
 
+  /** Whether the reader waits for its user's fetch quota, or has found all the messages that a session can store. */
+  get isWaiting(): boolean {
+    return this.#reader.isWaiting && !this.isStarved;
+  }
+
   /** Whether the log has been read up to these offsets for the offline session, or reading has stopped for good. */
   hasFinished(ends: BusCursor): boolean {
     return this.#isClosed || this.#deliveries.size >= queuedMax || hasReached(this.#reader.cursor(), ends);

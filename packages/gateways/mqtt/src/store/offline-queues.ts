@@ -3,7 +3,7 @@
 // A session ends once retention passes its stored cursor. So if not all fit into memory, they take turns,
 // and the node holds retention back until each has had its turn.
 
-import type { CatalogEntry } from "@varve/api";
+import type { CatalogEntry, HeldOffsets } from "@varve/api";
 import type { BusCursor, Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
 import { forEachInSlices, type LimitUse, turn } from "@varve/runtime";
@@ -57,6 +57,8 @@ export class OfflineQueues {
    * must remove it.
    */
   #mayFindHolds = true;
+  /** The live nodes when the offline sessions were last spread over those of them that serve MQTT. */
+  #spreadOver = "";
 
   constructor(gateway: Gateway, store: SessionStore, hold: RetentionHold, copiesPerIdentifier: boolean) {
     const { memory, limits, ports } = gateway;
@@ -121,15 +123,32 @@ export class OfflineQueues {
    * sessions.
    */
   async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
+    const liveNodes = this.#gateway.links.liveNodes().join();
     const nodes = await this.#servingNodes(signal);
     const found = await this.#hold.find(nodes, signal).catch((error) => void failureOf(error));
     // A hold that was computed from part of the sessions would release the others.
     const holds = this.#store.mirror.isCurrent ? found : undefined;
     await this.#giveTurns(nodes, logStarts, found?.coversOwn ?? false, signal);
+    this.#spreadOver = liveNodes;
     if (holds === undefined) return;
     const unread = await this.#unread.find(holds.coversOwn, this.#recentBounds, signal);
     await this.#hold.replace(holds, unread, signal);
     this.#mayFindHolds = this.#offline.size + unread.size + holds.current.length + holds.outdated.length > 0;
+  }
+
+  /**
+   * Returns the offsets from which the log has yet to be read for a session that runs on no connection. Undefined if
+   * that needs no reading, or is up to another node.
+   * @param liveNodes from `NodeLinks.liveNodes`, joined with commas.
+   */
+  unreadOf(entry: CatalogEntry, liveNodes: string): HeldOffsets | undefined {
+    const { key } = entry;
+    if (this.#offline.get(key) !== undefined)
+      return this.#queues.get(key)?.isWaiting ? undefined : this.#unread.of(key);
+    // Until the sessions are spread again, the node that read for this one may be gone.
+    const isUnassigned = this.#recent.has(key) || (this.#offline.has(key) && liveNodes !== this.#spreadOver);
+    const followable = isUnassigned || entry.owner !== undefined ? readFollowable(entry) : undefined;
+    return followable && unreadOffsets(this.#gateway, topicsOf(this.#gateway, followable), followable.session);
   }
 
   close(): void {

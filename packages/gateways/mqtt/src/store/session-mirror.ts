@@ -55,6 +55,10 @@ export class SessionMirror {
     return this.#entries.get(key);
   }
 
+  entries(): Iterable<CatalogEntry> {
+    return this.#entries.values();
+  }
+
   limitUse(): LimitUse {
     const holders = () => Array.from(this.#bytesByUser, ([user, amount]) => ({ name: `user ${user}`, amount }));
     return { place: "the cluster", used: this.#bytes, max: this.#bytesMax, holders };

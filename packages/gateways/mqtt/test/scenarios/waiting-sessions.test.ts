@@ -1,66 +1,11 @@
 // Retention waits for absent sessions that their nodes have no memory to read for.
 
 import { expect, test } from "vitest";
-import { drivers } from "../../../../../test/support/protocols/drivers.ts";
-import { numbered, Stage } from "../../../../../test/support/protocols/stage.ts";
+import { mebibyte, mqtt, startWaitingStage } from "./waiting-stage.ts";
 
-const stage = await Stage.start(3, { "log.retention.check.interval.ms": 1_000 }, ["mqtt"]);
+const { stage, leaveLargeSession, flood, configure, offsetAt, retentionFindings, releaseUpTo, resume } =
+  await startWaitingStage(() => ({ "remote.storage.url": "s3://simulated" }));
 const { world, varve } = stage;
-const mqtt = drivers.find(({ protocol }) => protocol === "mqtt")!;
-const mebibyte = 1_048_576;
-const noise = new Uint8Array(mebibyte / 4);
-
-/** Leaves a session whose reader takes over a mebibyte, so that a node with a full budget gives it no turn. */
-async function leaveLargeSession(): Promise<string> {
-  stage.budgetBytes = 2 ** 31;
-  await world.runFor(2_000);
-  const clientId = stage.name("device");
-  const client = await stage.subscriber(mqtt, clientId, { clientId, isPersistent: true });
-  for (const at of numbered(50)) await client.subscribe(`${at}${"/x".repeat(199)}`);
-  stage.budgetBytes = 600_000;
-  await world.runFor(2_000);
-  client.wire.destroy();
-  await world.runFor(8_000);
-  return clientId;
-}
-
-/** Writes records that no session awaits, and lets retention run. */
-async function flood(mebibytes: number): Promise<void> {
-  for (let count = 0; count < 4 * mebibytes; count += 1)
-    await stage.run(varve.send("mqtt", { key: "noise", value: noise }));
-  await world.runFor(3_000);
-}
-
-async function configure(set: Record<string, number | boolean>): Promise<void> {
-  await stage.run(varve.admin.alterConfigs("mqtt", { set }));
-}
-
-async function offsetAt(position: "earliest" | "latest"): Promise<number> {
-  return (await stage.run(varve.admin.listOffsets("mqtt", position)))[0]!.offset;
-}
-
-async function retentionFindings(): Promise<string[]> {
-  const { findings = [] } = await stage.run(varve.admin.describeHealth());
-  return findings.map(({ kind }) => kind).filter((kind) => kind.startsWith("session-"));
-}
-
-/** Gives the nodes memory, and waits until retention has deleted the records before `offset`. */
-async function releaseUpTo(offset: number): Promise<void> {
-  stage.budgetBytes = 2 ** 31;
-  for (let step = 0; step < 20 && (await offsetAt("earliest")) <= offset; step += 1) await world.runFor(4_000);
-  expect(await offsetAt("earliest")).toBeGreaterThan(offset);
-}
-
-/** Publishes a message for the session, and resumes and then ends it. @returns what its client gets. */
-async function resume(clientId: string): Promise<string[]> {
-  const writer = await stage.publisher(mqtt);
-  writer.publish(clientId, "kept");
-  await stage.until(() => writer.acks === 1);
-  const client = await stage.publisher(mqtt, { clientId, isPersistent: true });
-  await stage.settle();
-  await stage.publisher(mqtt, { clientId });
-  return client.payloads;
-}
 
 test("a size limit waits for a session without a reader, also when the partition's leader or the session's node fails", async () => {
   const clientId = await leaveLargeSession();
@@ -118,6 +63,86 @@ test("at twice its default size limit the topic rejects writes until the session
   await flood(3.5);
   await expect(flood(2)).rejects.toMatchObject({ code: "POLICY_VIOLATION" });
   expect(await retentionFindings()).toEqual(["session-retention-overdue", "session-blocks-writes"]);
+  await releaseUpTo(cursor);
+  expect(await resume(clientId)).toEqual(["kept"]);
+});
+
+async function leaderOfLog(): Promise<number> {
+  return (await stage.run(varve.admin.describeTopic("mqtt"))).partitions[0]!.leader!;
+}
+
+test("a size limit waits for a session whose client has only just left", async () => {
+  await configure({ "retention.bytes": mebibyte });
+  await world.runFor(40_000);
+  const clientId = await leaveLargeSession(0);
+  const cursor = await offsetAt("latest");
+  await flood(4);
+  await releaseUpTo(cursor);
+  expect(await resume(clientId)).toEqual(["kept"]);
+});
+
+test("a size limit waits for a session whose node fails while its client is connected", async () => {
+  await world.runFor(40_000);
+  const clientId = stage.name("device");
+  const node = (await leaderOfLog()) === 3 ? 2 : 3;
+  await stage.subscriber(mqtt, clientId, { clientId, isPersistent: true, node });
+  const cursor = await offsetAt("latest");
+  stage.kill(node);
+  await flood(4);
+  await releaseUpTo(cursor);
+  await stage.run(stage.boot(node));
+  await world.runFor(5_000);
+  expect(await resume(clientId)).toEqual(["kept"]);
+});
+
+test("a size limit waits for as long as a returned client's node scans the log", async () => {
+  const clientId = await leaveLargeSession();
+  const cursor = await offsetAt("latest");
+  await flood(4);
+  const writer = await stage.publisher(mqtt);
+  writer.publish(clientId, "kept");
+  await stage.until(() => writer.acks === 1);
+  const leader = await leaderOfLog();
+  const node = (leader % 3) + 1;
+  const heal = world.network.links.drop(
+    ({ from, to, bytes }) => from === `n${leader}` && to === `n${node}` && bytes > 10_000,
+  );
+  stage.nodeBudgets.set(node, 2 ** 31);
+  await world.runFor(1_100);
+  const client = await stage.publisher(mqtt, { clientId, isPersistent: true, node });
+  await world.runFor(100_000);
+  const duringScan = { payloads: [...client.payloads], isHeld: (await offsetAt("earliest")) <= cursor };
+  heal();
+  stage.nodeBudgets.clear();
+  await releaseUpTo(cursor);
+  expect(duringScan).toEqual({ payloads: [], isHeld: true });
+  expect(client.payloads).toEqual(["kept"]);
+  await stage.publisher(mqtt, { clientId });
+});
+
+test("a connected client that takes no messages does not hold retention back", async () => {
+  const clientId = stage.name("device");
+  const client = await stage.subscriber(mqtt, clientId, { clientId, isPersistent: true });
+  client.wire.pause();
+  const writer = await stage.publisher(mqtt);
+  for (let count = 0; count < 300; count += 1) writer.publish(clientId, "x".repeat(4_000));
+  await stage.until(() => writer.acks === 300);
+  const end = await offsetAt("latest");
+  await flood(3);
+  expect(await offsetAt("earliest")).toBeGreaterThanOrEqual(end);
+  await stage.publisher(mqtt, { clientId });
+});
+
+test("a tiered topic keeps a session's records in the object store", async () => {
+  await configure({ "remote.storage.enable": true, "local.retention.ms": 0 });
+  const clientId = await leaveLargeSession(0);
+  const cursor = await offsetAt("latest");
+  await flood(4);
+  await world.runFor(20_000);
+  expect(await offsetAt("earliest")).toBeLessThanOrEqual(cursor);
+  const { metrics } = world.node(`n${await leaderOfLog()}`).ports;
+  expect(metrics.value("varve_remote_bytes")).toBeGreaterThan(2 * mebibyte);
+  expect(await retentionFindings()).toEqual(["session-retention-overdue"]);
   await releaseUpTo(cursor);
   expect(await resume(clientId)).toEqual(["kept"]);
 });

@@ -1,0 +1,57 @@
+// Asks the MQTT nodes which records their sessions have not been read for. A stored hold lags behind its node's
+// state: a client may just have left or returned, or a reader may just have stopped.
+
+import { type UnreadQuery, unreadOffsetService } from "@varve/api";
+import { ClusterError, type Failure, failureOf, type NodeId, type Offset, offsetZero } from "@varve/model";
+import { attempt } from "../../calls/attempt.ts";
+import type { BrokerContext } from "../../context.ts";
+
+/** Every topic's retention waits for a query, so a node that does not respond must delay it only briefly. */
+const queryTimeoutMs = 2_000;
+const retryAfterMs = 10_000;
+
+/** The first offset that a partition must keep for MQTT sessions. */
+export type SessionLimit =
+  /** The sessions of this node need the records. */
+  | { readonly offset: Offset; readonly nodeId: NodeId }
+  /** What the sessions need is unknown until `source`, a node or a topic, is available. */
+  | { readonly offset: Offset; readonly nodeId: undefined; readonly source: string; readonly failure: Failure };
+
+export class SessionQueries {
+  readonly #broker: BrokerContext;
+  readonly #signal: AbortSignal;
+  /** The last query that failed. Its node is not asked again for a while. */
+  #outage: { readonly nodeId: NodeId; readonly limit: SessionLimit; readonly untilMs: number } | undefined;
+
+  constructor(broker: BrokerContext, signal: AbortSignal) {
+    this.#broker = broker;
+    this.#signal = signal;
+  }
+
+  /** Returns the limits below `query.wanted` of the nodes that are not fenced. Never rejects. */
+  async limitsOf(query: UnreadQuery): Promise<SessionLimit[]> {
+    const { clock, metadata } = this.#broker;
+    const live = [...metadata.image.brokers].flatMap(([nodeId, { isFenced }]) => (isFenced ? [] : [nodeId]));
+    const outage = this.#outage;
+    if (outage !== undefined && live.includes(outage.nodeId) && clock.monotonicMs() < outage.untilMs)
+      return [outage.limit];
+    const limits = await Promise.all(live.map((nodeId) => this.#ask(nodeId, query)));
+    return limits.filter(({ offset }) => offset < query.wanted);
+  }
+
+  async #ask(nodeId: NodeId, query: UnreadQuery): Promise<SessionLimit> {
+    const { clock, callGateway } = this.#broker;
+    const request = new TextEncoder().encode(JSON.stringify(query));
+    try {
+      const call = async (signal: AbortSignal) => callGateway?.(nodeId, unreadOffsetService, request, signal);
+      const response = await attempt(clock, queryTimeoutMs, this.#signal, call);
+      const offset = response === undefined ? query.wanted : Number(new TextDecoder().decode(response));
+      if (!Number.isSafeInteger(offset)) throw new ClusterError("INVALID_REQUEST", "the response is not an offset");
+      return { offset: offset as Offset, nodeId };
+    } catch (error) {
+      const limit = { offset: offsetZero, nodeId: undefined, source: `node ${nodeId}`, failure: failureOf(error) };
+      this.#outage = { nodeId, limit, untilMs: clock.monotonicMs() + retryAfterMs };
+      return limit;
+    }
+  }
+}
