@@ -150,6 +150,7 @@ export function createBroker(
     role: "broker",
     metadata,
     peers,
+    link,
     controllerIds: () => controllers.endpoints.map((one) => one.nodeId),
     capacity: options.memoryCapacity,
   });

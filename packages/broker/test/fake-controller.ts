@@ -70,6 +70,7 @@ export class FakeController {
     alterConfigs: async () => {},
     alterSettings: async () => {},
     publishSettings: async () => {},
+    recordMemory: async () => {},
     alterInSync: unplayed,
     reportDamage: unplayed,
     electLeaders: unplayed,

@@ -4,14 +4,21 @@ import type { MemoryReport } from "@varve/api";
 import type { NodeId, PartitionId, TopicId } from "@varve/model";
 import { type Clock, type MemoryOwner, type MemoryUse, memoryOwners } from "@varve/runtime";
 import { expect, test } from "vitest";
+import type { AbsentNode } from "../src/budget/forecast.ts";
 import { MemoryBudget } from "../src/budget/memory-budget.ts";
 import { ShardLoads } from "../src/budget/shard-loads.ts";
 
 const idOf = (partition: number): PartitionId => ({ topicId: "shards" as TopicId, partition });
 
+/** The stored figures of a broker with 300 bytes of heap. */
+function smallNode(nodeId: number, more: Partial<AbsentNode>): AbsentNode {
+  const budgets = { heapBudgetBytes: 300, totalBudgetBytes: 2_000 };
+  return { nodeId: nodeId as NodeId, role: "broker", ...budgets, logs: [], tables: [], ...more };
+}
+
 /** Broker 2 leads partition 0, and broker 1 all others. Each succeeds the other. */
 function rig() {
-  const state = { nowMs: 0, firstLeader: 2, isPeerRegistered: true };
+  const state = { nowMs: 0, firstLeader: 2, stored: [] as AbsentNode[] };
   const budget = new MemoryBudget({
     nodeId: 1 as NodeId,
     role: "broker",
@@ -22,7 +29,7 @@ function rig() {
       return { leader: leader as NodeId, successor: (3 - leader) as NodeId };
     },
     roleOf: () => "broker",
-    mayReturn: () => state.isPeerRegistered,
+    absentNodes: (reporting) => state.stored.filter(({ nodeId }) => !reporting.has(nodeId)),
     onRejection() {},
   });
   return {
@@ -39,7 +46,7 @@ function rig() {
         totalBudgetBytes: 2_000,
         resident: [],
         led,
-        absent: [],
+        copies: [],
         ...more,
       });
       budget.assess();
@@ -178,12 +185,10 @@ test("a successor without a recent report is presumed as full as this broker", (
 });
 
 test("a smaller node that is down limits the copied state, until state is freed or the node is removed", () => {
-  const { hold, receive, closedToNew, state, budget } = rig();
-  const metadata = { heapBytes: 100 };
-  hold("metadata", metadata);
-  receive(0, { heapBudgetBytes: 300, resident: [{ owner: "metadata", heapBytes: 200, bufferBytes: 0 }] });
-  state.nowMs += 3_600_000;
-  metadata.heapBytes = 190;
+  const { closedToNew, state, budget } = rig();
+  const metadata = { heapBytes: 190 };
+  budget.add("metadata", { use: () => metadata, copies: () => [["image", metadata]] });
+  state.stored = [smallNode(2, { logs: [{ owner: "segments", heapBytes: 100, bufferBytes: 0 }] })];
   expect(closedToNew()).toEqual([]);
   metadata.heapBytes = 200;
   expect(budget.gate("metadata").rejectionOfNew("x")?.message).toMatch(
@@ -192,12 +197,29 @@ test("a smaller node that is down limits the copied state, until state is freed 
   metadata.heapBytes = 150;
   expect(closedToNew()).toEqual([]);
   metadata.heapBytes = 200;
-  state.isPeerRegistered = false;
+  state.stored = [];
   expect(closedToNew()).toEqual([]);
+});
+
+test("a table of a node that is down takes as much as on a running node, or else its largest stored size", () => {
+  const { receive, closedToNew, state, budget } = rig();
+  const table = (name: string, heapBytes: number) => ({ owner: "catalog", name, heapBytes, bufferBytes: 0 });
+  state.stored = [smallNode(3, { tables: [table("sessions", 10)] })];
+  receive(0, { copies: [table("sessions", 290), table("schemas", 500)] });
+  expect(closedToNew()).toEqual([]);
+  receive(0, { copies: [table("sessions", 300)] });
+  expect(closedToNew()).toEqual(["catalog"]);
+  state.stored.push(smallNode(2, { heapBudgetBytes: 1_000, tables: [table("sessions", 300)] }));
+  receive(0, { copies: [table("sessions", 100)] });
+  expect(closedToNew()).toEqual([]);
+  state.nowMs += 60_000;
+  budget.assess();
+  expect(closedToNew()).toEqual(["catalog"]);
 });
 
 test("a node that went down full of connections stops nothing", () => {
   const { hold, receive, closedToNew, state, budget } = rig();
+  state.stored = [smallNode(2, {})];
   hold("metadata", { heapBytes: 100 });
   const resident = (owner: string, heapBytes: number) => ({ owner, heapBytes, bufferBytes: 0 });
   receive(0, { resident: [resident("metadata", 100), resident("gateways", 1_000)] });

@@ -23,6 +23,7 @@ import { publishSettings } from "./decide/file-settings.ts";
 import { heartbeat } from "./decide/heartbeat.ts";
 import { reassignPartitions } from "./decide/reassign-partitions.ts";
 import { recordBackup } from "./decide/record-backup.ts";
+import { recordMemory } from "./decide/record-memory.ts";
 import { registerBroker } from "./decide/register-broker.ts";
 import { removeBroker } from "./decide/remove-broker.ts";
 import { reportDamage } from "./decide/report-damage.ts";
@@ -133,6 +134,7 @@ export function controllerApi(
       return loop.submit((image) => restoreMetadata(image, request, topicIds), signal);
     },
     recordBackup: (report, signal) => loop.submit((image) => recordBackup(image, report, clock.wallMs()), signal),
+    recordMemory: (nodeId, figures, signal) => loop.submit((image) => recordMemory(image, nodeId, figures), signal),
     alterMirror(change, signal) {
       const topicIds = freshTopicIds(entropy, change.topics.length);
       return loop.submit((image) => alterMirror(image, change, topicIds, defaults), signal);

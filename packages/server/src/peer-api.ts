@@ -89,6 +89,7 @@ const noController: ControllerApi = {
   recordBackup: reject,
   alterMirror: reject,
   publishSettings: reject,
+  recordMemory: reject,
   confirmRemoval: reject,
   allocateProducerIds: reject,
   alterInSync: reject,

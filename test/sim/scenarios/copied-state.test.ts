@@ -125,15 +125,60 @@ test("a small broker that is down still stops the metadata that it could not loa
   });
 });
 
-test("a broker that restarts learns from its peers of the small broker that is down", async () => {
-  for (const node of [asked, leader!]) {
-    await stage.stop(node);
-    await stage.run(stage.boot(node));
-    await world.runFor(15_000);
-  }
+async function restartTogether(nodes: readonly number[]): Promise<void> {
+  for (const node of nodes) stage.kill(node);
+  await world.runFor(10_000);
+  await stage.run(Promise.all(nodes.map((node) => stage.boot(node))));
+  await world.runFor(5_000);
+}
+
+test("brokers that restart together still know of the small broker that is down, until it returns larger", async () => {
+  await restartTogether([asked, leader!]);
   const wide = { name: "wide", partitions: 1_000, replicationFactor: 2 };
-  await expect(stage.run(admin.createTopic(wide))).rejects.toMatchObject({
-    code: "POLICY_VIOLATION",
-    message: expect.stringContaining(`broker ${small} is down`),
-  });
+  const validate = () => stage.run(admin.createTopic(wide, { validateOnly: true }));
+  const error = await validate().catch((rejection) => rejection);
+  await stage.run(stage.boot(small));
+  await world.runFor(5_000);
+  expect(error).toMatchObject({ code: "POLICY_VIOLATION", message: expect.stringContaining(`${small} is down`) });
+  stage.kill(small);
+  await restartTogether([asked, leader!]);
+  await validate();
+  await stage.run(stage.boot(small));
+});
+
+test("brokers that restart together still know of a small controller that is down", async () => {
+  const { controllerId } = await health();
+  const standby = controllers.find((node) => node !== controllerId)!;
+  await shrink(standby, 20_000);
+  stage.kill(standby);
+  await restartTogether([1, 2, 3]);
+  const create = () => stage.run(admin.createTopic({ name: stage.name("topic"), partitions: 1 }));
+  const error = await fill(create, 100);
+  stage.nodeBudgets.clear();
+  await stage.run(stage.boot(standby));
+  expect(error).toContain(`controller ${standby} is down`);
+});
+
+test("a broker without gateways counts the growth of the tables that a broker which is down copies", async () => {
+  await stage.stop(asked);
+  await stage.run(stage.boot(asked, { "amqp.listener": "", "mqtt.listener": "" }));
+  await world.runFor(5_000);
+  await stage.subscriber(amqp!, "third", { node: small });
+  const client = await stage.subscriber(amqp!, "third", { node: leader! });
+  await shrink(small, 400_000);
+  stage.kill(small);
+  await world.runFor(35_000);
+  const { address } = (await health()).brokers.find(({ id }) => id === asked)!;
+  const heal = world.network.links.drop(({ from, to }) => from === "sdk" && !address.startsWith(to));
+  const topic = { name: "medium", partitions: 30, replicationFactor: 1 };
+  const validate = () => stage.run(admin.createTopic(topic, { validateOnly: true }));
+  await validate();
+  const bind = async () => {
+    await client.subscribe(`${stage.name("key")}${"/w".repeat(100)}`);
+    if (client.isRejected) throw new Error(client.errors.join());
+  };
+  expect(await fill(bind, 10)).toMatch(/506|no memory/);
+  await world.runFor(2_000);
+  await expect(validate()).rejects.toMatchObject({ message: expect.stringContaining(`broker ${small} is down`) });
+  heal();
 });

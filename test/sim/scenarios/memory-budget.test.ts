@@ -173,8 +173,8 @@ test("subscriptions fill only their own node, and those that it has still get me
 });
 
 test("one user's flood of connections leaves space for those of another", async () => {
-  const other = await stage.user("other");
   await setBudget(2 ** 30);
+  const other = await stage.user("other");
   await setBudget(stage.budgetBytes * fillRatio([1]) + 600_000);
   const logIn = async (login) => (await stage.dial(mqtt)).logIn(login);
   let count = 0;

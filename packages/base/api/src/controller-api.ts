@@ -221,6 +221,12 @@ export interface ControllerApi
     file: ReadonlyMap<string, string>,
     signal: AbortSignal,
   ): Promise<void>;
+  /**
+   * Replaces the metadata's figures of a node's memory, which docs/formats/metadata.md describes. Idempotent.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST; UNSUPPORTED_VERSION below
+   * `featureLevels.nodeMemory`.
+   */
+  recordMemory(nodeId: NodeId, figures: ReadonlyMap<string, string>, signal: AbortSignal): Promise<void>;
   /** Confirms that the broker has durably deleted its logs of these deleted topics. */
   confirmRemoval(brokerId: NodeId, topicIds: readonly TopicId[], signal: AbortSignal): Promise<void>;
   allocateProducerIds(signal: AbortSignal): Promise<ProducerIdBlock>;

@@ -17,6 +17,11 @@ export interface LedMemory extends OwnedMemory {
   readonly id: PartitionId;
 }
 
+/** The memory of one node's copy of state that takes the same on every node, such as a catalog table. */
+export interface CopiedMemory extends OwnedMemory {
+  readonly name: string;
+}
+
 /** The most led partitions that one `MemoryReport` lists. */
 export const ledMemoryEntriesMax = 1_000;
 
@@ -28,14 +33,8 @@ export interface MemoryReport {
   /** The memory of the state that this broker keeps regardless of which partitions it leads, by kind of state. */
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
-  /** The last reports of the nodes that are down, from which a restarted broker learns of their budgets. */
-  readonly absent: readonly LastMemoryReport[];
-}
-
-/** What a broker keeps of a peer's last memory report, to estimate what that peer would have to load now. */
-export interface LastMemoryReport extends Omit<MemoryReport, "led" | "absent"> {
-  /** The `resident` state of the broker that first received the report, at that time. */
-  readonly localResident: readonly OwnedMemory[];
+  /** The parts of `resident` that other nodes may copy too. */
+  readonly copies: readonly CopiedMemory[];
 }
 
 /** A broker's memory use, measured against the tighter of its two budgets: the heap's or the container's. */

@@ -302,6 +302,8 @@ export const featureLevels = {
    * those that may take over their partitions.
    */
   memoryRounds: 8,
+  /** From this feature level on, the metadata has each node's memory budget, and what the node loads at its start. */
+  nodeMemory: 8,
   /** From this feature level on, a consumer group stores the name of its dead-letter topic. */
   groupDeadLetters: 8,
   /**

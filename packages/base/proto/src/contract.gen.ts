@@ -2914,28 +2914,6 @@ export interface AbortedWriter {
   producerEpoch: number;
 }
 
-export interface AbsentMemoryInput {
-  nodeId?: number | undefined;
-  heapBudgetBytes?: number | undefined;
-  totalBudgetBytes?: number | undefined;
-  resident?: readonly OwnedMemoryInput[] | undefined;
-  /**
-   * The resident state of the broker that received the report, at that time.
-   */
-  localResident?: readonly OwnedMemoryInput[] | undefined;
-}
-
-export interface AbsentMemory {
-  nodeId: number;
-  heapBudgetBytes: number;
-  totalBudgetBytes: number;
-  resident: readonly OwnedMemory[];
-  /**
-   * The resident state of the broker that received the report, at that time.
-   */
-  localResident: readonly OwnedMemory[];
-}
-
 export interface AllocateProducerIdsRequestInput {
 }
 
@@ -3208,6 +3186,26 @@ export interface CopiedChange {
   isRemoval: boolean;
 }
 
+export interface CopiedMemoryInput {
+  owner?: string | undefined;
+  heapBytes?: number | undefined;
+  bufferBytes?: number | undefined;
+  /**
+   * Names the same state on every node.
+   */
+  name?: string | undefined;
+}
+
+export interface CopiedMemory {
+  owner: string;
+  heapBytes: number;
+  bufferBytes: number;
+  /**
+   * Names the same state on every node.
+   */
+  name: string;
+}
+
 export interface CopyLimitInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
@@ -3385,9 +3383,9 @@ export interface ExchangeMemoryRequestInput {
    */
   led?: readonly LedMemoryInput[] | undefined;
   /**
-   * The last reports of the nodes that are down. At most 1,000.
+   * The parts of `resident` that other nodes may copy too. At most 1,000.
    */
-  absent?: readonly AbsentMemoryInput[] | undefined;
+  copies?: readonly CopiedMemoryInput[] | undefined;
 }
 
 /**
@@ -3409,9 +3407,9 @@ export interface ExchangeMemoryRequest {
    */
   led: readonly LedMemory[];
   /**
-   * The last reports of the nodes that are down. At most 1,000.
+   * The parts of `resident` that other nodes may copy too. At most 1,000.
    */
-  absent: readonly AbsentMemory[];
+  copies: readonly CopiedMemory[];
 }
 
 /**
@@ -3433,9 +3431,9 @@ export interface ExchangeMemoryResponseInput {
    */
   led?: readonly LedMemoryInput[] | undefined;
   /**
-   * The last reports of the nodes that are down. At most 1,000.
+   * The parts of `resident` that other nodes may copy too. At most 1,000.
    */
-  absent?: readonly AbsentMemoryInput[] | undefined;
+  copies?: readonly CopiedMemoryInput[] | undefined;
 }
 
 /**
@@ -3457,9 +3455,9 @@ export interface ExchangeMemoryResponse {
    */
   led: readonly LedMemory[];
   /**
-   * The last reports of the nodes that are down. At most 1,000.
+   * The parts of `resident` that other nodes may copy too. At most 1,000.
    */
-  absent: readonly AbsentMemory[];
+  copies: readonly CopiedMemory[];
 }
 
 /**
@@ -4607,6 +4605,34 @@ export interface RecentLatencyInput {
 export interface RecentLatency {
   sustainedMs: number;
   peakMs: number;
+}
+
+/**
+ * Replaces a node's settings of the resource type "node-memory". Needs feature level 8.
+ */
+export interface RecordMemoryRequestInput {
+  nodeId?: number | undefined;
+  /**
+   * At most 100.
+   */
+  figures?: Readonly<Record<string, string>> | undefined;
+}
+
+/**
+ * Replaces a node's settings of the resource type "node-memory". Needs feature level 8.
+ */
+export interface RecordMemoryRequest {
+  nodeId: number;
+  /**
+   * At most 100.
+   */
+  figures: Readonly<Record<string, string>>;
+}
+
+export interface RecordMemoryResponseInput {
+}
+
+export interface RecordMemoryResponse {
 }
 
 /**
@@ -9292,6 +9318,7 @@ export interface SettingRecordInput {
    * "mirror" for a mirror's definition, and "mirror-notes" for what it has copied.
    * "backup" for the times of the last backups.
    * "deleted-topics" for the ids of the topics that were deleted last.
+   * "node-memory" for a node's memory budget, and what it loads at its start.
    */
   resourceType?: string | undefined;
   /**
@@ -9313,6 +9340,7 @@ export interface SettingRecord {
    * "mirror" for a mirror's definition, and "mirror-notes" for what it has copied.
    * "backup" for the times of the last backups.
    * "deleted-topics" for the ids of the topics that were deleted last.
+   * "node-memory" for a node's memory budget, and what it loads at its start.
    */
   resourceType: string;
   /**

@@ -16264,6 +16264,152 @@ return {};
 };
 return PublishSettingsResponse;
 })();
+v1.RecordMemoryRequest = (function() {
+function RecordMemoryRequest(p) {
+this.figures = {};
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RecordMemoryRequest.prototype.nodeId = 0;
+RecordMemoryRequest.prototype.figures = $util.emptyObject;
+RecordMemoryRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.figures != null && Object.hasOwnProperty.call(m, "figures")) {
+for (var ks = Object.keys(m.figures), i = 0; i < ks.length; ++i) {
+w.uint32(18).fork().uint32(10).string(ks[i]).uint32(18).string(m.figures[ks[i]]).ldelim();
+}
+}
+return w;
+};
+RecordMemoryRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordMemoryRequest(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+if (m.figures === $util.emptyObject)
+m.figures = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.figures, k);
+m.figures[k] = value;
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RecordMemoryRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.objects || o.defaults) {
+d.figures = {};
+}
+if (o.defaults) {
+d.nodeId = 0;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+var ks2;
+if (m.figures && (ks2 = Object.keys(m.figures)).length) {
+d.figures = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.figures, ks2[j]);
+d.figures[ks2[j]] = m.figures[ks2[j]];
+}
+}
+return d;
+};
+return RecordMemoryRequest;
+})();
+v1.RecordMemoryResponse = (function() {
+function RecordMemoryResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RecordMemoryResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+RecordMemoryResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordMemoryResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RecordMemoryResponse.toObject = function toObject() {
+return {};
+};
+return RecordMemoryResponse;
+})();
 v1.AllocateProducerIdsRequest = (function() {
 function AllocateProducerIdsRequest(p) {
 if (p)
@@ -19438,7 +19584,7 @@ v1.ExchangeMemoryRequest = (function() {
 function ExchangeMemoryRequest(p) {
 this.resident = [];
 this.led = [];
-this.absent = [];
+this.copies = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -19449,7 +19595,7 @@ ExchangeMemoryRequest.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromBi
 ExchangeMemoryRequest.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ExchangeMemoryRequest.prototype.resident = $util.emptyArray;
 ExchangeMemoryRequest.prototype.led = $util.emptyArray;
-ExchangeMemoryRequest.prototype.absent = $util.emptyArray;
+ExchangeMemoryRequest.prototype.copies = $util.emptyArray;
 ExchangeMemoryRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -19471,9 +19617,9 @@ if (m.led != null && m.led.length) {
 for (var i = 0; i < m.led.length; ++i)
 $root.varve.v1.LedMemory.encode(m.led[i], w.uint32(42).fork(), q + 1).ldelim();
 }
-if (m.absent != null && m.absent.length) {
-for (var i = 0; i < m.absent.length; ++i)
-$root.varve.v1.AbsentMemory.encode(m.absent[i], w.uint32(50).fork(), q + 1).ldelim();
+if (m.copies != null && m.copies.length) {
+for (var i = 0; i < m.copies.length; ++i)
+$root.varve.v1.CopiedMemory.encode(m.copies[i], w.uint32(50).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -19515,9 +19661,9 @@ m.led.push($root.varve.v1.LedMemory.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 case 6: {
-if (!(m.absent && m.absent.length))
-m.absent = [];
-m.absent.push($root.varve.v1.AbsentMemory.decode(r, r.uint32(), undefined, n + 1));
+if (!(m.copies && m.copies.length))
+m.copies = [];
+m.copies.push($root.varve.v1.CopiedMemory.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -19538,7 +19684,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.resident = [];
 d.led = [];
-d.absent = [];
+d.copies = [];
 }
 if (o.defaults) {
 d.nodeId = 0;
@@ -19584,10 +19730,10 @@ for (var j = 0; j < m.led.length; ++j) {
 d.led[j] = $root.varve.v1.LedMemory.toObject(m.led[j], o, q + 1);
 }
 }
-if (m.absent && m.absent.length) {
-d.absent = [];
-for (var j = 0; j < m.absent.length; ++j) {
-d.absent[j] = $root.varve.v1.AbsentMemory.toObject(m.absent[j], o, q + 1);
+if (m.copies && m.copies.length) {
+d.copies = [];
+for (var j = 0; j < m.copies.length; ++j) {
+d.copies[j] = $root.varve.v1.CopiedMemory.toObject(m.copies[j], o, q + 1);
 }
 }
 return d;
@@ -19598,7 +19744,7 @@ v1.ExchangeMemoryResponse = (function() {
 function ExchangeMemoryResponse(p) {
 this.resident = [];
 this.led = [];
-this.absent = [];
+this.copies = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -19609,7 +19755,7 @@ ExchangeMemoryResponse.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromB
 ExchangeMemoryResponse.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ExchangeMemoryResponse.prototype.resident = $util.emptyArray;
 ExchangeMemoryResponse.prototype.led = $util.emptyArray;
-ExchangeMemoryResponse.prototype.absent = $util.emptyArray;
+ExchangeMemoryResponse.prototype.copies = $util.emptyArray;
 ExchangeMemoryResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -19631,9 +19777,9 @@ if (m.led != null && m.led.length) {
 for (var i = 0; i < m.led.length; ++i)
 $root.varve.v1.LedMemory.encode(m.led[i], w.uint32(42).fork(), q + 1).ldelim();
 }
-if (m.absent != null && m.absent.length) {
-for (var i = 0; i < m.absent.length; ++i)
-$root.varve.v1.AbsentMemory.encode(m.absent[i], w.uint32(50).fork(), q + 1).ldelim();
+if (m.copies != null && m.copies.length) {
+for (var i = 0; i < m.copies.length; ++i)
+$root.varve.v1.CopiedMemory.encode(m.copies[i], w.uint32(50).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -19675,9 +19821,9 @@ m.led.push($root.varve.v1.LedMemory.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 case 6: {
-if (!(m.absent && m.absent.length))
-m.absent = [];
-m.absent.push($root.varve.v1.AbsentMemory.decode(r, r.uint32(), undefined, n + 1));
+if (!(m.copies && m.copies.length))
+m.copies = [];
+m.copies.push($root.varve.v1.CopiedMemory.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -19698,7 +19844,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.resident = [];
 d.led = [];
-d.absent = [];
+d.copies = [];
 }
 if (o.defaults) {
 d.nodeId = 0;
@@ -19744,88 +19890,71 @@ for (var j = 0; j < m.led.length; ++j) {
 d.led[j] = $root.varve.v1.LedMemory.toObject(m.led[j], o, q + 1);
 }
 }
-if (m.absent && m.absent.length) {
-d.absent = [];
-for (var j = 0; j < m.absent.length; ++j) {
-d.absent[j] = $root.varve.v1.AbsentMemory.toObject(m.absent[j], o, q + 1);
+if (m.copies && m.copies.length) {
+d.copies = [];
+for (var j = 0; j < m.copies.length; ++j) {
+d.copies[j] = $root.varve.v1.CopiedMemory.toObject(m.copies[j], o, q + 1);
 }
 }
 return d;
 };
 return ExchangeMemoryResponse;
 })();
-v1.AbsentMemory = (function() {
-function AbsentMemory(p) {
-this.resident = [];
-this.localResident = [];
+v1.CopiedMemory = (function() {
+function CopiedMemory(p) {
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
-AbsentMemory.prototype.nodeId = 0;
-AbsentMemory.prototype.heapBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-AbsentMemory.prototype.totalBudgetBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-AbsentMemory.prototype.resident = $util.emptyArray;
-AbsentMemory.prototype.localResident = $util.emptyArray;
-AbsentMemory.encode = function encode(m, w, q) {
+CopiedMemory.prototype.owner = "";
+CopiedMemory.prototype.heapBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CopiedMemory.prototype.bufferBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CopiedMemory.prototype.name = "";
+CopiedMemory.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
 if (q === undefined)
 q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
-if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
-w.uint32(8).int32(m.nodeId);
-if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes"))
-w.uint32(16).int64(m.heapBudgetBytes);
-if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes"))
-w.uint32(24).int64(m.totalBudgetBytes);
-if (m.resident != null && m.resident.length) {
-for (var i = 0; i < m.resident.length; ++i)
-$root.varve.v1.OwnedMemory.encode(m.resident[i], w.uint32(34).fork(), q + 1).ldelim();
-}
-if (m.localResident != null && m.localResident.length) {
-for (var i = 0; i < m.localResident.length; ++i)
-$root.varve.v1.OwnedMemory.encode(m.localResident[i], w.uint32(42).fork(), q + 1).ldelim();
-}
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner"))
+w.uint32(10).string(m.owner);
+if (m.heapBytes != null && Object.hasOwnProperty.call(m, "heapBytes"))
+w.uint32(16).int64(m.heapBytes);
+if (m.bufferBytes != null && Object.hasOwnProperty.call(m, "bufferBytes"))
+w.uint32(24).int64(m.bufferBytes);
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(34).string(m.name);
 return w;
 };
-AbsentMemory.decode = function decode(r, l, e, n) {
+CopiedMemory.decode = function decode(r, l, e, n) {
 if (!(r instanceof $Reader))
 r = $Reader.create(r);
 if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbsentMemory();
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopiedMemory();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
 break;
 switch (t >>> 3) {
 case 1: {
-m.nodeId = r.int32();
+m.owner = r.string();
 break;
 }
 case 2: {
-m.heapBudgetBytes = r.int64();
+m.heapBytes = r.int64();
 break;
 }
 case 3: {
-m.totalBudgetBytes = r.int64();
+m.bufferBytes = r.int64();
 break;
 }
 case 4: {
-if (!(m.resident && m.resident.length))
-m.resident = [];
-m.resident.push($root.varve.v1.OwnedMemory.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 5: {
-if (!(m.localResident && m.localResident.length))
-m.localResident = [];
-m.localResident.push($root.varve.v1.OwnedMemory.decode(r, r.uint32(), undefined, n + 1));
+m.name = r.string();
 break;
 }
 default:
@@ -19835,7 +19964,7 @@ break;
 }
 return m;
 };
-AbsentMemory.toObject = function toObject(m, o, q) {
+CopiedMemory.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
 if (q === undefined)
@@ -19843,57 +19972,45 @@ q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
-if (o.arrays || o.defaults) {
-d.resident = [];
-d.localResident = [];
-}
 if (o.defaults) {
-d.nodeId = 0;
+d.owner = "";
 if ($util.Long) {
 var n = new $util.Long(0, 0, false);
-d.heapBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+d.heapBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
-d.heapBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.heapBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 if ($util.Long) {
 var n = new $util.Long(0, 0, false);
-d.totalBudgetBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+d.bufferBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
-d.totalBudgetBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.bufferBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.name = "";
 }
-if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
-d.nodeId = m.nodeId;
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner")) {
+d.owner = m.owner;
 }
-if (m.heapBudgetBytes != null && Object.hasOwnProperty.call(m, "heapBudgetBytes")) {
+if (m.heapBytes != null && Object.hasOwnProperty.call(m, "heapBytes")) {
 if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.heapBudgetBytes = typeof m.heapBudgetBytes === "number" ? BigInt(m.heapBudgetBytes) : $util.Long.fromBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0, false).toBigInt();
-else if (typeof m.heapBudgetBytes === "number")
-d.heapBudgetBytes = o.longs === String ? String(m.heapBudgetBytes) : m.heapBudgetBytes;
+d.heapBytes = typeof m.heapBytes === "number" ? BigInt(m.heapBytes) : $util.Long.fromBits(m.heapBytes.low >>> 0, m.heapBytes.high >>> 0, false).toBigInt();
+else if (typeof m.heapBytes === "number")
+d.heapBytes = o.longs === String ? String(m.heapBytes) : m.heapBytes;
 else
-d.heapBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.heapBudgetBytes) : o.longs === Number ? new $util.LongBits(m.heapBudgetBytes.low >>> 0, m.heapBudgetBytes.high >>> 0).toNumber() : m.heapBudgetBytes;
+d.heapBytes = o.longs === String ? $util.Long.prototype.toString.call(m.heapBytes) : o.longs === Number ? new $util.LongBits(m.heapBytes.low >>> 0, m.heapBytes.high >>> 0).toNumber() : m.heapBytes;
 }
-if (m.totalBudgetBytes != null && Object.hasOwnProperty.call(m, "totalBudgetBytes")) {
+if (m.bufferBytes != null && Object.hasOwnProperty.call(m, "bufferBytes")) {
 if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.totalBudgetBytes = typeof m.totalBudgetBytes === "number" ? BigInt(m.totalBudgetBytes) : $util.Long.fromBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0, false).toBigInt();
-else if (typeof m.totalBudgetBytes === "number")
-d.totalBudgetBytes = o.longs === String ? String(m.totalBudgetBytes) : m.totalBudgetBytes;
+d.bufferBytes = typeof m.bufferBytes === "number" ? BigInt(m.bufferBytes) : $util.Long.fromBits(m.bufferBytes.low >>> 0, m.bufferBytes.high >>> 0, false).toBigInt();
+else if (typeof m.bufferBytes === "number")
+d.bufferBytes = o.longs === String ? String(m.bufferBytes) : m.bufferBytes;
 else
-d.totalBudgetBytes = o.longs === String ? $util.Long.prototype.toString.call(m.totalBudgetBytes) : o.longs === Number ? new $util.LongBits(m.totalBudgetBytes.low >>> 0, m.totalBudgetBytes.high >>> 0).toNumber() : m.totalBudgetBytes;
+d.bufferBytes = o.longs === String ? $util.Long.prototype.toString.call(m.bufferBytes) : o.longs === Number ? new $util.LongBits(m.bufferBytes.low >>> 0, m.bufferBytes.high >>> 0).toNumber() : m.bufferBytes;
 }
-if (m.resident && m.resident.length) {
-d.resident = [];
-for (var j = 0; j < m.resident.length; ++j) {
-d.resident[j] = $root.varve.v1.OwnedMemory.toObject(m.resident[j], o, q + 1);
-}
-}
-if (m.localResident && m.localResident.length) {
-d.localResident = [];
-for (var j = 0; j < m.localResident.length; ++j) {
-d.localResident[j] = $root.varve.v1.OwnedMemory.toObject(m.localResident[j], o, q + 1);
-}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
 }
 return d;
 };
-return AbsentMemory;
+return CopiedMemory;
 })();
 v1.OwnedMemory = (function() {
 function OwnedMemory(p) {

@@ -293,6 +293,7 @@ export const clusterMethods: {
   readonly RecordBackup: MethodCodec<contract.RecordBackupRequestInput, contract.RecordBackupRequest, contract.RecordBackupResponseInput, contract.RecordBackupResponse>;
   readonly AlterMirror: MethodCodec<contract.AlterMirrorRequestInput, contract.AlterMirrorRequest, contract.AlterMirrorResponseInput, contract.AlterMirrorResponse>;
   readonly PublishSettings: MethodCodec<contract.PublishSettingsRequestInput, contract.PublishSettingsRequest, contract.PublishSettingsResponseInput, contract.PublishSettingsResponse>;
+  readonly RecordMemory: MethodCodec<contract.RecordMemoryRequestInput, contract.RecordMemoryRequest, contract.RecordMemoryResponseInput, contract.RecordMemoryResponse>;
   readonly ConfirmRemoval: MethodCodec<contract.ConfirmRemovalRequestInput, contract.ConfirmRemovalRequest, contract.ConfirmRemovalResponseInput, contract.ConfirmRemovalResponse>;
   readonly AllocateProducerIds: MethodCodec<contract.AllocateProducerIdsRequestInput, contract.AllocateProducerIdsRequest, contract.AllocateProducerIdsResponseInput, contract.AllocateProducerIdsResponse>;
   readonly AlterInSync: MethodCodec<contract.AlterInSyncRequestInput, contract.AlterInSyncRequest, contract.AlterInSyncResponseInput, contract.AlterInSyncResponse>;
@@ -344,6 +345,7 @@ export const clusterMethods: {
   RecordBackup: ["RecordBackupRequest", "RecordBackupResponse"],
   AlterMirror: ["AlterMirrorRequest", "AlterMirrorResponse"],
   PublishSettings: ["PublishSettingsRequest", "PublishSettingsResponse"],
+  RecordMemory: ["RecordMemoryRequest", "RecordMemoryResponse"],
   ConfirmRemoval: ["ConfirmRemovalRequest", "ConfirmRemovalResponse"],
   AllocateProducerIds: ["AllocateProducerIdsRequest", "AllocateProducerIdsResponse"],
   AlterInSync: ["AlterInSyncRequest", "AlterInSyncResponse"],

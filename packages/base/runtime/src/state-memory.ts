@@ -49,6 +49,11 @@ export interface MemorySource {
   /** The memory that moves to the next leader of each partition that this broker leads. Read about once a second. */
   led?(): Iterable<readonly [PartitionId, MemoryUse]>;
   /**
+   * The memory that this node would load again after a restart, and that takes the same on each node with a copy.
+   * The names are the same on every node. Read about once a second.
+   */
+  copies?(): Iterable<readonly [name: string, MemoryUse]>;
+  /**
    * Lists the entities that hold the memory, in any order. Health checks iterate in steps, between which the state
    * may change.
    */

@@ -1,17 +1,15 @@
 // Computes how full a broker's memory budget is, now and after the failure of one broker. Pure.
 
-import type { LastMemoryReport, MemoryReport, OwnedMemory } from "@varve/api";
+import type { CopiedMemory, MemoryReport, OwnedMemory } from "@varve/api";
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
+import { type MemoryUse, totalUse } from "@varve/runtime";
 
 /** The role by which warnings and errors name a node. A node with both roles has the memory budget of a broker. */
 export type NodeRole = "broker" | "controller";
 
 /** The kinds of state (memory owners) of which every node may hold a copy. */
 export const copiedOwners: readonly string[] = ["metadata", "catalog"];
-
-/** The kinds of in-memory state that a broker builds when it opens its own logs. */
-const logOwners: readonly string[] = ["segments", "producers"];
 
 /** How full one node's memory budget is, now or after one broker fails. Each node has two budgets: heap and total. */
 export interface Forecast {
@@ -42,6 +40,15 @@ export interface Forecast {
 /** A peer's memory report, with the local node's state sizes (apart from led partitions) when the report arrived. */
 export interface PeerReport extends MemoryReport {
   readonly localResident: readonly OwnedMemory[];
+}
+
+/** What the metadata says of a node that does not report its memory. */
+export interface AbsentNode extends Pick<MemoryReport, "nodeId" | "heapBudgetBytes" | "totalBudgetBytes"> {
+  readonly role: NodeRole;
+  /** The memory of the node's replicas, with their segments and producers. */
+  readonly logs: readonly OwnedMemory[];
+  /** The catalog tables that the node copies, with their sizes when it last ran. */
+  readonly tables: readonly CopiedMemory[];
 }
 
 export interface Succession {
@@ -141,40 +148,51 @@ export function copyForecasts(
 }
 
 /**
- * Forecasts the memory that a node which no longer reports would use on its return. It has no connections and
- * leads nothing, and its copies of the metadata and catalog have grown or shrunk by as much as the local ones. A
- * broker may have gateways whose tables were still empty.
+ * Forecasts the memory that nodes which do not report would use on their return, when they have no connections and
+ * lead nothing. A table takes as much as its largest copy on a running node. If none copies it, then no gateway
+ * adds to it, and its largest stored size stands.
  */
-export function absentForecasts(local: MemoryReport, peer: LastMemoryReport, role: NodeRole): Forecast[] {
-  const localOwners = new Set(role === "broker" ? copiedOwners : ["metadata"]);
-  const copies = Array.from(localOwners, (owner) =>
-    ownedBy(owner, (sum) => {
-      const [then, now, baseline] = [sum(peer.resident), sum(local.resident), sum(peer.localResident)];
-      // The broker that first received the report may have had no copies, which then says nothing about growth.
-      return baseline === 0 ? Math.max(then, now) : then + now - baseline;
-    }),
-  );
-  const stored = peer.resident.filter(({ owner }) => logOwners.includes(owner));
-  const cases = measure(peer, [...copies, ...stored], undefined, []);
-  return cases.map((forecast) => ({ ...forecast, role, localOwners, isAbsent: true }));
+export function absentForecasts(
+  local: MemoryReport,
+  peers: Iterable<MemoryReport>,
+  absent: readonly AbsentNode[],
+): Forecast[] {
+  if (absent.length === 0) return [];
+  const image = local.copies.filter(({ owner }) => owner === "metadata");
+  const running = largestByName([local, ...peers].flatMap(({ copies }) => copies));
+  const stored = largestByName(absent.flatMap(({ tables }) => tables));
+  return absent.flatMap((node) => {
+    const tables = node.tables.map(({ name }) => running.get(name) ?? stored.get(name)!);
+    const localOwners = new Set(tables.length > 0 ? copiedOwners : ["metadata"]);
+    const cases = measure(node, [...image, ...tables, ...node.logs], undefined, []);
+    return cases.map((forecast): Forecast => ({ ...forecast, role: node.role, localOwners, isAbsent: true }));
+  });
 }
 
+function largestByName(copies: readonly CopiedMemory[]): Map<string, CopiedMemory> {
+  const ascending = copies.toSorted((one, other) => bytesOf("total", one) - bytesOf("total", other));
+  return new Map(ascending.map((copy) => [copy.name, copy]));
+}
+
+/** Computes by how much each of these kinds of state has grown, which is never below 0. */
 function growthOf(
   owners: Iterable<string>,
   before: readonly OwnedMemory[],
   now: readonly OwnedMemory[],
 ): OwnedMemory[] {
-  return Array.from(owners, (owner) => ownedBy(owner, (sum) => sum(now) - sum(before)));
+  return Array.from(owners, (owner) => {
+    const [old, current] = [ownedBy(owner, before), ownedBy(owner, now)];
+    const heapBytes = Math.max(0, current.heapBytes - old.heapBytes);
+    return { owner, heapBytes, bufferBytes: Math.max(0, current.bufferBytes - old.bufferBytes) };
+  });
 }
 
-/**
- * Computes the heap and buffer bytes of one kind of state (`owner`), neither below 0. `compute` combines that
- * kind's totals in several memory reports.
- */
-function ownedBy(owner: string, compute: (sum: (entries: readonly OwnedMemory[]) => number) => number): OwnedMemory {
-  const bytes = (key: "heapBytes" | "bufferBytes") =>
-    compute((entries) => entries.reduce((total, entry) => total + (entry.owner === owner ? entry[key] : 0), 0));
-  return { owner, heapBytes: Math.max(0, bytes("heapBytes")), bufferBytes: Math.max(0, bytes("bufferBytes")) };
+/** Adds up the entries of one kind of state. */
+export function ownedBy(owner: string, entries: readonly OwnedMemory[]): Required<MemoryUse> {
+  return totalUse(
+    entries.filter((entry) => entry.owner === owner),
+    (entry) => entry,
+  );
 }
 
 function reportReaders(succession: (id: PartitionId) => Succession) {

@@ -2,7 +2,7 @@
 // "queues"), and decides which may grow.
 
 import {
-  type LastMemoryReport,
+  type CopiedMemory,
   type LedMemory,
   ledMemoryEntriesMax,
   type MemoryReport,
@@ -21,8 +21,10 @@ import {
   memoryOwners,
   RequestMemory,
   type StateMemory,
+  totalUse,
 } from "@varve/runtime";
 import {
+  type AbsentNode,
   absentForecasts,
   bytesOf,
   copiedOwners,
@@ -63,11 +65,8 @@ export interface MemoryBudgetOptions {
   readonly capacity: MeasureCapacity | undefined;
   readonly succession: (id: PartitionId) => Succession;
   readonly roleOf: (peerId: NodeId) => NodeRole;
-  /**
-   * Whether a peer that has stopped reporting may return, and would then load its copies of the metadata and
-   * catalog.
-   */
-  readonly mayReturn: (peerId: NodeId) => boolean;
+  /** Lists the other nodes of the cluster that are not among `reporting`, as far as the metadata has their figures. */
+  readonly absentNodes: (reporting: ReadonlyMap<NodeId, unknown>) => readonly AbsentNode[];
   readonly onRejection: (owner: MemoryOwner) => void;
 }
 
@@ -97,7 +96,7 @@ interface ReceivedReport extends PeerReport {
 export class MemoryBudget implements StateMemory {
   readonly #options: MemoryBudgetOptions;
   readonly #sources: { readonly owner: MemoryOwner; readonly source: MemorySource }[] = [];
-  /** The last memory report of each peer, however old. */
+  /** The last memory report of each peer, for `reportAgeMsMax`. */
   readonly #peers = new Map<NodeId, ReceivedReport>();
   readonly #requests: RequestMemory;
   #latest: Assessment | undefined;
@@ -154,10 +153,11 @@ export class MemoryBudget implements StateMemory {
   receive(report: MemoryReport): void {
     const localResident = this.current.report.resident;
     this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs(), localResident });
-    for (const last of report.absent) {
-      if (last.nodeId !== this.#options.nodeId && !this.#peers.has(last.nodeId))
-        this.#peers.set(last.nodeId, { ...last, led: [], absent: [], atMs: Number.NEGATIVE_INFINITY });
-    }
+  }
+
+  /** The current memory reports of the peers. */
+  get peerReports(): Iterable<MemoryReport> {
+    return this.#peers.values();
   }
 
   /**
@@ -179,21 +179,16 @@ export class MemoryBudget implements StateMemory {
 
   /** Computes the memory forecasts again. The cost is in proportion to the led partitions that have state. */
   assess(): Assessment {
-    const { nodeId, clock, capacity, succession, roleOf, mayReturn } = this.#options;
-    const present = new Map<NodeId, PeerReport>();
-    const absent: LastMemoryReport[] = [];
-    for (const [peerId, peer] of this.#peers) {
-      if (clock.monotonicMs() - peer.atMs <= reportAgeMsMax) present.set(peerId, peer);
-      else if (mayReturn(peerId)) absent.push(lastReportOf(peer));
-      else this.#peers.delete(peerId);
-    }
+    const { nodeId, clock, capacity, succession, roleOf, absentNodes } = this.#options;
+    const present = this.#peers;
+    for (const [peerId, { atMs }] of present) if (clock.monotonicMs() - atMs > reportAgeMsMax) present.delete(peerId);
     const use = this.use();
     const { heapBytes, totalBytes } = capacity?.(use) ?? unlimited;
-    const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries(), absent };
+    const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...this.#entries() };
     const all = forecasts(report, present, succession);
     const copies = [
       ...copyForecasts(report, present, succession, roleOf),
-      ...absent.flatMap((peer) => absentForecasts(report, peer, roleOf(peer.nodeId))),
+      ...absentForecasts(report, present.values(), absentNodes(present)),
     ].sort((one, other) => fillRatio(other) - fillRatio(one));
     const closed = [all[0]!, ...copies].filter((forecast) => fillRatio(forecast) >= closedRatio);
     if (closed.length === 0) this.#dependencies.clear();
@@ -274,7 +269,7 @@ export class MemoryBudget implements StateMemory {
     return rejection;
   }
 
-  #entries(): Pick<MemoryReport, "resident" | "led"> {
+  #entries(): Pick<MemoryReport, "resident" | "led" | "copies"> {
     const led: LedMemory[] = [];
     const resident = this.#sources.map(({ owner, source }) => {
       let { heapBytes, bufferBytes = 0 } = source.use();
@@ -286,7 +281,18 @@ export class MemoryBudget implements StateMemory {
       }
       return { owner, heapBytes: Math.max(0, Math.ceil(heapBytes)), bufferBytes: Math.max(0, Math.ceil(bufferBytes)) };
     });
-    return { resident, led: led.length > ledMemoryEntriesMax ? this.#merged(led) : led };
+    return { resident, led: led.length > ledMemoryEntriesMax ? this.#merged(led) : led, copies: this.#copies() };
+  }
+
+  #copies(): CopiedMemory[] {
+    const byName = new Map<string, CopiedMemory>();
+    for (const { owner, source } of this.#sources) {
+      for (const [name, use] of source.copies?.() ?? []) {
+        const { heapBytes, bufferBytes } = totalUse([use, byName.get(name) ?? { heapBytes: 0 }], (part) => part);
+        byName.set(name, { owner, name, heapBytes: Math.ceil(heapBytes), bufferBytes: Math.ceil(bufferBytes) });
+      }
+    }
+    return [...byName.values()];
   }
 
   /**
@@ -304,9 +310,4 @@ export class MemoryBudget implements StateMemory {
       bufferBytes: entries.reduce((sum, { bufferBytes }) => sum + bufferBytes, 0),
     }));
   }
-}
-
-function lastReportOf(peer: PeerReport): LastMemoryReport {
-  const { nodeId, heapBudgetBytes, totalBudgetBytes, resident, localResident } = peer;
-  return { nodeId, heapBudgetBytes, totalBudgetBytes, resident, localResident };
 }

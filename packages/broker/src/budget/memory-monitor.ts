@@ -1,7 +1,8 @@
 // Runs a node's memory budget: exchanges reports with its peers, shrinks caches, logs warnings, and serves metrics
 // and health.
 
-import type { MemoryReport } from "@varve/api";
+import type { ControllerApi, MemoryReport } from "@varve/api";
+import { hasNode } from "@varve/metadata";
 import { failureOf, featureLevels, type NodeId } from "@varve/model";
 import {
   anySignal,
@@ -23,6 +24,7 @@ import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
 import { closedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
+import { changedFigures, readAbsentNodes, roleOf } from "./stored-figures.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
@@ -45,6 +47,8 @@ export interface MemoryMonitorOptions {
    * peer: the brokers ask it for its report.
    */
   readonly peers?: PeerLinks;
+  /** Stores the nodes' memory figures. Absent on a node that is only a controller: the brokers store its figures. */
+  readonly link?: Pick<ControllerApi, "recordMemory">;
   readonly controllerIds?: () => readonly NodeId[];
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -66,9 +70,11 @@ export class MemoryMonitor {
    * use and budget at that exchange.
    */
   #round = { age: assessmentsPerRound, usedBytes: 0, budgetBytes: 0 };
+  /** The nodes whose memory figures this broker is storing. */
+  readonly #storing = new Set<NodeId>();
 
   constructor(options: MemoryMonitorOptions) {
-    const { metadata, metrics, controllerIds } = options;
+    const { nodeId, role, metadata, metrics } = options;
     const rejections = metrics.counter({
       name: "varve_memory_rejections_total",
       help: "Additions of state that the memory budget rejected, by owner.",
@@ -77,11 +83,10 @@ export class MemoryMonitor {
     const budget = new MemoryBudget({
       ...options,
       succession: (id) => successionOf(metadata.image, id),
-      roleOf: (peerId) => (metadata.image.brokers.has(peerId) ? "broker" : "controller"),
-      // Below this level, a healthy node may have no reason to report.
-      mayReturn: (peerId) =>
-        metadata.image.featureLevel >= featureLevels.memoryRounds &&
-        (metadata.image.brokers.has(peerId) || (controllerIds?.().includes(peerId) ?? false)),
+      roleOf: (peerId) => roleOf(metadata.image, peerId),
+      // A controller gets no reports, so every node would seem absent to it.
+      absentNodes: (reporting) =>
+        role === "broker" ? readAbsentNodes(metadata.image, (id) => id !== nodeId && !reporting.has(id)) : [],
       onRejection: (owner) => rejections.add(1, { owner }),
     });
     this.#options = options;
@@ -152,6 +157,26 @@ export class MemoryMonitor {
       }
       if (ratio >= sheddingRatio) this.budget.shed();
       this.#report(assessment);
+      this.#storeFigures(assessment.report);
+    }
+  }
+
+  /** Brings the metadata's figures of this broker up to date, and those of the nodes that are only controllers. */
+  #storeFigures(own: MemoryReport): void {
+    const { metadata, link, closeSignal } = this.#options;
+    const { image } = metadata;
+    const isAlone = image.brokers.size === 1 && image.controllers.every(({ nodeId }) => nodeId === own.nodeId);
+    if (link === undefined || isAlone || image.featureLevel < featureLevels.nodeMemory) return;
+    const controllers = [...this.budget.peerReports].filter(({ nodeId }) => roleOf(image, nodeId) === "controller");
+    for (const report of [own, ...controllers]) {
+      const { nodeId } = report;
+      const figures = hasNode(image, nodeId) && !this.#storing.has(nodeId) ? changedFigures(image, report) : undefined;
+      if (figures === undefined) continue;
+      this.#storing.add(nodeId);
+      void link
+        .recordMemory(nodeId, figures, closeSignal)
+        .catch(failureOf)
+        .then(() => this.#storing.delete(nodeId));
     }
   }
 

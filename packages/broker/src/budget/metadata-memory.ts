@@ -73,6 +73,7 @@ export class MetadataMemory implements MetadataChanges {
     this.#gate = memory.gate("metadata");
     memory.add("metadata", {
       use: () => useOf(this.#imageSize.heapBytesOf(metadata.image), broker?.partitions.count ?? 0),
+      copies: () => [["image", useOf(this.#imageSize.heapBytesOf(metadata.image), 0)]],
       holders: () => this.#holders(),
     });
   }
@@ -250,6 +251,11 @@ function isDeadLetterTopic({ name, partitionCount, assignments, config }: NewTop
   if ((assignments?.length ?? partitionCount ?? 1) !== 1) return false;
   // Clients send `deadLetterTopicConfig`, but a worker lowers the size to its producer's limit.
   return name.startsWith(deadLetterPrefix) || (config.get("retention.ms") === "-1" && config.has("max.message.bytes"));
+}
+
+/** Estimates the memory that a broker takes for its replicas. */
+export function replicaMemory(replicaCount: number): Required<MemoryUse> {
+  return useOf(0, replicaCount);
 }
 
 function useOf(imageBytes: number, replicaCount: number): Required<MemoryUse> {

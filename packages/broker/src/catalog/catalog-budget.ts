@@ -60,6 +60,7 @@ export class CatalogBudget {
     );
     memory.add("catalog", {
       use: () => totalUse(this.#copies, (copy) => copy),
+      copies: () => Array.from(this.#copies, (copy) => [copy.table, copy] as const),
       holders: () => Array.from(this.#copies, (copy) => holderOf(`the copy of table ${copy.table}`, copy)),
     });
     limits.watch("catalog-entries", () => this.#uses("entries"));

@@ -286,6 +286,8 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
       const call: ControllerCall<void> = (api, within) => api.publishSettings(brokerId, brokerEpoch, file, within);
       await waitUntilApplied((await active.sendIdempotent(call, signal)).by, signal);
     },
+    recordMemory: (id, figures, signal) =>
+      sendIdempotent((api, within) => api.recordMemory(id, figures, within), signal),
     electLeaders: (partitions, kind, signal) =>
       sendChange((api, within) => api.electLeaders(partitions, kind, within), signal),
     async reassignPartitions(changes, signal) {

@@ -12,7 +12,7 @@ import type { WaitingFindingsOptions } from "./waiting-findings.ts";
  */
 const findingsWaitMsMax = 0.9 * sourceMsMax;
 
-export type ControllerBudgetOptions = Omit<MemoryMonitorOptions, "role" | "peers" | "controllerIds"> &
+export type ControllerBudgetOptions = Omit<MemoryMonitorOptions, "role" | "peers" | "link" | "controllerIds"> &
   Pick<MetadataMemoryOptions, "controller" | "settings">;
 
 export interface ControllerBudget extends Pick<NodeApi, "healthFindings"> {

@@ -163,6 +163,7 @@ export const emptyImage: MetadataImage = {
     "mirror-notes": SortedMap.empty(),
     backup: SortedMap.empty(),
     "deleted-topics": SortedMap.empty(),
+    "node-memory": SortedMap.empty(),
   },
   topicDefaults: defaultTopicConfig,
 };

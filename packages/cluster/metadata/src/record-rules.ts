@@ -185,6 +185,7 @@ function settingResourceProblem({ resourceType, resourceName }: SettingRecord): 
       return text("resource_name", resourceName, 0);
     case "broker":
     case "broker-file":
+    case "node-memory":
       return int32("resource_name", /^(0|[1-9]\d*)$/.test(resourceName) ? Number(resourceName) : Number.NaN);
     case "group":
     case "mirror":

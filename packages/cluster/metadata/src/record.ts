@@ -222,7 +222,8 @@ export type SecurityRecord = UserRecord | RemoveUserRecord | AclRecord | QuotaRe
  * has the topic defaults in one broker's settings file, and `cluster-file` those of them that are in force.
  * `mirror` has a mirror's definition, and `mirror-notes` what it has copied; both need `featureLevels.mirrors`.
  * `backup` has the Unix ms of the last `whole` and the last `partial` backup, from `featureLevels.backupTimes`.
- * For `deleted-topics`, see deleted-topics.ts.
+ * For `deleted-topics`, see deleted-topics.ts. `node-memory` has a node's memory figures, from
+ * `featureLevels.nodeMemory`.
  */
 export type SettingResourceType =
   | SettingResource["type"]
@@ -231,7 +232,8 @@ export type SettingResourceType =
   | "mirror"
   | "mirror-notes"
   | "backup"
-  | "deleted-topics";
+  | "deleted-topics"
+  | "node-memory";
 
 /** One setting of a resource other than a topic. Written only from `featureLevels.settings`. */
 export interface SettingRecord {

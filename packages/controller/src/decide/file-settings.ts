@@ -26,7 +26,10 @@ export function publishSettings(
     if ("problem" in parsed) throw new ClusterError("INVALID_CONFIG", parsed.problem);
     texts.set(key, parsed.text);
   }
-  return { records: withAgreedDefaults(image, replace(image, "broker-file", brokerId, texts)), response: undefined };
+  return {
+    records: withAgreedDefaults(image, replaceNodeSettings(image, "broker-file", brokerId, texts)),
+    response: undefined,
+  };
 }
 
 /**
@@ -36,14 +39,16 @@ export function publishSettings(
 export function removalRecords(image: MetadataImage, brokerId: NodeId): readonly MetadataRecord[] {
   return withAgreedDefaults(image, [
     { kind: "remove-broker", brokerId },
-    ...replace(image, "broker", brokerId, new Map()),
-    ...replace(image, "broker-file", brokerId, new Map()),
+    ...replaceNodeSettings(image, "broker", brokerId, new Map()),
+    ...replaceNodeSettings(image, "broker-file", brokerId, new Map()),
+    ...replaceNodeSettings(image, "node-memory", brokerId, new Map()),
   ]);
 }
 
-function replace(
+/** Returns the records that make `texts` a node's only settings of one type. */
+export function replaceNodeSettings(
   image: MetadataImage,
-  resourceType: "broker" | "broker-file",
+  resourceType: "broker" | "broker-file" | "node-memory",
   brokerId: NodeId,
   texts: ReadonlyMap<string, string>,
 ): readonly SettingRecord[] {

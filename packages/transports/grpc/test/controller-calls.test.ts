@@ -106,6 +106,7 @@ const calls: readonly (readonly [name: keyof ControllerApi, request: readonly un
     [{ resource: { type: "broker", name: "2" }, set: new Map([["a", "b"]]), unset: ["c"], validateOnly: true }],
     undefined,
   ],
+  ["recordMemory", [4, new Map([["budget", "1 2"]])], undefined],
   ["publishSettings", [1, 5, new Map([["a", ""]])], undefined],
   ["confirmRemoval", [1, [topicId, otherTopicId]], undefined],
   ["allocateProducerIds", [], { first: 1_000, count: 1_000 }],

@@ -66,6 +66,7 @@ export class Model implements Topology {
     this.state.usage.reportTo(gateway.limits);
     gateway.memory.add("catalog", {
       use: () => ({ heapBytes: this.state.indexBytes }),
+      copies: () => [["index of amqp-declarations", { heapBytes: this.state.indexBytes }]],
       holders: () => [{ name: "the index of AMQP bindings and policies", amount: this.state.indexBytes }],
     });
     this.leases = new RoutingLeases(context, this.mirror, this.tasks);

@@ -13,7 +13,7 @@ import { type ClusterService, clusterService } from "./values.gen.ts";
 const service = clusterService();
 /** A node's phases, indexed by the numbers of the `NodePhase` enum. */
 const nodePhases = [undefined, "starting", "running", "waiting", "leaving"] as const;
-const memoryReportBounds = { resident: entriesMax, led: entriesMax, absent: entriesMax, localResident: entriesMax };
+const memoryReportBounds = { resident: entriesMax, led: entriesMax, copies: entriesMax };
 
 export const controllerOperations: Operations<ControllerApi> = {
   ...forwarded(adminOperations, service),
@@ -71,6 +71,7 @@ export const controllerOperations: Operations<ControllerApi> = {
         result: "nothing",
         actsAs: (brokerId) => brokerId,
       },
+      recordMemory: { route: "controller", request: ["nodeId", "figures"], result: "nothing" },
       alterInSync: {
         route: "controller",
         request: ["brokerId", "brokerEpoch", "changes"],

@@ -323,6 +323,7 @@ export interface ClusterService {
   readonly recordBackup: Rpc<ValueCodec<RecordBackupRequestInput, RecordBackupRequest, never>, ValueCodec<RecordBackupResponseInput, RecordBackupResponse, never>>;
   readonly alterMirror: Rpc<ValueCodec<AlterMirrorRequestInput, AlterMirrorRequest, "copied" | "topics" | "pauses" | "renewals" | "movedGroups" | "topicIds" | "tornRanges" | "notes" | "leaderEpochs">, ValueCodec<AlterMirrorResponseInput, AlterMirrorResponse, "topics">>;
   readonly publishSettings: Rpc<ValueCodec<PublishSettingsRequestInput, PublishSettingsRequest, never>, ValueCodec<PublishSettingsResponseInput, PublishSettingsResponse, never>>;
+  readonly recordMemory: Rpc<ValueCodec<RecordMemoryRequestInput, RecordMemoryRequest, never>, ValueCodec<RecordMemoryResponseInput, RecordMemoryResponse, never>>;
   readonly confirmRemoval: Rpc<ValueCodec<ConfirmRemovalRequestInput, ConfirmRemovalRequest, "topicIds">, ValueCodec<ConfirmRemovalResponseInput, ConfirmRemovalResponse, never>>;
   readonly allocateProducerIds: Rpc<ValueCodec<AllocateProducerIdsRequestInput, AllocateProducerIdsRequest, never>, ValueCodec<AllocateProducerIdsResponseInput, AllocateProducerIdsResponse, never>>;
   readonly alterInSync: Rpc<ValueCodec<AlterInSyncRequestInput, AlterInSyncRequest, "changes" | "inSyncReplicas">, ValueCodec<AlterInSyncResponseInput, AlterInSyncResponse, "results">>;
@@ -349,7 +350,7 @@ export interface ClusterService {
   readonly locateNode: Rpc<ValueCodec<LocateNodeRequestInput, LocateNodeRequest, never>, ValueCodec<LocateNodeResponseInput, LocateNodeResponse, "addresses">>;
   readonly reportDuplicate: Rpc<ValueCodec<ReportDuplicateRequestInput, ReportDuplicateRequest, never>, ValueCodec<ReportDuplicateResponseInput, ReportDuplicateResponse, never>>;
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
-  readonly exchangeMemory: Rpc<ValueCodec<ExchangeMemoryRequestInput, ExchangeMemoryRequest, "resident" | "led" | "absent" | "localResident">, ValueCodec<ExchangeMemoryResponseInput, ExchangeMemoryResponse, "resident" | "led" | "absent" | "localResident">>;
+  readonly exchangeMemory: Rpc<ValueCodec<ExchangeMemoryRequestInput, ExchangeMemoryRequest, "resident" | "led" | "copies">, ValueCodec<ExchangeMemoryResponseInput, ExchangeMemoryResponse, "resident" | "led" | "copies">>;
   readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners" | "owners">>;
   readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
   readonly describeMirrors: Rpc<ValueCodec<DescribeMirrorsRequestInput, DescribeMirrorsRequest, never>, ValueCodec<DescribeMirrorsResponseInput, DescribeMirrorsResponse, "mirrors" | "topics" | "problems" | "warnings" | "missingSchemas">>;
@@ -376,6 +377,7 @@ return {
   recordBackup: rpc(proto.clusterMethods.RecordBackup, toRecordBackupRequest, fromRecordBackupRequest, toRecordBackupResponse, fromRecordBackupResponse),
   alterMirror: rpc(proto.clusterMethods.AlterMirror, toAlterMirrorRequest, fromAlterMirrorRequest, toAlterMirrorResponse, fromAlterMirrorResponse),
   publishSettings: rpc(proto.clusterMethods.PublishSettings, toPublishSettingsRequest, fromPublishSettingsRequest, toPublishSettingsResponse, fromPublishSettingsResponse),
+  recordMemory: rpc(proto.clusterMethods.RecordMemory, toRecordMemoryRequest, fromRecordMemoryRequest, toRecordMemoryResponse, fromRecordMemoryResponse),
   confirmRemoval: rpc(proto.clusterMethods.ConfirmRemoval, toConfirmRemovalRequest, fromConfirmRemovalRequest, toConfirmRemovalResponse, fromConfirmRemovalResponse),
   allocateProducerIds: rpc(proto.clusterMethods.AllocateProducerIds, toAllocateProducerIdsRequest, fromAllocateProducerIdsRequest, toAllocateProducerIdsResponse, fromAllocateProducerIdsResponse),
   alterInSync: rpc(proto.clusterMethods.AlterInSync, toAlterInSyncRequest, fromAlterInSyncRequest, toAlterInSyncResponse, fromAlterInSyncResponse),
@@ -9882,6 +9884,40 @@ return {
 };
 }
 
+export type RecordMemoryResponse = {
+};
+export type RecordMemoryResponseInput = {
+};
+export function toRecordMemoryResponse(_message: contract.RecordMemoryResponse, _bounds: Bounds): RecordMemoryResponse {
+return {
+};
+}
+export function fromRecordMemoryResponse(_value: RecordMemoryResponseInput): contract.RecordMemoryResponseInput {
+return {
+};
+}
+
+export type RecordMemoryRequest = {
+  readonly nodeId: number;
+  readonly figures: ReadonlyMap<string, string>;
+};
+export type RecordMemoryRequestInput = {
+  readonly nodeId?: number | undefined;
+  readonly figures?: ReadonlyMap<string, string> | undefined;
+};
+export function toRecordMemoryRequest(message: contract.RecordMemoryRequest, _bounds: Bounds): RecordMemoryRequest {
+return {
+  nodeId: message.nodeId,
+  figures: toConfig(message.figures),
+};
+}
+export function fromRecordMemoryRequest(value: RecordMemoryRequestInput): contract.RecordMemoryRequestInput {
+return {
+  nodeId: value.nodeId,
+  figures: value.figures === undefined ? undefined : Object.fromEntries(value.figures),
+};
+}
+
 export type ConfirmRemovalResponse = {
 };
 export type ConfirmRemovalResponseInput = {
@@ -10763,7 +10799,7 @@ export type ExchangeMemoryResponse = {
   readonly totalBudgetBytes: number;
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
-  readonly absent: readonly AbsentMemory[];
+  readonly copies: readonly CopiedMemory[];
 };
 export type ExchangeMemoryResponseInput = {
   readonly nodeId?: number | undefined;
@@ -10771,7 +10807,7 @@ export type ExchangeMemoryResponseInput = {
   readonly totalBudgetBytes?: number | undefined;
   readonly resident?: readonly OwnedMemoryInput[] | undefined;
   readonly led?: readonly LedMemoryInput[] | undefined;
-  readonly absent?: readonly AbsentMemoryInput[] | undefined;
+  readonly copies?: readonly CopiedMemoryInput[] | undefined;
 };
 export function toExchangeMemoryResponse(message: contract.ExchangeMemoryResponse, bounds: Bounds): ExchangeMemoryResponse {
 return {
@@ -10780,7 +10816,7 @@ return {
   totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
   resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
   led: withinBound(message.led, "led", bounds.led).map((item) => toLedMemory(item, bounds)),
-  absent: withinBound(message.absent, "absent", bounds.absent).map((item) => toAbsentMemory(item, bounds)),
+  copies: withinBound(message.copies, "copies", bounds.copies).map((item) => toCopiedMemory(item, bounds)),
 };
 }
 export function fromExchangeMemoryResponse(value: ExchangeMemoryResponseInput): contract.ExchangeMemoryResponseInput {
@@ -10790,7 +10826,7 @@ return {
   totalBudgetBytes: value.totalBudgetBytes,
   resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
   led: value.led === undefined ? undefined : value.led.map((item) => fromLedMemory(item)),
-  absent: value.absent === undefined ? undefined : value.absent.map((item) => fromAbsentMemory(item)),
+  copies: value.copies === undefined ? undefined : value.copies.map((item) => fromCopiedMemory(item)),
 };
 }
 
@@ -10848,36 +10884,32 @@ return {
 };
 }
 
-export type AbsentMemory = {
-  readonly nodeId: number;
-  readonly heapBudgetBytes: number;
-  readonly totalBudgetBytes: number;
-  readonly resident: readonly OwnedMemory[];
-  readonly localResident: readonly OwnedMemory[];
+export type CopiedMemory = {
+  readonly owner: string;
+  readonly heapBytes: number;
+  readonly bufferBytes: number;
+  readonly name: string;
 };
-export type AbsentMemoryInput = {
-  readonly nodeId?: number | undefined;
-  readonly heapBudgetBytes?: number | undefined;
-  readonly totalBudgetBytes?: number | undefined;
-  readonly resident?: readonly OwnedMemoryInput[] | undefined;
-  readonly localResident?: readonly OwnedMemoryInput[] | undefined;
+export type CopiedMemoryInput = {
+  readonly owner?: string | undefined;
+  readonly heapBytes?: number | undefined;
+  readonly bufferBytes?: number | undefined;
+  readonly name?: string | undefined;
 };
-export function toAbsentMemory(message: contract.AbsentMemory, bounds: Bounds): AbsentMemory {
+export function toCopiedMemory(message: contract.CopiedMemory, _bounds: Bounds): CopiedMemory {
 return {
-  nodeId: message.nodeId,
-  heapBudgetBytes: toSafeInteger(message.heapBudgetBytes, "heap_budget_bytes"),
-  totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
-  resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
-  localResident: withinBound(message.localResident, "local_resident", bounds.localResident).map((item) => toOwnedMemory(item, bounds)),
+  owner: message.owner,
+  heapBytes: toSafeInteger(message.heapBytes, "heap_bytes"),
+  bufferBytes: toSafeInteger(message.bufferBytes, "buffer_bytes"),
+  name: message.name,
 };
 }
-export function fromAbsentMemory(value: AbsentMemoryInput): contract.AbsentMemoryInput {
+export function fromCopiedMemory(value: CopiedMemoryInput): contract.CopiedMemoryInput {
 return {
-  nodeId: value.nodeId,
-  heapBudgetBytes: value.heapBudgetBytes,
-  totalBudgetBytes: value.totalBudgetBytes,
-  resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
-  localResident: value.localResident === undefined ? undefined : value.localResident.map((item) => fromOwnedMemory(item)),
+  owner: value.owner,
+  heapBytes: value.heapBytes,
+  bufferBytes: value.bufferBytes,
+  name: value.name,
 };
 }
 
@@ -10887,7 +10919,7 @@ export type ExchangeMemoryRequest = {
   readonly totalBudgetBytes: number;
   readonly resident: readonly OwnedMemory[];
   readonly led: readonly LedMemory[];
-  readonly absent: readonly AbsentMemory[];
+  readonly copies: readonly CopiedMemory[];
 };
 export type ExchangeMemoryRequestInput = {
   readonly nodeId?: number | undefined;
@@ -10895,7 +10927,7 @@ export type ExchangeMemoryRequestInput = {
   readonly totalBudgetBytes?: number | undefined;
   readonly resident?: readonly OwnedMemoryInput[] | undefined;
   readonly led?: readonly LedMemoryInput[] | undefined;
-  readonly absent?: readonly AbsentMemoryInput[] | undefined;
+  readonly copies?: readonly CopiedMemoryInput[] | undefined;
 };
 export function toExchangeMemoryRequest(message: contract.ExchangeMemoryRequest, bounds: Bounds): ExchangeMemoryRequest {
 return {
@@ -10904,7 +10936,7 @@ return {
   totalBudgetBytes: toSafeInteger(message.totalBudgetBytes, "total_budget_bytes"),
   resident: withinBound(message.resident, "resident", bounds.resident).map((item) => toOwnedMemory(item, bounds)),
   led: withinBound(message.led, "led", bounds.led).map((item) => toLedMemory(item, bounds)),
-  absent: withinBound(message.absent, "absent", bounds.absent).map((item) => toAbsentMemory(item, bounds)),
+  copies: withinBound(message.copies, "copies", bounds.copies).map((item) => toCopiedMemory(item, bounds)),
 };
 }
 export function fromExchangeMemoryRequest(value: ExchangeMemoryRequestInput): contract.ExchangeMemoryRequestInput {
@@ -10914,7 +10946,7 @@ return {
   totalBudgetBytes: value.totalBudgetBytes,
   resident: value.resident === undefined ? undefined : value.resident.map((item) => fromOwnedMemory(item)),
   led: value.led === undefined ? undefined : value.led.map((item) => fromLedMemory(item)),
-  absent: value.absent === undefined ? undefined : value.absent.map((item) => fromAbsentMemory(item)),
+  copies: value.copies === undefined ? undefined : value.copies.map((item) => fromCopiedMemory(item)),
 };
 }
 
