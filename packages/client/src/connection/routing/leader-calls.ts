@@ -59,7 +59,10 @@ export async function callLeaders<Item extends TopicPartition, Entry, Value>(
         }
       });
       const failed = (await Promise.allSettled(calls)).find((outcome) => outcome.status === "rejected");
-      if (failed !== undefined) throw failed.reason;
+      if (failed === undefined) return;
+      // One leader may have failed while the caller aborted the wait for another.
+      signal?.throwIfAborted();
+      throw failed.reason;
     },
     signal,
     operation.uploadMs,
