@@ -49,6 +49,8 @@ interface Header extends Omit<Checkpoint, "step"> {
 const fileName = "checkpoint";
 const temporaryName = "checkpoint.tmp";
 const formatVersion = 1;
+/** The version of a checkpoint that omits records. Older releases reject it, where they would skip those records. */
+const reducedFormatVersion = 2;
 const newline = 10;
 /**
  * From this many bytes of records on, a checkpoint is probably followed by another large one, for which
@@ -77,7 +79,8 @@ export async function stageCheckpoint(
     length: chunk.length,
     crc: step.checksums?.[at] ?? varve.raw.ports.compression.crc32c(chunk),
   }));
-  const header = JSON.stringify({ version: formatVersion, ...rest, target: step.state, chunks } satisfies Header);
+  const version = step.needsSource ? reducedFormatVersion : formatVersion;
+  const header = JSON.stringify({ version, ...rest, target: step.state, chunks } satisfies Header);
   const file = await openOrCreate(directory, temporaryName);
   try {
     let position = 0;
@@ -97,6 +100,11 @@ export async function commitCheckpoint(directory: Directory, { step }: Checkpoin
   if (byteLengthOf(step.chunks) >= bulkStepBytesMin) await exchange(directory, temporaryName, fileName);
   else await directory.rename(temporaryName, fileName);
   await directory.syncDirectory("");
+}
+
+export async function saveCheckpoint(varve: Varve, directory: Directory, checkpoint: Checkpoint): Promise<void> {
+  await stageCheckpoint(varve, directory, checkpoint);
+  await commitCheckpoint(directory, checkpoint);
 }
 
 /**
@@ -129,12 +137,13 @@ async function readCheckpoint(varve: Varve, directory: Directory, path: string):
   const [hash, header = ""] = new TextDecoder().decode(bytes.subarray(0, position)).split("\n");
   if (hash !== String(new Hash().text(header).value)) throw unusable("is corrupt");
   const { version, target, chunks: entries, ...rest } = JSON.parse(header) as Header;
-  if (version !== formatVersion) throw unusable("was written by a newer version of Varve");
+  const needsSource = version === reducedFormatVersion;
+  if (version !== formatVersion && !needsSource) throw unusable("was written by a newer version of Varve");
   const chunks = entries.map(({ length, crc }) => {
     const chunk = bytes.subarray(position, position + length);
     position += length;
     if (varve.raw.ports.compression.crc32c(chunk) !== crc) throw unusable("is corrupt");
     return chunk;
   });
-  return { ...rest, step: { state: target, chunks } };
+  return { ...rest, step: { state: target, chunks, needsSource } };
 }

@@ -4,7 +4,7 @@
 import { ClusterError, type ConsumerRecord, type DecodedRecord } from "@varve/client";
 import { invariant } from "@varve/model";
 import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
-import { type Checkpoint, commitCheckpoint, type ReplayCounts, stageCheckpoint } from "./checkpoint.ts";
+import { type Checkpoint, commitCheckpoint, type ReplayCounts, saveCheckpoint, stageCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
 import { EncodedRecords } from "./encoded-records.ts";
 import { eraOf } from "./era.ts";
@@ -84,6 +84,8 @@ export class CopyLoop {
    */
   #saving: Promise<void> = Promise.resolve();
   #writing: Promise<void> = Promise.resolve();
+  /** The checkpoint whose records are being written to the target, or have failed to be. */
+  #unwritten: Checkpoint | undefined;
 
   constructor(replay: Replay, options: CopyOptions) {
     this.#replay = replay;
@@ -107,7 +109,10 @@ export class CopyLoop {
       await this.#copyRange();
     } finally {
       // Also after an error, so that the next run starts at the record that failed.
-      await this.#flush();
+      await this.#flush().catch(async (error: unknown) => {
+        await this.#saveOmitted();
+        throw error;
+      });
     }
     invariant(endsOf(this.#remaining).size === 0, "a replay finishes before the end of its range");
     await this.#replay.target.checkWritten?.(this.#options.sink.seal(), false);
@@ -290,16 +295,17 @@ export class CopyLoop {
     await this.#saving;
     const { range, counts, sink, failure } = this.#options;
     for (const warning of sink.warnings ?? []) this.#warnings.add(warning);
+    const remaining = this.#remaining.partitions;
     const checkpoint = {
       specId: this.#replay.specId,
       range,
-      remaining: this.#remaining.partitions,
+      remaining,
       counts: { ...counts },
       isFinished,
       warnings: this.#warnings.size > 0 || isFinished ? [...this.#warnings] : undefined,
-      step: sink.seal(),
+      step: sink.seal(remaining),
     };
-    this.#saving = this.#save(checkpoint, this.#writing);
+    this.#saving = this.#save({ ...checkpoint, step: checkpoint.step.reduced ?? checkpoint.step }, this.#writing);
     this.#writing = this.#saving.then(() => this.#write(checkpoint));
     this.#writing.catch((error: unknown) => failure.abort(error));
     this.#sealedMs = this.#clock.monotonicMs();
@@ -312,8 +318,8 @@ export class CopyLoop {
   }
 
   /**
-   * Saves a checkpoint. The previous one holds the only copy of its records, so it is replaced only once those are
-   * written to the target.
+   * Saves a checkpoint. Only the previous one can repeat its records, so it is replaced only once those are written
+   * to the target.
    */
   async #save(checkpoint: Checkpoint, previousWrite: Promise<void>): Promise<void> {
     const { directory } = this.#options;
@@ -326,10 +332,20 @@ export class CopyLoop {
     await commitCheckpoint(directory, checkpoint);
   }
 
+  /** Adds the omitted records to the checkpoint of a failed or aborted write, so that its resume needs no source. */
+  async #saveOmitted(): Promise<void> {
+    const { directory } = this.#options;
+    if (directory === undefined || this.#unwritten?.step.reduced === undefined) return;
+    // The reduced checkpoint stays valid if this fails, and the caller needs the write's error.
+    await saveCheckpoint(this.#replay.varve, directory, this.#unwritten).catch(() => {});
+  }
+
   async #write(checkpoint: Checkpoint): Promise<void> {
     const { sink, onProgress, range } = this.#options;
+    this.#unwritten = checkpoint;
     try {
       await sink.write?.(checkpoint.step);
+      this.#unwritten = undefined;
     } catch (error) {
       if (error instanceof ClusterError && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER")
         await this.#replay.target.checkWritten?.(checkpoint.step, false);

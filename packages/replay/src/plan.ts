@@ -8,6 +8,8 @@ import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
 import { checkSource } from "./source-loss.ts";
 import type { ReplaySpec } from "./spec.ts";
 import { checkCandidate } from "./state-path.ts";
+import { rebuildStep } from "./targets/rebuild-step.ts";
+import { neededOffsets, type TopicCheckpoint } from "./targets/removed-batches.ts";
 import type { Guarantee } from "./targets/target.ts";
 import { describeDuration } from "./time-span.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
@@ -39,6 +41,8 @@ export interface Prepared {
   readonly plan: ReplayPlan;
   readonly range: TopicRange;
   readonly saved: Checkpoint | undefined;
+  /** Whether the stored checkpoint omits batches. `saved` then has those that the source could supply. */
+  readonly isRebuilt: boolean;
 }
 
 /**
@@ -67,7 +71,13 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const checked = saved && (await target.checkWritten?.(saved.step, saved.isFinished));
   const range =
     saved?.range ?? (await resolveRange(replay, spec, replay.source, replay.varve.raw.ports.clock.wallMs()));
-  const remaining = saved?.remaining ?? range.partitions;
+  let resumed = checked ? { ...saved, step: { ...saved.step, state: checked.state } } : saved;
+  let remaining = saved?.remaining ?? range.partitions;
+  if (resumed?.step.needsSource) {
+    const rebuilt = { ...resumed, step: await rebuildStep(replay, range, (resumed as TopicCheckpoint).step) };
+    if (rebuilt.step.needsSource) remaining = await neededOffsets(replay, rebuilt);
+    resumed = rebuilt;
+  }
   const readable = await withoutExpired(replay, { ...range, partitions: remaining }, spec.skipExpired);
   const expired = offsetCount(remaining) - offsetCount(readable.partitions);
   const targetPlan = await target.plan(range, saved?.step);
@@ -95,5 +105,5 @@ export async function prepare(replay: Replay): Promise<Prepared> {
     notes,
     warnings,
   };
-  return { plan, range, saved: checked ? { ...saved, step: { ...saved.step, state: checked.state } } : saved };
+  return { plan, range, saved: resumed, isRebuilt: saved?.step.needsSource === true };
 }

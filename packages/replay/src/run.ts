@@ -2,15 +2,16 @@
 
 import type { TopicRef, Varve } from "@varve/client";
 import { anySignal, DiskError, type DiskLock } from "@varve/runtime";
-import { type ReplayCounts, recoverDirectory } from "./checkpoint.ts";
+import { type Checkpoint, type ReplayCounts, recoverDirectory, saveCheckpoint } from "./checkpoint.ts";
 import type { Directory, ReplayOptions } from "./context.ts";
 import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
 import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
 import { prepare, type ReplayPlan } from "./plan.ts";
-import { identifyReplay } from "./replay.ts";
+import { identifyReplay, type Replay } from "./replay.ts";
 import { withEras } from "./source-loss.ts";
 import type { ReplaySpec } from "./spec.ts";
+import { settleRemoved, type TopicCheckpoint } from "./targets/removed-batches.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 export interface RunOptions extends ReplayOptions {
@@ -68,8 +69,9 @@ export async function runReplay<T extends TopicRef>(
     held = await lock(directory, statePath);
     await recoverDirectory(directory);
   }
-  const { plan, range, saved } = await prepare(replay);
+  const { plan, range, saved: found, isRebuilt } = await prepare(replay);
   options.onPlan?.(plan);
+  const saved = isRebuilt ? await completeCheckpoint(replay, directory!, found as TopicCheckpoint) : found;
   const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
   const warnings = [...(plan.warnings ?? [])];
   if (plan.status !== "finished") {
@@ -90,6 +92,17 @@ export async function runReplay<T extends TopicRef>(
     warnings.push(...(await loop.run()).filter((warning) => !warnings.includes(warning)));
   }
   return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning(), warnings };
+}
+
+/** Replaces a checkpoint that omits batches by one that holds every pending batch. */
+async function completeCheckpoint(replay: Replay, directory: Directory, rebuilt: TopicCheckpoint): Promise<Checkpoint> {
+  const save = (checkpoint: Checkpoint) => saveCheckpoint(replay.varve, directory, checkpoint);
+  // A resume may send a batch in pieces, and only the batch's bytes let the next run continue in its middle.
+  await save(rebuilt);
+  if (!rebuilt.step.needsSource) return rebuilt;
+  const settled = await settleRemoved(replay, rebuilt, save);
+  await save(settled);
+  return settled;
 }
 
 async function lock(directory: Directory, path: string): Promise<DiskLock> {

@@ -47,6 +47,26 @@ async function sites(superUser = undefined) {
   };
 }
 
+test("a replay whose checkpoint omits its records continues after a promotion", async () => {
+  using s = await sites();
+  await s.run(s.east.varve.send("orders", values(200)));
+  await s.run(s.east.admin.alterConfigs("copy", { set: { "max.message.bytes": 200 } }));
+  const { raw } = s.east.varve;
+  const append = raw.append.bind(raw);
+  let requestCount = 0;
+  raw.append = (batches) => {
+    if (++requestCount < 8) return append(batches);
+    s.ports.changesLeft = 0;
+    return Promise.reject(new Error("killed"));
+  };
+  await expect(s.replay(s.east)).rejects.toThrow(/killed|crashed/);
+  s.ports.changesLeft = Number.POSITIVE_INFINITY;
+  expect(String([...s.ports.files.values()][0]!.bytes)).toContain('"version":2');
+  await s.promote();
+  await s.replay(s.west);
+  await s.expectCopied(s.west);
+});
+
 test.each([
   { kept: 0, foreign: 0, isFinished: false, isOld: false },
   { kept: 0, foreign: 30, isFinished: false, isOld: true },

@@ -89,6 +89,29 @@ export async function canReadPending(context: Context, topic: string, state: Top
 }
 
 /**
+ * Reads a target partition for the sequence that follows the replay's last stored batch. Undefined if none is found
+ * after the last acknowledged one, or if the user may not read the target.
+ */
+export async function findNextSequence(
+  context: Context,
+  topic: string,
+  state: TopicState,
+  partition: number,
+): Promise<number | undefined> {
+  const [range] = await unconfirmedRanges(context, topic, state, [partition]);
+  if (range === undefined) return undefined;
+  let next: number | undefined;
+  try {
+    for await (const { records } of readRange(context, range))
+      for (const at of batchesOfProducer(records.bytes, state.producerId))
+        next = sequencePlus(baseSequenceOf(records.bytes, at), lastOffsetDeltaOf(records.bytes, at) + 1);
+  } catch (error) {
+    ignoreDenial(error);
+  }
+  return next;
+}
+
+/**
  * Returns the offset ranges of the target topic that follow the replay's last acknowledged batch and are still
  * retained. Partitions without such offsets are left out.
  */
@@ -126,7 +149,8 @@ function ignoreDenial(error: unknown): void {
   if (!(error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED")) throw error;
 }
 
-function expectedSequenceOf(error: unknown): number | undefined {
+/** The sequence that the leader expects next, if `error` says that a batch was out of order. */
+export function expectedSequenceOf(error: unknown): number | undefined {
   const isOutOfOrder = error instanceof ClusterError && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER";
   return isOutOfOrder ? expectedSequenceIn(error.message) : undefined;
 }

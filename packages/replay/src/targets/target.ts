@@ -4,7 +4,7 @@
 import type { ConsumerRecord } from "@varve/client";
 import type { RecordReader } from "@varve/record";
 import { ReplayError } from "../error.ts";
-import type { TopicRange } from "../range.ts";
+import type { PartitionRange, TopicRange } from "../range.ts";
 
 /** How often a replay's target gets each record, also if the replay is interrupted and resumed. */
 export type Guarantee = "exactly once" | "at least once";
@@ -14,7 +14,11 @@ export interface Step<State = unknown> {
   readonly state: State;
   readonly chunks: readonly Uint8Array[];
   /** The CRC-32C of each buffer of these checkpointed records, if the sink knows them. */
-  readonly checksums?: readonly number[];
+  readonly checksums?: readonly number[] | undefined;
+  /** Whether the chunks omit records, which a resumed run has to read from the source again. */
+  readonly needsSource?: boolean;
+  /** A form of this step with `needsSource`, which the checkpoint may hold in its place. */
+  readonly reduced?: Step<State> | undefined;
 }
 
 export interface TargetPlan {
@@ -78,8 +82,9 @@ export interface Sink<State = unknown> {
   /**
    * Turns the buffered records into a `Step`: a group that is saved in a checkpoint and then written to the
    * target. It may be called while the previous group is being written.
+   * @param remaining the source offsets after these records. Without it, the step has no reduced form.
    */
-  seal(): Step<State>;
+  seal(remaining?: readonly PartitionRange[]): Step<State>;
   /** Writes a checkpointed group of records to the target. Once this has succeeded, its buffers may be reused. */
   write?(step: Step<State>): Promise<void>;
   close?(): Promise<void>;

@@ -99,8 +99,8 @@ async function findBatches(
   logEnd: number,
 ): Promise<Finding> {
   const { start, end, sequence } = state.partitions[partition]!;
-  const pending = chunks.find((_, at) => state.pending[at] === partition);
-  const firstPending = pending === undefined ? sequence : baseSequenceOf(pending, 0);
+  const first = state.pending.indexOf(partition);
+  const firstPending = first < 0 ? sequence : (state.origins?.[first]?.sequence ?? baseSequenceOf(chunks[first]!, 0));
   // A complete log may end at any record of the step, since a resumed run may split its batches.
   const isComplete = (next: number) => sequenceMinus(next, firstPending) <= sequenceMinus(sequence, firstPending);
   if (firstPending === 0 && end === start) return "present";

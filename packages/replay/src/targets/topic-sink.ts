@@ -19,12 +19,13 @@ import {
   type TopicCopy,
 } from "@varve/record";
 import type { Context } from "../context.ts";
-import type { TopicRange } from "../range.ts";
+import type { PartitionRange, TopicRange } from "../range.ts";
+import { OriginTracker, reduceStep } from "./batch-origins.ts";
 import { BatchSender } from "./batch-sender.ts";
 import { CopiedJobs } from "./copied-jobs.ts";
 import { completeStep } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
-import type { TopicState } from "./topic-state.ts";
+import type { BatchOrigin, TopicState } from "./topic-state.ts";
 import { jobWarnings, workerWarnings } from "./topic-warnings.ts";
 
 interface TopicSinkOptions {
@@ -36,9 +37,18 @@ interface TopicSinkOptions {
   /** The topic setting that `batchBytesMax` comes from. */
   readonly limitKey: string;
   readonly needsKeys: boolean;
+  /** The source's `recordLifetimeMs`, or -Infinity if a checkpoint must hold every batch for another reason. */
+  readonly sourceLifetimeMs: number;
 }
 
-const batchBytes = 1024 * 1024;
+/** What a target partition has received since the last checkpoint. */
+interface OpenPartition {
+  readonly builder: BatchBuilder;
+  readonly batches: Uint8Array[];
+  readonly tracker: OriginTracker;
+}
+
+export const batchBytes: number = 1024 * 1024;
 const stepBytes = 8 * 1024 * 1024;
 /** An upper bound on a batch's header and a record's length, timestamp and offset together. */
 const framingBytesMax = 128;
@@ -58,7 +68,7 @@ export class TopicSink implements Sink<TopicState> {
   readonly #context: Context;
   readonly #state: TopicState;
   readonly #options: TopicSinkOptions;
-  readonly #open = new Map<number, { readonly builder: BatchBuilder; readonly batches: Uint8Array[] }>();
+  readonly #open = new Map<number, OpenPartition>();
   readonly #copy: TopicCopy;
   readonly #sender: BatchSender;
   readonly #jobs: CopiedJobs;
@@ -150,36 +160,43 @@ export class TopicSink implements Sink<TopicState> {
       this.#jobs.note(sourcePartition, headers);
     }
     const partition = this.#partitionOf(sourcePartition, record);
-    const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
+    const { builder, batches, tracker } = this.#open.get(partition) ?? this.#begin(partition);
     this.#bytes -= builder.sizeBytes;
     if (!builder.appendEncoded(record.timestamp, content)) {
       this.#finishFull(partition, builder);
       const isAppended = builder.appendEncoded(record.timestamp, content);
       invariant(isAppended, "an empty batch rejects a record");
     }
+    tracker.noteRecord(record);
     this.#noteAdded(builder, batches);
     return true;
   }
 
-  seal(): Step<TopicState> {
+  seal(remaining: readonly PartitionRange[] = []): Step<TopicState> {
+    // The last records of a partition stay in the checkpoint, so that a replay which has read its range needs no source.
+    const unfinished = new Set(remaining.filter(({ from, until }) => from < until).map(({ partition }) => partition));
+    const origins: (BatchOrigin | null)[] = [];
     const pending: number[] = [];
     const chunks: Uint8Array[] = [];
-    for (const [partition, { builder, batches }] of this.#open) {
+    for (const [partition, { builder, batches, tracker }] of this.#open) {
       if (builder.recordCount > 0) this.#finishWithinLimit(partition);
       builder.releaseBuffer();
       pending.push(...batches.map(() => partition));
       chunks.push(...batches);
+      origins.push(...((unfinished.has(partition) && tracker.origins) || batches.map(() => null)));
     }
     this.#open.clear();
     this.#bytes = 0;
     this.#wasFull = this.isFull;
     this.isFull = false;
     const partitions = this.#state.partitions.map((state) => ({ ...state }));
-    return {
+    const step = {
       state: { ...this.#state, partitions, pending, hasJobIds: this.#jobs.hasAny || undefined },
       chunks,
       checksums: chunks.map((batch) => this.#checksumOf(batch)),
     };
+    // Only a replay at full speed gains by omitting records.
+    return { ...step, reduced: this.#wasFull ? reduceStep(step, origins) : undefined };
   }
 
   async write(step: Step<TopicState>): Promise<void> {
@@ -226,9 +243,10 @@ export class TopicSink implements Sink<TopicState> {
     return key === null ? partition % count : partitionOfKey(key, count);
   }
 
-  #begin(partition: number): { builder: BatchBuilder; batches: Uint8Array[] } {
+  #begin(partition: number): OpenPartition {
     const bytesTarget = Math.min(batchBytes, this.#options.batchBytesMax);
-    const open = { builder: this.#newBuilder(bytesTarget), batches: [] };
+    const tracker = new OriginTracker(this.#options.sourceLifetimeMs, this.#context.varve.raw.ports.clock.wallMs());
+    const open = { builder: this.#newBuilder(bytesTarget), batches: [], tracker };
     // At full speed the batch will fill up, and growing to that size would copy it repeatedly.
     const willFill = this.#wasFull && this.#open.size <= stepBytes / batchBytes;
     open.builder.provide(this.#context.varve.raw.buffers.take(willFill ? bytesTarget : smallBatchBytes));
@@ -254,7 +272,7 @@ export class TopicSink implements Sink<TopicState> {
    * @returns false if the batch is too large for the topic; it is dropped and uses no sequence.
    */
   #finish(partition: number, codec: Codec, builder: BatchBuilder = this.#open.get(partition)!.builder): boolean {
-    const { batches } = this.#open.get(partition)!;
+    const { batches, tracker } = this.#open.get(partition)!;
     const { recordCount } = builder;
     const { producerId, producerEpoch, partitions } = this.#state;
     const state = partitions[partition]!;
@@ -263,6 +281,7 @@ export class TopicSink implements Sink<TopicState> {
     if (batch.length > this.#options.batchBytesMax) return false;
     state.sequence = sequencePlus(state.sequence, recordCount);
     batches.push(batch);
+    tracker.noteFinished(batch);
     this.#bytes += batch.length;
     return true;
   }

@@ -5,6 +5,7 @@ import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { logBounds, type TopicRange } from "../range.ts";
 import type { TopicTarget } from "../spec.ts";
+import { recordLifetimeMs } from "./batch-origins.ts";
 import { canReadPending } from "./pending-batches.ts";
 import type { Target } from "./target.ts";
 import { checkOutput, historyOf } from "./topic-loss.ts";
@@ -69,14 +70,18 @@ export function topicTarget(
       const config = await readConfig(context, topic);
       const limitKey =
         Number(config["segment.bytes"]) < Number(config["max.message.bytes"]) ? "segment.bytes" : "max.message.bytes";
+      const keepsPartitions = state.partitions.length === source.partitionCount;
+      // A codec's output may differ between versions, so a compressed batch cannot be built again.
+      const canRebuild = keepsPartitions && compression === "none";
       const sink = new TopicSink(context, state, {
         topic,
         sourceId: source.topicId,
         compression,
-        keepsPartitions: state.partitions.length === source.partitionCount,
+        keepsPartitions,
         batchBytesMax: Number(config[limitKey]),
         limitKey,
         needsKeys: isCompacted(config),
+        sourceLifetimeMs: recordLifetimeMs(canRebuild ? await readConfigIfAllowed(context, source.topic) : {}),
       });
       if (saved !== undefined) await sink.recover(saved);
       return sink;
@@ -90,8 +95,16 @@ export async function readConfig({ varve, signal }: Context, topic: string): Pro
   );
 }
 
+/** Like `readConfig`, but returns no settings to a user who may not see them. */
+export function readConfigIfAllowed(context: Context, topic: string): Promise<Config> {
+  return readConfig(context, topic).catch((error: unknown) => {
+    if (error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED") return {};
+    throw error;
+  });
+}
+
 export function isCompacted(config: Config): boolean {
-  return config["cleanup.policy"]!.includes("compact");
+  return config["cleanup.policy"]?.includes("compact") === true;
 }
 
 async function findTopic({ varve, signal }: Context, topic: string): Promise<TopicDescription | undefined> {

@@ -1,0 +1,110 @@
+// Builds the batches that a checkpoint has omitted again from the source, and checks them against their checksums.
+
+import { ClusterError } from "@varve/client";
+import { BatchBuilder, crcOf, encodedContentAt } from "@varve/record";
+import type { Context } from "../context.ts";
+import { EncodedRecords } from "../encoded-records.ts";
+import { ReplayError } from "../error.ts";
+import { offsetCount, type TopicRange, withoutExpired } from "../range.ts";
+import { readRange } from "../reader.ts";
+import { omittedChunk } from "./batch-origins.ts";
+import type { Step } from "./target.ts";
+import { isCompacted, readConfigIfAllowed } from "./topic.ts";
+import { batchBytes } from "./topic-sink.ts";
+import type { BatchOrigin, TopicState } from "./topic-state.ts";
+
+/** A batch that a checkpoint has omitted, with its position in the step. */
+interface OmittedBatch extends BatchOrigin {
+  readonly at: number;
+  readonly partition: number;
+  builder: BatchBuilder;
+}
+
+/**
+ * Fills in a step's omitted batches. Those whose records have been deleted or compacted stay omitted.
+ * @throws {ReplayError} "stale" if the source has other records at a batch's offsets.
+ */
+export async function rebuildStep(
+  context: Context,
+  range: TopicRange,
+  step: Step<TopicState>,
+): Promise<Step<TopicState>> {
+  const { origins = [], ...state } = step.state;
+  const chunks = [...step.chunks];
+  const limits = { bytesTarget: batchBytes, bytesMax: Number.MAX_SAFE_INTEGER };
+  const newBuilder = () => new BatchBuilder(limits, context.varve.raw.ports.compression);
+  const omitted: OmittedBatch[] = origins.flatMap((origin, at) =>
+    origin && chunks[at]!.length === 0 ? { ...origin, at, partition: state.pending[at]!, builder: newBuilder() } : [],
+  );
+  const byPartition = Map.groupBy(omitted, ({ partition }) => partition);
+  const partitions = Array.from(byPartition, ([partition, batches]) => ({
+    partition,
+    from: batches[0]!.from,
+    until: batches.at(-1)!.until,
+  }));
+  const starts = await readRetained(context, { ...range, partitions }, async (retained) => {
+    for (const batch of omitted) batch.builder = newBuilder();
+    await readInto(context, retained, byPartition);
+    return new Map(retained.partitions.map(({ partition, from }) => [partition, from]));
+  });
+  const isSourceCompacted =
+    omitted.some(({ builder, count }) => builder.recordCount < count) &&
+    isCompacted(await readConfigIfAllowed(context, range.topic));
+  for (const { at, partition, builder, from, until, count, sequence, crc } of omitted) {
+    const isShort = builder.recordCount < count;
+    if (isShort && (isSourceCompacted || from < starts.get(partition)!)) continue;
+    const producer = { id: state.producerId, epoch: state.producerEpoch, baseSequence: sequence };
+    chunks[at] = isShort ? omittedChunk : builder.finish({ producer });
+    if (isShort || crcOf(chunks[at], 0) !== crc) throw changedSourceError(range.topic, { partition, from, until });
+  }
+  const isComplete = state.substitute === undefined && chunks.every((chunk) => chunk.length > 0);
+  return isComplete ? { state, chunks } : { state: step.state, chunks, needsSource: true };
+}
+
+/** Calls `read` with the part of a range that the source retains, and again if retention overtakes it. */
+export async function readRetained<T>(
+  context: Context,
+  range: TopicRange,
+  read: (retained: TopicRange) => Promise<T>,
+): Promise<T> {
+  for (let retained = await withoutExpired(context, range, true); ; ) {
+    try {
+      return await read(retained);
+    } catch (error) {
+      if (!(error instanceof ClusterError && error.code === "OFFSET_OUT_OF_RANGE")) throw error;
+      const countBefore = offsetCount(retained.partitions);
+      retained = await withoutExpired(context, range, true);
+      if (offsetCount(retained.partitions) >= countBefore) throw error;
+    }
+  }
+}
+
+/** Appends each record of a range to the builder of the batch whose offsets include it. */
+async function readInto(
+  context: Context,
+  range: TopicRange,
+  byPartition: ReadonlyMap<number, readonly OmittedBatch[]>,
+): Promise<void> {
+  const next = new Map(range.partitions.map(({ partition, from }) => [partition, from]));
+  for await (const { partition, records, nextOffset } of readRange(context, range)) {
+    const [batches, from] = [byPartition.get(partition)!, next.get(partition)!];
+    const encoded = new EncodedRecords(context.varve, records.bytes, Number.POSITIVE_INFINITY);
+    const { reader } = encoded;
+    while (encoded.next() && reader.offset < nextOffset) {
+      const { offset, timestamp, window, recordAt } = reader;
+      if (offset < from) continue;
+      const batch = batches.find((each) => each.from <= offset && offset < each.until);
+      batch?.builder.appendEncoded(timestamp, encodedContentAt(window, recordAt));
+    }
+    next.set(partition, nextOffset);
+  }
+}
+
+function changedSourceError(topic: string, { partition, from, until }: TopicRange["partitions"][number]): ReplayError {
+  return new ReplayError(
+    "stale",
+    `offsets ${from} to ${until - 1} of ${topic}-${partition} no longer hold the records that this replay read, ` +
+      "as after an unclean leader election, and the target may hold those. Restart the replay to send all that " +
+      "the range holds now; the target keeps what it has received, unless you delete it first",
+  );
+}
