@@ -23,6 +23,7 @@ import { records } from "./records.ts";
 import { recreatedTopic } from "./recreated-topic.ts";
 import { registry } from "./registry.ts";
 import { restoredInput } from "./restored-input.ts";
+import { resumedReplay } from "./resumed-replay.ts";
 import { schedules } from "./schedules.ts";
 import { seeks } from "./seeks.ts";
 import { snsFifo } from "./sns-fifo.ts";
@@ -69,6 +70,7 @@ export const portableWorkloads: readonly Workload[] = [
 export const operatingWorkloads: readonly Workload[] = [
   replayedTable,
   replayedFlows,
+  resumedReplay,
   restoredTable,
   restoredFlows,
   orderedSends,
