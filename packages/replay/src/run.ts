@@ -8,10 +8,10 @@ import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
 import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
 import { prepare, type ReplayPlan } from "./plan.ts";
+import { settleRemoved, type TopicCheckpoint } from "./removed-batches.ts";
 import { identifyReplay, type Replay } from "./replay.ts";
 import { withEras } from "./source-loss.ts";
 import type { ReplaySpec } from "./spec.ts";
-import { settleRemoved, type TopicCheckpoint } from "./targets/removed-batches.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 export interface RunOptions extends ReplayOptions {

@@ -7,16 +7,16 @@
 import type { ConsumerRecord } from "@varve/client";
 import { invariant } from "@varve/model";
 import { flowNodeOf, sequenceMinus, sequencePlus } from "@varve/record";
-import type { Checkpoint } from "../checkpoint.ts";
-import { copyOf } from "../merge-input.ts";
-import { type PartitionRange, withoutExpired } from "../range.ts";
-import { readRange } from "../reader.ts";
-import type { Replay } from "../replay.ts";
-import { splitFlowWarning } from "../warnings.ts";
-import { expectedSequenceOf, findNextSequence } from "./pending-batches.ts";
-import { readRetained } from "./rebuild-step.ts";
-import type { Step, Target } from "./target.ts";
-import type { BatchOrigin, Substitute, TopicState } from "./topic-state.ts";
+import type { Checkpoint } from "./checkpoint.ts";
+import { copyOf } from "./merge-input.ts";
+import { type PartitionRange, withoutExpired } from "./range.ts";
+import { readRange } from "./reader.ts";
+import type { Replay } from "./replay.ts";
+import { expectedSequenceOf, findNextSequence } from "./targets/pending-batches.ts";
+import { readRetained } from "./targets/rebuild-step.ts";
+import type { Step, Target } from "./targets/target.ts";
+import type { BatchOrigin, Substitute, TopicState } from "./targets/topic-state.ts";
+import { splitFlowWarning } from "./warnings.ts";
 
 export interface TopicCheckpoint extends Checkpoint {
   readonly step: Step<TopicState>;
