@@ -1,6 +1,6 @@
 // A plain replay is killed while its checkpoint omits records. The source may lose its oldest ones before the resume.
 
-import type { ConsumerRecord } from "@varve/client";
+import { type ConsumerRecord, toOffset } from "@varve/client";
 import { type ReplaySpec, runReplay } from "@varve/replay";
 import { sleep } from "@varve/runtime";
 import { MemoryFiles } from "../../../../packages/replay/test/memory-files.ts";
@@ -73,7 +73,7 @@ function stepsOf({ name, random, report }: Round): Step[] {
     } else if (removal === "deleteRecords") {
       // The deletion ends near the batch that was in flight.
       for (const { partition, offset } of (await admin.listOffsets(to, "latest")).slice(0, partitions)) {
-        const before = Math.min(offset! + random.below(12), recordCount / partitions);
+        const before = toOffset(Math.min(offset! + random.below(12), recordCount / partitions));
         await admin.deleteRecords(from, [{ partition, before }]);
       }
     }
