@@ -72,12 +72,17 @@ const socketsUnder = (limit: number): string =>
 
 const batchSize = model.topicConfigTable["max.message.bytes"];
 const header = "| Limit | Value | Beyond it |\n|---|---|---|";
-const warningRows = Object.entries<StateLimit>(stateLimits)
-  .map(
-    ([name, { counts, per, effect, remedy }]) =>
-      `| \`${name}\` | ${counts}${per ? ` per ${per}` : ""} | ${effect} | ${remedy} |`,
-  )
-  .sort();
+const usualEffect = "new ones are rejected";
+const warningLimits = Object.entries<StateLimit>(stateLimits).sort(([one], [other]) => (one < other ? -1 : 1));
+/** Limits with the same effect and remedy share a row. */
+const warningRows = [...Map.groupBy(warningLimits, ([, { effect, remedy }]) => `${effect} ${remedy}`).values()].map(
+  (limits) => {
+    const { effect, remedy } = limits[0]![1];
+    const names = limits.map(([name]) => `\`${name}\``).join("; ");
+    const counted = limits.map(([, { counts, per }]) => (per ? `${counts} per ${per}` : counts)).join("; ");
+    return `| ${names} | ${counted} | ${effect === usualEffect ? "rejected" : effect} | ${remedy} |`;
+  },
+);
 
 process.stdout.write(`# Limits
 
@@ -407,8 +412,8 @@ ${header}
 Each of these has a series of \`varve_limit_fill_ratio{limit}\`, for the shard, table, user or node where it is fullest. From ${100 * limitWarningRatio}%, health has the
 warning \`limit\`, or for connections \`connection-limit\`. Where holders differ in size, \`largest-holders\` names the largest.
 
-The catalog's tables hold the resources of SQS, SNS, Pub/Sub, Pulsar and the schema registry, and the manifests of tiered topics. A table's
-limits are stored by its first write at feature level 8. Until then, a broker reports the table from the first write that it handles.
+The catalog's tables hold the resources of SQS, SNS, Pub/Sub, Pulsar and the schema registry, and the manifests of tiered topics.
+*Rejected* means that ${usualEffect}.
 
 | Name | Counts | At the limit | Remedy |
 |---|---|---|---|

@@ -41,6 +41,19 @@ function settingsTable(table: Readonly<Record<string, Property>>): string {
   return ["| Setting | Default | Values | Description |", "|---|---|---|---|", ...rows].join("\n");
 }
 
+const topicDefaultPattern = /^Default of the topic setting (\S+)\.$/;
+
+/** Lists the server settings that are the defaults of topic settings, and so have the default and values of those. */
+function topicDefaults(entries: readonly (readonly [string, Property])[]): string {
+  const rows = entries.map(([key, property]) => {
+    const topicKey = topicDefaultPattern.exec(property.about)![1]!;
+    const topicProperty: Property = topicConfigTable[topicKey as keyof typeof topicConfigTable];
+    expect([property.default, rangeOf(property)], key).toEqual([topicProperty.default, rangeOf(topicProperty)]);
+    return `| \`${key}\` | \`${topicKey}\` |`;
+  });
+  return ["| Setting | Is the default of |", "|---|---|", ...rows].join("\n");
+}
+
 /** Lists the Kafka settings that are only accepted, grouped by the reason. */
 function ignoredSettings(table: Readonly<Record<string, Property>>): string {
   const ignored = Object.entries(table).filter(([, { about }]) => about.startsWith("No effect"));
@@ -127,6 +140,8 @@ test("docs/reference/cli.md matches the command tree", async () => {
 });
 
 test("docs/reference/settings.md lists the server, topic and queue settings", async () => {
+  const clusterSettings = Object.entries<Property>(settingTables.cluster);
+  const isTopicDefault = ([, { about }]: [string, Property]) => topicDefaultPattern.test(about);
   const sections = [
     "# Settings",
     "Generated from the tables in `packages/base/model/src/config`. [Operations](../operations.md) explains how to set them.",
@@ -135,7 +150,9 @@ test("docs/reference/settings.md lists the server, topic and queue settings", as
     "### Without a restart",
     "These server settings also [change at run time](../operations.md#changing-settings-without-a-restart), with `varve cluster config`.",
     `Only these can be set for a single broker: ${perBrokerConfigKeys.map((key) => `\`${key}\``).join(", ")}.`,
-    settingsTable(settingTables.cluster),
+    settingsTable(Object.fromEntries(clusterSettings.filter((entry) => !isTopicDefault(entry)))),
+    "The others set the default of a [topic setting](#topic), and take the same values:",
+    topicDefaults(clusterSettings.filter(isTopicDefault)),
     "## Topic",
     settingsTable(topicConfigTable),
     "These Kafka settings are accepted and have no effect:",
