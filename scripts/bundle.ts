@@ -1,5 +1,5 @@
 // Bundles `varve`, `start` and the demo's workers into a few files for fast startup. program.mjs selects
-// the bundle to run. Design: docs/decisions/0009-bundle.md.
+// the bundle to run. Design: docs/decisions/0001-toolchain.md.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";

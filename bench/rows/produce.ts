@@ -18,7 +18,7 @@ import {
 /**
  * Keeps the log between 64 and 128 MiB, like the baseline's file. In a VM, touching fresh memory is
  * slow, so an unbounded log would measure the hypervisor. See
- * docs/decisions/0010-the-same-file-write.md.
+ * docs/reference/bench-features.md.
  */
 const boundedLog = { "segment.bytes": "67108864", "retention.bytes": "67108864" } as const;
 

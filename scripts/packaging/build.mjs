@@ -1,6 +1,6 @@
 // Compiles one workspace package, with those it imports, to CommonJS that runs on Node 20.
 // Plain JavaScript, because an install from git runs it below node_modules on the user's Node.
-// Design: docs/decisions/0013-published-packages.md.
+// Design: docs/decisions/0001-toolchain.md.
 
 import { isAbsolute, join } from "node:path";
 import { rolldown } from "rolldown";

@@ -1,5 +1,5 @@
 // Writes the npm tarballs to a directory: `npm run -s pack -- DIRECTORY`. Publishes nothing.
-// Design: docs/decisions/0013-published-packages.md.
+// Design: docs/decisions/0001-toolchain.md.
 
 import { execSync } from "node:child_process";
 import {

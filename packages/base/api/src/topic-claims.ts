@@ -1,5 +1,5 @@
 // The claim on a topic whose creating queue was deleted. It orders the topic's deletion against queues that begin
-// to use it. This is a stored format: docs/formats/topic-claims.md.
+// to use it. This is a stored format: docs/formats/named-queues.md.
 
 import type { TopicId } from "@varve/model";
 import type { CatalogApi, CatalogEntry, CatalogTable } from "./catalog.ts";

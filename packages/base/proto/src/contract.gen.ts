@@ -2389,7 +2389,7 @@ export interface RestoredTopicSpec {
 export interface SaveMirrorRequestInput {
   name?: string | undefined;
   /**
-   * docs/formats/mirror.md lists the keys.
+   * docs/formats/metadata.md lists the keys.
    */
   config?: Readonly<Record<string, string>> | undefined;
   validateOnly?: boolean | undefined;
@@ -2398,7 +2398,7 @@ export interface SaveMirrorRequestInput {
 export interface SaveMirrorRequest {
   name: string;
   /**
-   * docs/formats/mirror.md lists the keys.
+   * docs/formats/metadata.md lists the keys.
    */
   config: Readonly<Record<string, string>>;
   validateOnly: boolean;

@@ -1,5 +1,5 @@
 // Builds a record's idempotency key, which stays the same across redeliveries, redrives and copies of its cluster.
-// Design: docs/decisions/0059-reused-offsets.md.
+// Design: docs/decisions/0055-mirrors.md.
 
 import { murmur2 } from "./murmur2.ts";
 import type { LogRecord } from "./read-records.ts";

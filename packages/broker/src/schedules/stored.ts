@@ -1,4 +1,4 @@
-// The catalog entries of schedules. See docs/formats/schedules.md.
+// The catalog entries of schedules. See docs/formats/catalog.md.
 
 import type {
   CatalogTable,

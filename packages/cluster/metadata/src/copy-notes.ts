@@ -1,5 +1,5 @@
 // The notes (keys in the metadata) in which a mirror stores how far its copies can be trusted. See
-// docs/formats/mirror.md.
+// docs/formats/metadata.md.
 
 import type { TopicId } from "@varve/model";
 import type { MetadataImage, TopicImage } from "./image.ts";

@@ -1,6 +1,6 @@
 // Startup of a voter with a blank disk. Either the cluster is new or the node lost its term, vote
 // and log, so it queries its peers before taking part in Raft. Safety arguments:
-// docs/decisions/0011-raft.md and 0014-members-of-the-quorum.md.
+// docs/decisions/0011-raft.md.
 
 import type { NodeId } from "@varve/model";
 import { type Configuration, membersOf } from "./configuration.ts";

@@ -3,7 +3,7 @@
 // disjoint majorities. Source: Raft thesis 4.1 and its correction (raft-dev, 2015).
 //
 // Two more rules protect a member that loses its disk (inquiry.ts): the peers it queries may be at
-// most one change behind. See docs/decisions/0014-members-of-the-quorum.md.
+// most one change behind. See docs/decisions/0011-raft.md.
 
 import type { NodeId } from "@varve/model";
 import { applyChange, type ConfigurationChange, changeProblem } from "./configuration.ts";

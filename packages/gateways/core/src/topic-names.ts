@@ -1,5 +1,5 @@
 // Maps the names that clients of other systems choose to topics, and authorizes giving a name its topic.
-// Design: docs/decisions/0061-names-and-rights.md.
+// Design: docs/decisions/0022-security.md.
 
 import {
   type AclOperation,

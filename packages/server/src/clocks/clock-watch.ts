@@ -1,5 +1,5 @@
 // Compares this node's wall clock with those of the reference nodes, and keeps the server's clock on the
-// majority's time. docs/decisions/0065-clocks.md has the reasons.
+// majority's time. docs/decisions/0064-degraded-nodes.md has the reasons.
 
 import type { NodeId } from "@varve/model";
 import type { Clock, Logger, Timer } from "@varve/runtime";

@@ -25,7 +25,7 @@ export const mirrorsMax = 32;
 export const mirrorValueLengthMax = 65_536;
 const addressesMax = 100;
 
-/** The settings of a mirror that the user gives to `varve mirror create`. docs/formats/mirror.md describes each key. */
+/** The settings of a mirror that the user gives to `varve mirror create`. docs/formats/metadata.md describes each key. */
 interface Given {
   readonly from: string;
   readonly topics: string;

@@ -1,5 +1,5 @@
 // The metrics port. Instruments are plain numbers, and prom-client's registry, loaded at the first
-// scrape, formats them. See docs/decisions/0019-metric-instruments.md.
+// scrape, formats them. See docs/internals/costs.md.
 
 import { createRequire } from "node:module";
 import { invariant } from "@varve/model";

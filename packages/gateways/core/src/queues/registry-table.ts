@@ -1,4 +1,4 @@
-// The entries of `temporaryQueuesTable`. This is a stored format: docs/formats/temporary-queues.md.
+// The entries of `temporaryQueuesTable`. This is a stored format: docs/formats/named-queues.md.
 
 import type { CatalogEntry } from "@varve/api";
 

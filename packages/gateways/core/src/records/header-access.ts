@@ -1,5 +1,5 @@
 // Checks the `varve.*` headers through which a record could affect keys that its writer may not use.
-// Design: docs/decisions/0043-key-prefix-acls.md.
+// Design: docs/decisions/0022-security.md.
 
 import type { RecordField } from "@varve/client";
 import {

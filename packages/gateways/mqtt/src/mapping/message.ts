@@ -1,4 +1,4 @@
-// An application message, and the form in which the catalog stores one: docs/formats/mqtt-messages.md.
+// An application message, and the form in which the catalog stores one: docs/formats/mqtt-sessions.md.
 
 import { ByteWriter, bytesOfSubject, type Subject } from "@varve/model";
 import type { MessageProperties, Publication, Qos } from "../codec/index.ts";

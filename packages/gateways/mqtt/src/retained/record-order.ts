@@ -7,7 +7,7 @@ import type { Gateway } from "@varve/gateway";
 import { ClusterError, failureOf, type Subject } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 
-/** The node-to-node service that orders the records of retained messages. Format: docs/formats/mqtt-messages.md. */
+/** The node-to-node service that orders the records of retained messages. Format: docs/formats/mqtt-sessions.md. */
 const orderService = "mqtt.retained-order";
 /** How long a retained message's record waits for other nodes, so that one that hangs does not stop the rest. */
 const otherNodesMsMax = 2_000;

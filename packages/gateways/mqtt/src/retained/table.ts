@@ -1,4 +1,4 @@
-// The catalog table of retained messages. This is a stored format: docs/formats/mqtt-messages.md.
+// The catalog table of retained messages. This is a stored format: docs/formats/mqtt-sessions.md.
 
 import type { CatalogChange, CatalogEntry, CatalogOwner, CatalogTable } from "@varve/api";
 import { ByteWriter, ClusterError, type TopicId } from "@varve/model";

@@ -1,7 +1,7 @@
 // Makes all nodes use the same view of a queue group for a record, although they learn of a change at
 // different times. A proposal passes through the arbiters in the order of their ids, and each replaces
 // what it has ruled on before. All proposals leave an arbiter that no node skips with the same views, so
-// the nodes agree as long as one arbiter stays up. Design: docs/decisions/0046-nats-queue-groups.md.
+// the nodes agree as long as one arbiter stays up. Design: docs/decisions/0041-subject-bus.md.
 
 import type { Gateway } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";

@@ -1,5 +1,5 @@
 // A node's queue groups. Each record goes to exactly one member of a group, on whichever node; no choice is
-// stored, so records from any producer or a replay are treated alike. Design: docs/decisions/0046-nats-queue-groups.md.
+// stored, so records from any producer or a replay are treated alike. Design: docs/decisions/0041-subject-bus.md.
 
 import { type BusCursor, catchUp, type Gateway, type InterestTable, type RecordPosition } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";

@@ -1,5 +1,5 @@
 // The SQS scenarios against ElasticMQ, and boto3 with each protocol against both servers. Needs
-// VARVE_TEST_PEERS=1, a JDK, Maven and pip. docs/reference/sqs.md lists the differences.
+// VARVE_TEST_PEERS=1, a JDK, Maven and pip.
 
 import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 // Evaluates ACLs as Kafka does: super users pass, a deny wins, and the default is to deny.
-// ACLs with a key prefix are Varve's own: docs/decisions/0043-key-prefix-acls.md.
+// ACLs with a key prefix are Varve's own: docs/decisions/0022-security.md.
 
 import type { AccessDecision } from "@varve/api";
 import {

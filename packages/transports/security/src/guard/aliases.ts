@@ -1,4 +1,4 @@
-// The permissions for topic settings that give a topic another's name: docs/decisions/0061-names-and-rights.md.
+// The permissions for topic settings that give a topic another's name: docs/decisions/0022-security.md.
 
 import type { BrokerApi, ConfigChange } from "@varve/api";
 import { aliasedTopicOf, clusterResource, type Failure } from "@varve/model";

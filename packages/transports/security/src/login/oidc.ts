@@ -1,4 +1,4 @@
-// The contract of logins through an OpenID Connect provider: docs/decisions/0062-console-logins.md.
+// The contract of logins through an OpenID Connect provider: docs/decisions/0022-security.md.
 
 import type { TokenClaims } from "./exchange.ts";
 
