@@ -85,6 +85,16 @@ test.each(["with", "without"])("clients leave two nodes of five that are cut off
   }),
 );
 
+test("a broker whose remote controller has a stalled disk follows another before its view is stale", () =>
+  inHangCluster({ shape: [bothRoles, bothRoles, bothRoles, ...Array(5).fill(["broker"])] }, async (cluster) => {
+    const victim = cluster.observer.activeController!;
+    degrade(cluster, victim, { kind: "stalled-disk" });
+    await cluster.writeFor(10_000);
+    const switched = `controller ${victim.nodeId} lags; following another controller until it has caught up`;
+    expect(cluster.logged(switched)).toBeGreaterThan(0);
+    expect(cluster.logged("this broker's view is stale")).toBe(0);
+  }));
+
 test("clients leave a node behind a firewall that rejects connections", () =>
   inTraffic({ config: withKafka }, async (cluster) => {
     const { bystander } = cluster;

@@ -30,6 +30,8 @@ export interface MetadataFollowerOptions {
   /** Asks the active controller for its committed metadata index. */
   readonly committedIndex: ControllerApi["committedIndex"];
   readonly peerMonitor?: Pick<PeerMonitor, "heard" | "watchSource">;
+  /** Called with the node of each controller that is asked for the stream. */
+  readonly onSource?: (nodeId: number) => void;
 }
 
 type Voter = BrokerCluster["voters"][number];
@@ -53,6 +55,7 @@ export async function followMetadata(
   for (let at = entropy.u32(); !signal.aborted; at += 1) {
     const { endpoints } = controllers;
     const voter = endpoints[at % endpoints.length]!;
+    options.onSource?.(voter.nodeId);
     const reason = await followOne(options, voter, onImage, signal);
     if (signal.aborted) return;
     logger.info("switching the metadata stream to the next controller", { before: voter.nodeId, reason });
