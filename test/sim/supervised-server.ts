@@ -228,6 +228,7 @@ export class SupervisedServer {
         budgetBytes === undefined ? undefined : () => ({ heapBytes: budgetBytes, totalBytes: budgetBytes }),
       journalTuning: {
         directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices),
+        busyAppendsMin: this.#options.random.stream("gathered appends").pick([0, 4, 16]),
         ...(this.#options.writeFilesMax === undefined ? undefined : earlyPacing),
       },
     };

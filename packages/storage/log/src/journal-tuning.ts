@@ -26,6 +26,8 @@ export interface JournalTuning {
    * some; see flusher.ts.
    */
   readonly unsyncedMsMax: number;
+  /** From this many appends between two syncs, a segment gathers its small appends in memory to write them together. */
+  readonly busyAppendsMin: number;
   /**
    * How many bytes that are neither journaled nor synced trigger a sync. With more, the kernel would throttle the
    * writer.
@@ -68,6 +70,7 @@ export const defaultTuning: JournalTuning = {
   directSyncsAtOnceMax: 4,
   markDelayMsMax: 100,
   unsyncedMsMax: 5_000,
+  busyAppendsMin: 16,
   unsyncedBytesMax: 67_108_864,
   usedFilesTarget: 2,
   syncsAtOnceMax: 2,

@@ -147,8 +147,8 @@ export interface LogStoreOptions {
   /** The size of the tail cache, which keeps the latest appended batches of all partitions in memory. */
   readonly tailBytesMax: number;
   /**
-   * The factor that scales the size of the index cache, and the memory for appends that wait for their segment's
-   * file to be opened (deferred appends). Default 1.
+   * The factor that scales the size of the index cache, and the memory for appends that their segment's
+   * file still lacks (deferred appends). Default 1.
    */
   readonly cacheScale?: number;
   /** The most segment files that are kept open for reading. */

@@ -20,10 +20,12 @@ export interface BallastOptions {
   readonly ports: { readonly disk: Disk; readonly clock: Clock };
   readonly writes: DeferredWrites;
   /**
-   * Whether the placeholder file that reserves disk space (the ballast) may be resized. That is so while the store
-   * has many logs and has not stopped.
+   * Whether the placeholder file that reserves disk space (the ballast) may be resized. That is so from when the
+   * store first needs it until the store stops.
    */
   readonly mayResize: () => boolean;
+  /** Whether the ballast may get smaller. With few logs it stays small anyway, and would only go up and down. */
+  readonly mayShrink: () => boolean;
   readonly freeBytesMin: number;
   /** Counts the store's logs, including those that are being created. */
   readonly logCount: () => number;
@@ -42,7 +44,7 @@ export class Ballast {
     this.#options = options;
     this.#deferred = options.writes;
     this.#deferred.diskBytesMax = 0;
-    this.#deferred.onDemandChange = () => void this.adjust();
+    this.#deferred.onWritten = () => void this.adjust();
   }
 
   /**
@@ -79,10 +81,10 @@ export class Ballast {
    * @returns the running resize, if any.
    */
   adjust(): Promise<void> | undefined {
-    const { ports, mayResize, onFailure } = this.#options;
+    const { ports, mayResize, mayShrink, onFailure } = this.#options;
     if (this.#resizing !== undefined || !mayResize()) return this.#resizing;
     const excessBytes = this.#deferred.diskBytesMax - this.#targetBytes;
-    if (Math.abs(excessBytes) <= this.#slackBytes / 2) return undefined;
+    if (Math.abs(excessBytes) <= this.#slackBytes / 2 || (excessBytes > 0 && !mayShrink())) return undefined;
     if (ports.clock.monotonicMs() < this.#retryAtMs) return undefined;
     this.#resizing = (excessBytes < 0 ? this.#grow() : this.#shrink())
       .catch((error: unknown) => {

@@ -1,9 +1,9 @@
 // Decides which work a store defers, and keeps what recovery needs for it.
 //
-// A store with many logs cannot keep a descriptor for each, nor create and sync each one's files at once. So it
-// *defers* two kinds of work: the creation of a log's directory, and a small append to a segment that has no
-// descriptor. Both are journaled and acked as usual. The files get them at the log's next sync, or else from
-// recovery, which replays the journal. Rules: docs/formats/journal.md, "Many logs".
+// A store *defers* two kinds of work. A small append stays in memory if its segment is busy, so that many share one
+// write, or has no descriptor. And a store with many logs, which cannot create and sync each one's files at once,
+// defers the creation of a log's directory. Both are journaled and acked as usual. The files get them at the log's
+// next sync, or else from recovery, which replays the journal. Rules: docs/formats/journal.md, "Deferred work".
 
 import { featureLevels, type Generation, invariant, type TopicConfig } from "@varve/model";
 import type { Clock, Disk } from "@varve/runtime";
@@ -12,10 +12,18 @@ import { removeBallast } from "./ballast-file.ts";
 import { type DeferredWrites, deferredFileBytesMax, filesPerLog } from "./deferred-writes.ts";
 import { SettledMarker } from "./settled-marker.ts";
 
-/**
- * What {@link Deferral}, which postpones file creations and small appends in a store with many logs, needs from a
- * store that has finished recovery.
- */
+/** The largest append that is deferred although its file is open. A larger one is worth a write of its own. */
+const gatheredAppendBytesMax = 2_048;
+
+/** From when {@link Deferral} postpones work. */
+export interface DeferralThresholds {
+  /** The number of logs from which a store postpones creating their files. */
+  readonly manyLogsMin: number;
+  /** See `JournalTuning.busyAppendsMin`. */
+  readonly busyAppendsMin: number;
+}
+
+/** What {@link Deferral}, which postpones file creations and small appends, needs from a store that has recovered. */
 export interface ServingOptions {
   readonly generation: Generation;
   /** The free space below which the store rejects appends. */
@@ -46,7 +54,7 @@ type DeferralState =
   | { readonly kind: "recovering" }
   /**
    * The store is serving. It postpones file writes only as far as a placeholder file (the ballast) has reserved
-   * disk space for them. A store with few logs reserves nothing, and postpones nothing.
+   * disk space for them. A store with a few quiet logs reserves nothing, and postpones nothing.
    */
   | ({ readonly kind: "serving" } & Serving)
   /** The store is closing or has failed. The file that reserves disk space for postponed writes keeps its size. */
@@ -55,29 +63,31 @@ type DeferralState =
 export class Deferral {
   readonly writes: DeferredWrites;
   readonly #ports: { readonly disk: Disk; readonly clock: Clock };
-  readonly #manyLogsMin: number;
+  readonly #thresholds: DeferralThresholds;
   #state: DeferralState = { kind: "recovering" };
   #hasManyLogs = false;
+  /** Whether the store has had many logs or a busy one, and so reserves disk space for postponed writes. */
+  #needsBallast = false;
   /**
    * Whether the cluster's feature level allows the marker file that lets recovery skip fsyncs (see
    * `SettledMarker`).
    */
   #mayWriteMarker = false;
 
-  /**
-   * Creates the policy that decides which file creations and appends a store postpones. It starts in the
-   * recovering phase.
-   * @param manyLogsMin the number of logs from which a store postpones such work.
-   */
-  constructor(ports: { readonly disk: Disk; readonly clock: Clock }, writes: DeferredWrites, manyLogsMin: number) {
+  /** Creates the policy that decides which file creations and appends a store postpones, in the recovering phase. */
+  constructor(
+    ports: { readonly disk: Disk; readonly clock: Clock },
+    writes: DeferredWrites,
+    thresholds: DeferralThresholds,
+  ) {
     this.writes = writes;
     this.#ports = ports;
-    this.#manyLogsMin = manyLogsMin;
+    this.#thresholds = thresholds;
   }
 
   /**
    * Whether the store has had so many logs, at any time since it was opened, that it postpones creating their
-   * files and writing small appends to them. The threshold is `manyLogsMin`.
+   * files. The threshold is `manyLogsMin`.
    */
   get hasManyLogs(): boolean {
     return this.#hasManyLogs;
@@ -89,8 +99,9 @@ export class Deferral {
    */
   endRecovery(options: ServingOptions): void {
     invariant(this.#state.kind === "recovering", "a store finished its recovery twice");
-    const mayResize = () => this.#state.kind === "serving" && this.#hasManyLogs;
-    const ballast = new Ballast({ ...options, ports: this.#ports, writes: this.writes, mayResize });
+    const mayResize = () => this.#state.kind === "serving" && this.#needsBallast;
+    const mayShrink = () => this.#hasManyLogs;
+    const ballast = new Ballast({ ...options, ports: this.#ports, writes: this.writes, mayResize, mayShrink });
     const marker = new SettledMarker(this.#ports.disk, options.generation);
     this.#state = { kind: "serving", options, ballast, marker };
   }
@@ -119,7 +130,8 @@ export class Deferral {
    * writes, and writes the marker file that lets recovery skip the fsyncs of idle logs.
    */
   noteLogCount(count: number): void {
-    this.#hasManyLogs ||= count >= this.#manyLogsMin;
+    this.#hasManyLogs ||= count >= this.#thresholds.manyLogsMin;
+    this.#needsBallast ||= this.#hasManyLogs;
     if (this.#state.kind === "recovering") return;
     const { ballast, marker, options } = this.#state;
     void ballast.adjust();
@@ -133,10 +145,26 @@ export class Deferral {
    * being reserved for such appends: ask again once it resolves.
    */
   admitAppend(path: string, bytes: number): boolean | Promise<void> {
-    // A serving store with few logs has a ballast of 0 bytes, and so no capacity.
-    if (this.writes.requestCapacity(path, bytes)) return true;
-    if (this.#state.kind === "recovering" || bytes > deferredFileBytesMax) return false;
-    return this.#state.ballast.awaitedGrowth ?? false;
+    const fits = this.writes.fitsInMemory(path, bytes);
+    if (this.#state.kind === "recovering") return fits;
+    const { ballast } = this.#state;
+    if (fits) void ballast.adjust();
+    if (fits && this.writes.coversAppend(bytes)) return true;
+    return bytes <= deferredFileBytesMax && (ballast.awaitedGrowth ?? false);
+  }
+
+  /**
+   * Decides whether a journaled append to an open file may wait in memory, to share a write with later ones. A quiet
+   * segment gains nothing from that, so its file stays up to date.
+   * @param recentAppends see `WriteFile.recentAppends`.
+   */
+  gathersAppend(path: string, bytes: number, recentAppends: number): boolean {
+    if (bytes > gatheredAppendBytesMax || recentAppends < this.#thresholds.busyAppendsMin) return false;
+    if (this.#state.kind !== "serving" || !this.writes.fitsInMemory(path, bytes)) return false;
+    if (this.writes.coversAppend(bytes)) return true;
+    this.#needsBallast = true;
+    void this.#state.ballast.adjust();
+    return false;
   }
 
   /**
@@ -181,7 +209,7 @@ export class Deferral {
    */
   async removeBallast(): Promise<void> {
     await this.stop();
-    if (this.#hasManyLogs) await removeBallast(this.#ports.disk);
+    if (this.#needsBallast) await removeBallast(this.#ports.disk);
   }
 
   /** Resolves when any write of the marker file that lets recovery skip the fsyncs of idle logs has finished. */

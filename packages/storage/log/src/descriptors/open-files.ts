@@ -94,12 +94,17 @@ export class OpenFiles {
     }
   }
 
+  /** Records the batches that a read has verified, except for deferred ones, which are not in the page cache. */
+  noteVerified(path: string, position: number, batches: Uint8Array): void {
+    const fileEnd = this.#deferred?.get(path)?.position ?? Number.POSITIVE_INFINITY;
+    this.verified?.noteVerified(path, position, batches.subarray(0, Math.max(0, fileEnd - position)));
+  }
+
   /**
    * Gives access to a file's pages in the page cache, until the caller next awaits. Undefined unless a `read` has
-   * left the file open, and it has all its appends.
+   * left the file open.
    */
   pagesOf(path: string): CachedPages | undefined {
-    if (this.#deferred?.get(path) !== undefined) return undefined;
     const entry = this.#entries.get(path);
     if (entry !== undefined) this.#touch(entry);
     return entry?.pages;

@@ -4,7 +4,7 @@
 // are dropped, as far ahead as readahead reaches.
 
 import { baseOffsetOf, batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
-import { type CachedPages, type Clock, machineTimeMs } from "@varve/runtime";
+import { type CachedPages, type Clock, type DiskFile, machineTimeMs } from "@varve/runtime";
 
 /** The largest size of several adjacent batches that are tracked as one verified span. A single batch may be larger. */
 const spanBytesMax = 131_072;
@@ -64,7 +64,7 @@ export class VerifiedRanges {
     this.#clock = clock;
   }
 
-  beforeWrite(path: string, target: Pick<CachedPages, "modifiedMs">): void {
+  beforeWrite(path: string, target: Pick<DiskFile, "modifiedMs">): void {
     const file = this.#files.get(path);
     if (file !== undefined && machineTimeMs(this.#clock) - file.writtenMs >= appendPauseMs)
       this.#dropIfModified(file, target);
@@ -192,8 +192,8 @@ export class VerifiedRanges {
     while (this.#spanCount > spansMax) this.forget(this.#files.keys().next().value!);
   }
 
-  #dropIfModified(file: TrackedFile, pages: Pick<CachedPages, "modifiedMs">): void {
-    const modifiedMs = pages.modifiedMs();
+  #dropIfModified(file: TrackedFile, target: Pick<DiskFile, "modifiedMs">): void {
+    const modifiedMs = target.modifiedMs?.() ?? 0;
     if (modifiedMs <= file.writtenMs) return;
     this.#spanCount -= file.spans.length;
     file.spans = [];

@@ -4,8 +4,9 @@
 // fails every later sync and reopening: the kernel may not report the write-back error to a new descriptor.
 
 import { invariant } from "@varve/model";
-import { type Clock, type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { type Clock, type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
 import { contentOf, type DeferredWrites } from "../deferral/deferred-writes.ts";
+import type { VerifiedRanges } from "./verified-ranges.ts";
 
 /**
  * The pool from which a segment's file gets its write descriptor, and to which it returns it. `WriteFiles`
@@ -14,6 +15,7 @@ import { contentOf, type DeferredWrites } from "../deferral/deferred-writes.ts";
 export interface DescriptorPool {
   readonly ports: { readonly disk: Disk; readonly clock: Clock };
   readonly deferred: DeferredWrites;
+  readonly verified: VerifiedRanges | undefined;
   acquire(open: () => Promise<DiskFile>): Promise<DiskFile>;
   opened(file: WriteFile): void;
   release(file?: WriteFile): void;
@@ -36,14 +38,14 @@ export type FileState =
    * descriptor is synced and closed.
    */
   | { readonly kind: "released"; readonly size: number; readonly eviction?: Promise<void> }
-  /** The file has a descriptor and all its appends. */
+  /** The file has a descriptor. It may still lack the latest small appends. */
   | { readonly kind: "open"; readonly handle: DiskFile };
 
 /**
  * A segment's file for writing, which may give up its descriptor and reopens when an asynchronous call needs it.
- * While it is closed, `writeSync` keeps the append in memory.
+ * Deferred appends stay in memory until the next write or asynchronous call.
  */
-export class WriteFile implements DiskFile {
+export class WriteFile implements Omit<DiskFile, "writeSync"> {
   readonly path: string;
   readonly #pool: DescriptorPool;
   #state: FileState;
@@ -57,6 +59,9 @@ export class WriteFile implements DiskFile {
    */
   #reservations = 0;
   #changes = 0;
+  #appendsSinceSync = 0;
+  /** The number of appends between the last two syncs. */
+  #appendsBeforeSync = 0;
   /** The count of writes (`#changes`) at the last call of `takeWasUsed`. */
   #seenChanges = -1;
   /**
@@ -74,8 +79,13 @@ export class WriteFile implements DiskFile {
 
   get size(): number {
     const state = this.#state;
-    if (state.kind === "open") return state.handle.size;
-    return this.#pool.deferred.get(this.path)?.end ?? (state.kind === "released" ? state.size : 0);
+    const fileBytes = state.kind === "open" ? state.handle.size : state.kind === "released" ? state.size : 0;
+    return this.#pool.deferred.get(this.path)?.end ?? fileBytes;
+  }
+
+  /** How busy the file is: its appends since the last sync, or between the last two if those were more. */
+  get recentAppends(): number {
+    return Math.max(this.#appendsSinceSync, this.#appendsBeforeSync);
   }
 
   get exists(): boolean {
@@ -134,16 +144,18 @@ export class WriteFile implements DiskFile {
     });
   }
 
-  /** The open file's modification time, or 0 if no other process can write to the file. Requires `isOpen`. */
-  modifiedMs(): number {
-    return this.#handle.modifiedMs?.() ?? 0;
-  }
-
-  writeSync(bytes: Uint8Array, position: number): void {
+  /**
+   * Appends whole, valid batches, after any deferred ones.
+   * @param isDeferred whether they may stay in memory. They also do if the file is closed.
+   * @throws {DiskError} no-space (the write may be partial), io.
+   */
+  append(batches: Uint8Array, position: number, isDeferred: boolean): void {
     invariant(!this.#isClosed, "a segment was written after it was closed");
-    if (!this.isOpen) return this.#pool.deferred.add(this.path, bytes, position);
-    this.#changes += 1;
-    this.#handle.writeSync(bytes, position);
+    const state = this.#state;
+    this.#appendsSinceSync += 1;
+    if (isDeferred || state.kind !== "open") return this.#pool.deferred.add(this.path, batches, position);
+    this.#writeDeferred(state.handle);
+    this.#writeBatches(state.handle, batches, position);
   }
 
   write(bytes: Uint8Array, position: number): Promise<void> {
@@ -199,6 +211,8 @@ export class WriteFile implements DiskFile {
   async #sync(handle: DiskFile): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     const changes = this.#changes;
+    this.#appendsBeforeSync = this.#appendsSinceSync;
+    this.#appendsSinceSync = 0;
     try {
       await handle.sync();
     } catch (error) {
@@ -215,7 +229,11 @@ export class WriteFile implements DiskFile {
         this.#reopening = undefined;
       });
     }
-    const running = this.#reopening?.then(call) ?? call();
+    const start = () => {
+      this.#writeDeferred(this.#handle);
+      return call();
+    };
+    const running = this.#reopening?.then(start) ?? start();
     this.#calls.add(running);
     try {
       return await running;
@@ -241,21 +259,31 @@ export class WriteFile implements DiskFile {
     try {
       this.#writeDeferred(handle);
     } catch (error) {
-      // The appends stay deferred, and the next attempt overwrites any part that was written.
       this.#state = { kind: "released", size: handle.size };
       await handle.close().finally(() => this.#pool.release());
       throw error;
     }
+    this.#pool.deferred.delete(this.path);
     this.#state = { kind: "open", handle };
     this.#pool.opened(this);
   }
 
+  /** After a failure the appends stay deferred, and the next attempt overwrites any part that was written. */
   #writeDeferred(handle: DiskFile): void {
     const range = this.#pool.deferred.get(this.path);
-    if (range !== undefined) {
-      this.#changes += 1;
-      handle.writeSync(contentOf(range), range.position);
-    }
+    if (range === undefined) return;
+    this.#writeBatches(handle, contentOf(range), range.position);
     this.#pool.deferred.delete(this.path);
+  }
+
+  #writeBatches(handle: DiskFile, batches: Uint8Array, position: number): void {
+    const { verified } = this.#pool;
+    verified?.beforeWrite(this.path, handle);
+    this.#changes += 1;
+    for (let at = 0; at < batches.length; at += syncWriteBytesMax) {
+      const piece = batches.length > syncWriteBytesMax ? batches.subarray(at, at + syncWriteBytesMax) : batches;
+      handle.writeSync(piece, position + at);
+    }
+    verified?.noteWritten(this.path, position, batches);
   }
 }

@@ -3,6 +3,7 @@
 
 import type { Disk, DiskFile } from "@varve/runtime";
 import type { DeferredWrites } from "../deferral/deferred-writes.ts";
+import type { VerifiedRanges } from "./verified-ranges.ts";
 import { type DescriptorPool, WriteFile } from "./write-file.ts";
 
 /**
@@ -25,6 +26,7 @@ export class WriteFiles implements DescriptorPool {
   /** Called when a file opens while so many are open that unused ones should be closed with `closeUnused`. */
   onCrowded: () => void = () => {};
   readonly deferred: DeferredWrites;
+  readonly verified: VerifiedRanges | undefined;
   readonly #filesMax: number;
   /**
    * The number of open files above which eviction starts. It is below the limit, so that one stalled sync does not
@@ -46,7 +48,8 @@ export class WriteFiles implements DescriptorPool {
    * Creates an empty pool of write descriptors.
    * @param filesMax at least 1.
    */
-  constructor(ports: WriteFiles["ports"], filesMax: number, deferred: DeferredWrites) {
+  constructor(ports: WriteFiles["ports"], filesMax: number, deferred: DeferredWrites, verified?: VerifiedRanges) {
+    this.verified = verified;
     this.ports = ports;
     this.deferred = deferred;
     this.#filesMax = filesMax;

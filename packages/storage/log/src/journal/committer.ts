@@ -309,10 +309,11 @@ export class Committer {
     const { clock, metrics } = this.#options;
     try {
       // Writing whole pages to the page cache synchronously is cheaper than using the thread pool.
-      const budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
+      const isLarge = bytes.length > syncWriteBytesMax;
+      const budgetEndsMs = isLarge ? clock.monotonicMs() + stepBudgetMs : 0;
       for (let at = from; at < bytes.length; at += syncWriteBytesMax) {
         if (at > from && clock.monotonicMs() >= budgetEndsMs) return this.#writeNextTurn(bytes, slot, at);
-        const piece = bytes.length > syncWriteBytesMax ? bytes.subarray(at, at + syncWriteBytesMax) : bytes;
+        const piece = isLarge ? bytes.subarray(at, at + syncWriteBytesMax) : bytes;
         file.writeSync(piece, slot.position + at);
       }
       metrics.syncs.add(1);

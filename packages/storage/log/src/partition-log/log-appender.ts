@@ -99,7 +99,7 @@ export class LogAppender {
     const segments = this.#segments;
     const { activeBase: segmentBase, logEnd } = segments;
     try {
-      segments.appendStamped(batches);
+      segments.appendStamped(batches, this.#partition.writesFrames);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       return this.#changes.appendFailed(error);

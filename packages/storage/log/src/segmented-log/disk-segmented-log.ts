@@ -146,9 +146,9 @@ class DiskSegmentedLog implements SegmentedLog {
     return producers.check(batch, nowMs, context.producerExpiryMs, keepsTimestamps, promotion);
   }
 
-  appendStamped(batches: Uint8Array): void {
+  appendStamped(batches: Uint8Array, hasFrame = false): void {
     this.#assertNotChanging("end");
-    appendStamped(this.#state, batches);
+    appendStamped(this.#state, batches, hasFrame);
   }
 
   read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult> {

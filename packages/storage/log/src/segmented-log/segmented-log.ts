@@ -91,10 +91,11 @@ export interface SegmentedLog {
   /**
    * Writes batches to the page cache and takes ownership of them. The caller has checked that they
    * are valid, start at `logEnd` and do not lower the epoch.
+   * @param hasFrame whether the journal will get the batches, so that they may wait in memory for a later write.
    * @throws {DiskError} no-space or io. The log is unchanged, but needs `truncate(logEnd)` before
    * the next append.
    */
-  appendStamped(batches: Uint8Array): void;
+  appendStamped(batches: Uint8Array, hasFrame?: boolean): void;
 
   /** Reads whole batches from the offset `from`. See `PartitionLog.read`. */
   read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult>;

@@ -317,6 +317,7 @@ export function drawCrashing(seed: number): Crashing {
       unsyncedBytesMax: random.pick([500, 4_000, 1_000_000]),
       usedFilesTarget: random.pick([1, 2, 4]),
       markDelayMsMax: random.pick([2, 10, 100]),
+      busyAppendsMin: new Random(seed, "gathered appends").pick([0, 0, 3, 16]),
       ...new Random(seed, "pacing").pick([{}, {}, { unpacedLogsMax: 0, burstSyncs: 0, burstBytesMin: 2_000 }]),
       ...new Random(seed, "erasure").pick([{}, {}, {}, { eraseIntervalMs: 15, firstEraseDelayMs: 5 }]),
     },

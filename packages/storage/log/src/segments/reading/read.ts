@@ -251,7 +251,7 @@ class DiskRead {
     const whole = buffer.subarray(first, end);
     if (!this.#isStale) {
       if (this.#memory === "mapped")
-        this.#state.context.files.verified?.noteVerified(segment.path, this.#position + first, whole);
+        this.#state.context.files.noteVerified(segment.path, this.#position + first, whole);
       this.#state.hints.note(this.#from, nextOffset, this.#position + end);
       this.#state.corruption.unreadableEnd.forget(baseOffsetOf(buffer, first), nextOffset);
     }

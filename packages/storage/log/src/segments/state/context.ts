@@ -6,6 +6,7 @@ import { DeferredWrites, deferredBytesMax } from "../../deferral/deferred-writes
 import { OpenFiles } from "../../descriptors/open-files.ts";
 import { VerifiedRanges } from "../../descriptors/verified-ranges.ts";
 import { WriteFiles } from "../../descriptors/write-files.ts";
+import { defaultTuning, type JournalTuning } from "../../journal-tuning.ts";
 import { IndexCache } from "../../layout/index-cache.ts";
 import { ProducerBudget } from "../../producers/producer-eviction.ts";
 import { TailPool } from "../../tail-cache/tail-pool.ts";
@@ -52,6 +53,7 @@ export function createSegmentContext(
     readonly promisedDescriptors?: number;
     readonly producerExpiryMs: number;
     readonly checkpointIntervalBytes?: number;
+    readonly tuning?: Partial<JournalTuning>;
   },
 ): SegmentContext {
   // Half for writing and an eighth for reading; the rest is for connections and briefly opened files.
@@ -60,18 +62,15 @@ export function createSegmentContext(
   const share = (divisor: number) => Math.max(4, Math.floor(available / divisor));
   const { cacheScale = 1 } = options;
   const deferred = new DeferredWrites(cacheScale * deferredBytesMax);
-  const writeFiles = new WriteFiles(ports, options.writeFilesMax ?? share(2), deferred);
+  const verified = ports.disk.canMap ? new VerifiedRanges(ports.clock) : undefined;
+  const writeFiles = new WriteFiles(ports, options.writeFilesMax ?? share(2), deferred, verified);
+  const { busyAppendsMin } = { ...defaultTuning, ...options.tuning };
   return {
     ports,
     tail: new TailPool(options.tailBytesMax),
-    files: new OpenFiles(
-      ports.disk,
-      Math.min(options.openFilesMax, share(8)),
-      ports.disk.canMap ? new VerifiedRanges(ports.clock) : undefined,
-      deferred,
-    ),
+    files: new OpenFiles(ports.disk, Math.min(options.openFilesMax, share(8)), verified, deferred),
     writeFiles,
-    deferral: new Deferral(ports, deferred, writeFiles.idleFilesMax),
+    deferral: new Deferral(ports, deferred, { manyLogsMin: writeFiles.idleFilesMax, busyAppendsMin }),
     producerBudget: new ProducerBudget(options.brokerProducersMax),
     indexes: new IndexCache(cacheScale * indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,

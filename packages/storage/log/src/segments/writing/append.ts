@@ -3,12 +3,11 @@
 
 import { InvariantError } from "@varve/model";
 import { baseOffsetOf, batchHeaderBytes, batchSize, lastOffsetOf, leaderEpochOf, producerIdOf } from "@varve/record";
-import { syncWriteBytesMax } from "@varve/runtime";
 import type { LogState } from "../state/state.ts";
 
 /** Writes validated batches to the active segment. Implements `SegmentedLog.appendStamped`. */
-export function appendStamped(state: LogState, batches: Uint8Array): void {
-  const { active } = state;
+export function appendStamped(state: LogState, batches: Uint8Array, hasFrame: boolean): void {
+  const { active, file, context } = state;
   if (state.residue !== undefined)
     throw new InvariantError(`${active.path}: bytes past the log end were neither adopted nor truncated`);
   if (batches.length < batchHeaderBytes || baseOffsetOf(batches, 0) !== active.end)
@@ -16,25 +15,15 @@ export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { unsynced } = state;
   unsynced.active = true;
   unsynced.contentBytes += batches.length;
-  // A deferred append is not in the page cache.
-  const verified = state.file.isOpen ? state.context.files.verified : undefined;
-  verified?.beforeWrite(active.path, state.file);
+  const isDeferred = hasFrame && context.deferral.gathersAppend(file.path, batches.length, file.recentAppends);
   try {
-    write(state, batches);
+    file.append(batches, active.bytes, isDeferred);
   } catch (error) {
     // A partial write is invisible to readers, but must be truncated before the next append.
-    state.residue = { activeFileBytes: state.file.size, segments: [], isDiscardable: true };
+    state.residue = { activeFileBytes: file.size, segments: [], isDiscardable: true };
     throw error;
   }
-  verified?.noteWritten(active.path, active.bytes, batches);
   noteAppended(state, batches);
-}
-
-function write({ file, active }: LogState, batches: Uint8Array): void {
-  if (batches.length <= syncWriteBytesMax) return file.writeSync(batches, active.bytes);
-  for (let at = 0; at < batches.length; at += syncWriteBytesMax) {
-    file.writeSync(batches.subarray(at, at + syncWriteBytesMax), active.bytes + at);
-  }
 }
 
 function noteAppended(state: LogState, batches: Uint8Array): void {
