@@ -288,10 +288,29 @@ test("the high watermark travels with batches, and soon without any", async () =
   say(0, progress(0, 2));
   await pass(watermarkDelayMs / 2);
   expect(sent.take()).toEqual([]);
-  await pass(watermarkDelayMs);
+  await pass(2 * watermarkDelayMs);
   expect(sent.take()).toMatchObject([{ entries: [{ highWatermark: 2, byteLength: 0 }] }]);
   await pass(10 * watermarkDelayMs);
   expect(sent.take()).toEqual([]);
+});
+
+test("on a busy stream, a high watermark joins the batches of another partition", async () => {
+  const { held, sent, position, progress, say, append, pass } = served(2);
+  say(100_000, position(0, 0, undefined), position(1, 0, undefined));
+  append(0);
+  await pass();
+  held[0]!.log.syncTo(1);
+  say(0, progress(0, 1));
+  sent.take();
+  for (let count = 0; count < 10; count += 1) {
+    append(1);
+    await pass(watermarkDelayMs / 4);
+  }
+  const messages = sent.take();
+  expect(messages).toHaveLength(10);
+  expect(messages.flatMap(({ entries }) => entries.filter(({ id }) => id.partition === 0))).toMatchObject([
+    { highWatermark: 1, byteLength: 0 },
+  ]);
 });
 
 describe("a position", () => {

@@ -14,6 +14,7 @@ import type {
 } from "@varve/api";
 import type { ReadResult } from "@varve/log";
 import {
+  appended,
   ClusterError,
   type Failure,
   failureOf,
@@ -45,8 +46,8 @@ export const replicationCreditBytesMax = 67_108_864;
  * log positions but never reads.
  */
 export const replicationResponsesMax = 200_000;
-/** How long a watermark update waits for a batch to carry it. */
-export const watermarkDelayMs = 50;
+/** The interval of the checks for high watermarks that no batch has carried to the follower. */
+export const watermarkDelayMs = 200;
 
 export interface LeaderStreamOptions {
   readonly follower: PeerIdentity;
@@ -79,8 +80,11 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   readonly #cold = new SenderQueue();
   /** The partitions that have a disk read running or unsent, each with the memory that its read may take. */
   readonly #reads = new Map<ReplicaSender, number>();
-  #stale: ReplicaSender[] = [];
+  /** The partitions whose follower may lack the current high watermark. */
+  readonly #stale = new Set<ReplicaSender>();
   #staleTimer: Timer | undefined;
+  /** Whether a message was sent since `#staleTimer` was set. */
+  #isBusy = false;
   #creditBytes = 0;
   /** Whether the transport's buffer is full. */
   #isFull = false;
@@ -97,7 +101,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     for (const entry of entries) {
       if (!this.#isClosed) this.#handleEntry(entry);
     }
-    this.#scheduleFlush();
+    if (this.#queue.size > 0) this.#scheduleFlush();
   }
 
   drained(): void {
@@ -140,7 +144,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     // Entries per message are capped, so flushing the pending bytes may take several sends.
     while (this.#messageBytes > 0 && this.#messageBytes + byteLength > replicationMessageBytesMax) this.#send();
     if (this.#isClosed) return releaseAll(chunks);
-    for (const chunk of chunks) sender.chunks.push(chunk);
+    for (const chunk of chunks) sender.chunks = appended(sender.chunks, chunk);
     sender.byteLength += byteLength;
     this.#messageBytes += byteLength;
     this.#creditBytes -= byteLength;
@@ -156,11 +160,10 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   }
 
   watermarksMoved(sender: ReplicaSender): void {
-    if (sender.leadership.followersWithReaders.has(this.#options.follower.nodeId)) return this.#addToMessage(sender);
-    if (sender.isStale) return;
-    sender.isStale = true;
-    this.#stale.push(sender);
-    this.#staleTimer ??= this.#options.clock.setTimer(watermarkDelayMs, () => this.#sendWatermarks());
+    const hasReaders = sender.leadership.followersWithReaders.has(this.#options.follower.nodeId);
+    if (hasReaders || sender.hasUnsentDeletions) return this.#addToMessage(sender);
+    this.#stale.add(sender);
+    if (this.#staleTimer === undefined) this.#setStaleTimer();
   }
 
   ended(sender: ReplicaSender): void {
@@ -262,40 +265,54 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
 
   /** Adds an entry to the pending message. Every entry carries the latest watermarks. */
   #addToMessage(sender: ReplicaSender): void {
-    if (!sender.isInMessage) {
-      sender.isInMessage = true;
-      this.#message.push(sender);
-    }
+    this.#include(sender);
     this.#scheduleFlush();
   }
 
-  #sendWatermarks(): void {
+  /** Gives the partition an entry in the next message, whenever that is sent. */
+  #include(sender: ReplicaSender): void {
+    if (sender.isInMessage) return;
+    sender.isInMessage = true;
+    this.#message = appended(this.#message, sender);
+  }
+
+  #setStaleTimer(): void {
+    this.#isBusy = false;
+    this.#staleTimer = this.#options.clock.setTimer(watermarkDelayMs, () => this.#checkStale());
+  }
+
+  /**
+   * A high watermark travels with its partition's next batch. On a busy stream, one that has missed two checks joins
+   * the next batch of any partition. Only an idle stream sends a message for it.
+   */
+  #checkStale(): void {
     this.#staleTimer = undefined;
-    const stale = this.#stale;
-    this.#stale = [];
-    for (const sender of stale) {
-      sender.isStale = false;
-      if (!sender.isEnded && !sender.isUpToDate) this.#addToMessage(sender);
+    for (const sender of this.#stale) {
+      if (sender.isEnded || sender.isUpToDate) this.#stale.delete(sender);
+      else if (!this.#isBusy) {
+        this.#stale.delete(sender);
+        this.#addToMessage(sender);
+      } else if (sender.isStale) this.#include(sender);
+      else sender.isStale = true;
     }
+    if (this.#stale.size > 0) this.#setStaleTimer();
   }
 
   /** Sends the pending replication message at the end of the event loop turn, so that the turn's appends share it. */
   #scheduleFlush(): void {
     if (this.#isFlushScheduled || this.#isFull) return;
     this.#isFlushScheduled = true;
-    this.#options.clock.defer(() => {
-      this.#isFlushScheduled = false;
-      this.#flush();
-    });
+    this.#options.clock.defer(this.#runScheduledFlush);
   }
+
+  readonly #runScheduledFlush = (): void => {
+    this.#isFlushScheduled = false;
+    this.#flush();
+  };
 
   #flush(): void {
     // A sender that still lags is re-queued, and this loop visits it again.
-    while (this.#hasCredit) {
-      const sender = this.#queue.take();
-      if (sender === undefined) break;
-      this.#serve(sender);
-    }
+    while (this.#queue.size > 0 && this.#hasCredit) this.#serve(this.#queue.take()!);
     while (!this.#isFull && !this.#isClosed && (this.#responses.length > 0 || this.#message.length > 0)) this.#send();
   }
 
@@ -396,18 +413,19 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   }
 
   #send(): void {
-    const entries = this.#responses.splice(0, replicationEntriesMax);
-    const senders = this.#message.splice(0, replicationEntriesMax - entries.length);
-    const chunks = senders.flatMap((sender) => sender.chunks);
-    for (const sender of senders) {
-      const { isEnded, byteLength } = sender;
+    let entries = this.#responses.splice(0, replicationEntriesMax);
+    for (const sender of this.#message.splice(0, replicationEntriesMax - entries.length)) {
       const entry = sender.takeEntry();
-      if (!isEnded) entries.push(entry);
-      else this.#creditBytes += byteLength;
+      if (sender.isEnded) {
+        this.#creditBytes += entry.byteLength;
+        releaseAll(entry.chunks);
+      } else entries = appended(entries, entry);
     }
     if (this.#message.length === 0) this.#messageBytes = 0;
-    if (entries.length > 0) this.#isFull = !this.#options.stream.send({ entries });
-    releaseAll(chunks);
+    if (entries.length === 0) return;
+    this.#isBusy = true;
+    this.#isFull = !this.#options.stream.send({ entries });
+    for (const entry of entries) if (entry.kind === "batches") releaseAll(entry.chunks);
   }
 }
 

@@ -47,6 +47,7 @@ export class ReplicaSender implements LeadershipListener, Copy {
   isHeld = false;
   appendedBytes = 0;
   fetched: Fetched | undefined;
+  /** Whether a check has found the follower without the current high watermark, and no entry was sent since. */
   isStale = false;
   isEnded = false;
   readonly #stream: SenderStream;
@@ -111,30 +112,33 @@ export class ReplicaSender implements LeadershipListener, Copy {
     this.#stream.enqueue(this);
   }
 
+  /** Whether the log start or the replicas' compaction progress has changed since it was last sent. */
+  get hasUnsentDeletions(): boolean {
+    return this.#sentCleaning !== this.leadership.cleaning || this.#sentLogStart !== this.partition.log.logStart;
+  }
+
   /** Whether the current watermarks have been sent. */
   get isUpToDate(): boolean {
-    if (this.#sentCleaning !== this.leadership.cleaning) return false;
-    return (
-      this.#sentHighWatermark === this.leadership.highWatermark && this.#sentLogStart === this.partition.log.logStart
-    );
+    return this.#sentHighWatermark === this.leadership.highWatermark && !this.hasUnsentDeletions;
   }
 
   /**
    * Builds this partition's entry for the next replication message, from its pending batches, which it clears, and
    * its current watermarks.
    */
-  takeEntry(): LeaderEntry {
+  takeEntry(): LeaderEntry & { readonly kind: "batches" } {
     const { chunks, byteLength } = this;
     const { highWatermark, cleaning } = this.leadership;
     const { logStart } = this.partition.log;
     this.chunks = [];
     this.byteLength = 0;
     this.isInMessage = false;
+    this.isStale = false;
     this.#sentHighWatermark = highWatermark;
     this.#sentLogStart = logStart;
     this.#sentCleaning = cleaning;
     const { id, leaderEpoch, generation } = this.subject;
-    const entry: LeaderEntry = {
+    const entry = {
       kind: "batches",
       id,
       leaderEpoch,
@@ -143,7 +147,7 @@ export class ReplicaSender implements LeadershipListener, Copy {
       logStart,
       chunks,
       byteLength,
-    };
+    } as const;
     return cleaning === undefined ? entry : { ...entry, cleaning };
   }
 
