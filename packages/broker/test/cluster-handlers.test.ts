@@ -135,13 +135,14 @@ describe("a new leader with no follower reports yet", () => {
 });
 
 test("a replica that was moved away goes with its log, and comes back empty", () =>
-  inCluster([{}], async ({ broker, logs, commit }) => {
+  inCluster([{}], async ({ broker, logs, commit, sleep }) => {
     await broker.api(0).produce(written("all"), signal);
     const waiting = broker.api(0).fetch(read(2, 60_000), signal);
     await commit(changed({ replicas: [2], leaderEpoch: 1, partitionEpoch: 1 }));
     expect(await waiting).toMatchObject([{ failure: { code: "NOT_LEADER_OR_FOLLOWER" } }]);
     expect([...logs.logs()]).toEqual([]);
     await commit(changed({ leaderEpoch: 2, partitionEpoch: 2 }));
+    await sleep(100);
     expect(logs.get(ordersPartition)).toMatchObject({ logStart: 0, logEnd: 0 });
     expect(await broker.api(0).produce(written("all"), signal)).toMatchObject([{ baseOffset: 0 }]);
   }));

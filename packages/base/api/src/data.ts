@@ -70,6 +70,12 @@ export interface FetchRequest {
   readonly isOldClient?: boolean | undefined;
   /** Whether to read no batches, and return only each partition's offsets. Not sent over the network. */
   readonly isOffsetsOnly?: boolean;
+  /**
+   * Makes this a standing fetch. Results that reach the end of every partition are offered here, with the entries
+   * that continue them. If it takes them, the fetch goes on from there and `maxWaitMs` starts again. Otherwise the
+   * fetch returns them. Not sent over the network.
+   */
+  readonly push?: ((results: readonly FetchResult[], next: readonly FetchEntry[]) => boolean) | undefined;
   readonly entries: readonly FetchEntry[];
 }
 

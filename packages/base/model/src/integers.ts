@@ -15,7 +15,7 @@ export function readInt32(bytes: Uint8Array, at: number): number {
 }
 
 export function readUint32(bytes: Uint8Array, at: number): number {
-  return readInt32(bytes, at) >>> 0;
+  return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 }
 
 /**
@@ -23,7 +23,9 @@ export function readUint32(bytes: Uint8Array, at: number): number {
  * `Number.isSafeInteger`.
  */
 export function readInt64(bytes: Uint8Array, at: number): number {
-  return readInt32(bytes, at) * high + readUint32(bytes, at + 4);
+  const upper = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+  const lower = (bytes[at + 4]! << 24) | (bytes[at + 5]! << 16) | (bytes[at + 6]! << 8) | bytes[at + 7]!;
+  return upper * high + (lower >>> 0);
 }
 
 /**

@@ -6317,7 +6317,7 @@ export interface FetchEntry {
 }
 
 /**
- * A request without entries only grants credit and gets no response.
+ * A request without entries only grants credit or stops a standing fetch, and gets no response.
  */
 export interface FetchRequestInput {
   /**
@@ -6358,10 +6358,19 @@ export interface FetchRequestInput {
    * With `uses_runs`: further entries. Allowed once a response on this stream has had `uses_runs`.
    */
   runs?: readonly FetchRunInput[] | undefined;
+  /**
+   * Allows several responses, so that a reader at the end of its partitions need not ask again after each. See
+   * `FetchResponse.continues`.
+   */
+  standing?: boolean | undefined;
+  /**
+   * Without entries: makes the next response to the standing fetch `correlation` its last, if that is still pending.
+   */
+  stop?: boolean | undefined;
 }
 
 /**
- * A request without entries only grants credit and gets no response.
+ * A request without entries only grants credit or stops a standing fetch, and gets no response.
  */
 export interface FetchRequest {
   /**
@@ -6402,6 +6411,15 @@ export interface FetchRequest {
    * With `uses_runs`: further entries. Allowed once a response on this stream has had `uses_runs`.
    */
   runs: readonly FetchRun[];
+  /**
+   * Allows several responses, so that a reader at the end of its partitions need not ask again after each. See
+   * `FetchResponse.continues`.
+   */
+  standing: boolean;
+  /**
+   * Without entries: makes the next response to the standing fetch `correlation` its last, if that is still pending.
+   */
+  stop: boolean;
 }
 
 export interface FetchResponseInput {
@@ -6418,6 +6436,11 @@ export interface FetchResponseInput {
    * With `uses_runs`: further results.
    */
   runs?: readonly FetchRunInput[] | undefined;
+  /**
+   * Only for a standing fetch: the request stays pending, and `max_wait_ms` starts again. Each partition has been read
+   * to its high watermark, or with `read_committed` to its last stable offset, and the next response continues there.
+   */
+  continues?: boolean | undefined;
 }
 
 export interface FetchResponse {
@@ -6434,6 +6457,11 @@ export interface FetchResponse {
    * With `uses_runs`: further results.
    */
   runs: readonly FetchRun[];
+  /**
+   * Only for a standing fetch: the request stays pending, and `max_wait_ms` starts again. Each partition has been read
+   * to its high watermark, or with `read_committed` to its last stable offset, and the next response continues there.
+   */
+  continues: boolean;
 }
 
 export interface FetchResultInput {

@@ -3,7 +3,7 @@
 
 import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import type { CommittedReadResult } from "@varve/log";
-import { type ClusterError, failureOf, offsetZero } from "@varve/model";
+import { appended, type ClusterError, failureOf, offsetZero } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import { RemoteRangeError } from "@varve/tiered";
 import type { WaitLimit } from "../budget/fetch-budget.ts";
@@ -28,6 +28,7 @@ const noBatches: ReadBatches = { chunks: [], byteLength: 0 };
 export class FetchAttempt {
   readonly #context: BrokerContext;
   readonly #request: FetchRequest;
+  readonly #entries: readonly FetchEntry[];
   readonly #client: ClientLocation;
   readonly #waitLimit: WaitLimit;
   #bytesMax: number;
@@ -43,10 +44,22 @@ export class FetchAttempt {
   #hasFailure = false;
   #isFull = false;
   #hasRedirect = false;
+  /** Whether a partition had to wait for the disk budget, and so was not read in its turn. */
+  #hasPostponed = false;
   #followerBytes = 0;
   #remoteReads: Promise<void>[] | undefined;
+  /** The entries that would continue this read, for the partitions that it has read to their end. */
+  #entriesAtEnd: FetchEntry[] = [];
 
-  constructor(context: BrokerContext, request: FetchRequest, client: ClientLocation, waitLimit: WaitLimit) {
+  /** @param entries those of the request, or where a standing fetch has got to since. */
+  constructor(
+    context: BrokerContext,
+    request: FetchRequest,
+    entries: readonly FetchEntry[],
+    client: ClientLocation,
+    waitLimit: WaitLimit,
+  ) {
+    this.#entries = entries;
     this.#context = context;
     this.#request = request;
     this.#client = client;
@@ -73,35 +86,55 @@ export class FetchAttempt {
     return this.#remoteReads !== undefined && this.#bytes === 0 && !this.#hasFailure && !this.#hasRedirect;
   }
 
+  /** The entries that continue this read, if it has reached the end of every partition. */
+  get entriesAtEnd(): readonly FetchEntry[] | undefined {
+    return this.#entriesAtEnd.length === this.#entries.length && !this.#hasPostponed ? this.#entriesAtEnd : undefined;
+  }
+
   /** Whether the fetch should respond now, without waiting for more records. */
   get isEnough(): boolean {
     if (this.#isFull || this.#hasFailure || this.#hasRedirect) return true;
     return this.#bytes >= Math.min(this.#request.minBytes, this.#bytesMax);
   }
 
-  /** Reads the fetch's partitions, and returns a result for each. Call only once. */
-  async run(): Promise<readonly FetchResult[]> {
-    const { fetchBudget } = this.#context;
-    const { entries } = this.#request;
-    const requestedBytes = entries.reduce((bytes, { maxBytes }) => bytes + maxBytes, 0);
+  /** Reads the fetch's partitions, and returns a result for each: synchronously if all are in memory. Call only once. */
+  run(): readonly FetchResult[] | Promise<readonly FetchResult[]> {
+    let requestedBytes = 0;
+    for (const { maxBytes } of this.#entries) requestedBytes += maxBytes;
     this.#reservedBytes = Math.min(this.#bytesMax, requestedBytes);
     this.#countedBytes = this.#reservedBytes;
-    const reservation = fetchBudget.reserveTurn(this.#reservedBytes, this.#waitLimit.signal);
-    if (reservation !== true) {
-      if (!(await reservation)) return entries.map((entry) => this.#emptyResult(entry));
-      this.#bytesMax = Math.min(this.#bytesMax, this.#bytesMaxNow());
+    const reservation = this.#context.fetchBudget.reserveTurn(this.#reservedBytes, this.#waitLimit.signal);
+    if (reservation !== true) return this.#readInTurn(reservation);
+    const results: FetchResult[] = [];
+    for (const entry of this.#entries) {
+      const source = this.#sourceOf(entry);
+      if (this.#needsDisk(entry, source)) return this.#readRest(results);
+      const result = this.#read(entry, source);
+      if (result instanceof Promise) return result.then((read) => this.#readRest([...results, read]));
+      results.push(result);
     }
+    return results;
+  }
+
+  async #readInTurn(reservation: boolean | Promise<boolean>): Promise<readonly FetchResult[]> {
+    if (!(await reservation)) return this.#entries.map((entry) => this.#emptyResult(entry));
+    this.#bytesMax = Math.min(this.#bytesMax, this.#bytesMaxNow());
+    return this.#readRest([]);
+  }
+
+  /** Reads the partitions that `results` still lacks, from the disk where necessary. */
+  async #readRest(results: FetchResult[]): Promise<readonly FetchResult[]> {
     try {
-      return await this.#readAll(entries);
+      return await this.#readWithinBudget(results);
     } finally {
-      if (this.#hasDisk) fetchBudget.releaseDisk(this.#reservedBytes);
+      if (this.#hasDisk) this.#context.fetchBudget.releaseDisk(this.#reservedBytes);
     }
   }
 
-  async #readAll(entries: readonly FetchEntry[]): Promise<FetchResult[]> {
-    const results: FetchResult[] = [];
+  async #readWithinBudget(results: FetchResult[]): Promise<FetchResult[]> {
+    const entries = this.#entries;
     const postponed: number[] = [];
-    for (const entry of entries) {
+    for (const entry of entries.slice(results.length)) {
       const source = this.#sourceOf(entry);
       const hasBudget = this.#tryReserve(entry, source);
       if (!hasBudget) postponed.push(results.length);
@@ -110,6 +143,7 @@ export class FetchAttempt {
       results.push(result instanceof Promise ? await result : result);
     }
     if (postponed.length === 0) return results;
+    this.#hasPostponed = true;
     // Return records already read instead of holding them while waiting for disk budget.
     this.#isFull ||= this.#bytes > 0;
     if (this.#isFull || this.#hasFailure) return results;
@@ -150,6 +184,10 @@ export class FetchAttempt {
     }
     const { isolation, memory } = this.#request;
     const end = endOf(source, isolation);
+    if (entry.from === end) {
+      this.#noteAtEnd(entry);
+      return batchesResult(source, noBatches);
+    }
     const bytesMax = Math.min(entry.maxBytes, left);
     if (isRemote(source, entry)) return this.#remoteResult(source, entry, bytesMax, left);
     const reading =
@@ -188,7 +226,12 @@ export class FetchAttempt {
       return this.#emptyResult(entry);
     }
     if (source.leadership === undefined) this.#followerBytes += read.byteLength;
+    if (read.nextOffset === end) this.#noteAtEnd({ ...entry, from: read.nextOffset });
     return batchesResult(source, read);
+  }
+
+  #noteAtEnd(entry: FetchEntry): void {
+    if (this.#request.push !== undefined) this.#entriesAtEnd = appended(this.#entriesAtEnd, entry);
   }
 
   #remoteResult(source: ReadSource, entry: FetchEntry, bytesMax: number, left: number): FetchResult {
@@ -233,12 +276,15 @@ export class FetchAttempt {
    */
   #tryReserve(entry: FetchEntry, source: SourceLookup): boolean {
     const { fetchBudget } = this.#context;
-    if (this.#hasDisk || this.#isAtLimit) return true;
-    if (source.kind === "failed" || !source.partition.log.isOnDiskOnly(entry.from)) return true;
-    if (entry.from >= endOf(source, this.#request.isolation) || isRemote(source, entry)) return true;
+    if (this.#hasDisk || !this.#needsDisk(entry, source)) return true;
     if (!fetchBudget.hasDisk(this.#reservedBytes)) return false;
     this.#hasDisk = fetchBudget.reserveDisk(this.#reservedBytes, this.#waitLimit) === true;
     return this.#hasDisk;
+  }
+
+  #needsDisk(entry: FetchEntry, source: SourceLookup): boolean {
+    if (source.kind === "failed" || entry.from >= endOf(source, this.#request.isolation)) return false;
+    return source.partition.log.isOnDiskOnly(entry.from) && !this.#isAtLimit && !isRemote(source, entry);
   }
 
   get #isAtLimit(): boolean {
@@ -274,15 +320,14 @@ function remoteFailure({ partition, highWatermark }: ReadSource, error: ClusterE
 }
 
 function batchesResult(
-  { partition, leadership, highWatermark }: ReadSource,
+  { partition, leadership, highWatermark, lastStableOffset }: ReadSource,
   { chunks, byteLength, aborted }: ReadBatches,
 ): FetchResult & { readonly kind: "batches" } {
-  const { log, history, config } = partition;
   // Only the leader knows where a tiered partition starts. A follower must not claim that records are gone.
-  const logStart = leadership === undefined && config["remote.storage.enable"] ? offsetZero : history.logStart;
+  const logStart =
+    leadership === undefined && partition.config["remote.storage.enable"] ? offsetZero : partition.history.logStart;
   const batches = { kind: "batches", highWatermark, logStart, chunks, byteLength } as const;
   const result = leadership === undefined ? { ...batches, isFromFollower: true } : batches;
-  const lastStableOffset = log.lastStableOffset(highWatermark);
   const stable = lastStableOffset === highWatermark ? result : { ...result, lastStableOffset };
   if (aborted === undefined) return stable;
   return { ...stable, aborted: aborted.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })) };

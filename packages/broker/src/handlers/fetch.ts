@@ -1,14 +1,14 @@
 // Handles Fetch: returns committed batches once `minBytes` are available or `maxWaitMs` has passed.
+// A standing fetch pushes them instead, and goes on, for as long as it stays at the end of its partitions.
 
-import type { FetchRequest, FetchResult, Isolation } from "@varve/api";
-import type { Failure, ListenerId } from "@varve/model";
-import type { Partition } from "@varve/partition";
+import type { FetchRequest, FetchResult } from "@varve/api";
+import type { ListenerId } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import { stateOf } from "../appliers/affected-partitions.ts";
 import type { BrokerContext } from "../context.ts";
 import { FetchAttempt } from "./fetch-attempt.ts";
-import { withLeader } from "./read-replica.ts";
-import { readableEnd } from "./readable-end.ts";
+import { FetchWait } from "./fetch-wait.ts";
+import { type ClientLocation, withLeader } from "./read-replica.ts";
 
 /**
  * How often a fetch that waits on a follower checks whether the follower may still serve it. No event wakes the
@@ -24,26 +24,55 @@ export async function fetch(
   signal: AbortSignal,
   listener: ListenerId,
 ): Promise<readonly FetchResult[]> {
-  const untilMs = context.clock.monotonicMs() + request.maxWaitMs;
-  const remoteUntilMs = untilMs + Math.max(0, remoteWaitMsMin - request.maxWaitMs);
-  const client = { rack: request.rack, isOldClient: request.isOldClient === true, listener };
-  for (;;) {
-    if (request.rack !== undefined) context.rackReaders.lastFetchMs = context.clock.monotonicMs();
-    const attempt = new FetchAttempt(context, request, client, { untilMs, signal });
-    let results: readonly FetchResult[] = await attempt.run();
-    const { awaitsRemote } = attempt;
-    const waitMs = (awaitsRemote ? remoteUntilMs : untilMs) - context.clock.monotonicMs();
-    if ((attempt.isEnough && !awaitsRemote) || waitMs <= 0 || signal.aborted) {
-      if (attempt.bytes === 0 && request.maxWaitMs > 0) results = redirected(context, request, results);
-      countFetched(context, request, results);
-      if (attempt.followerBytes > 0) context.metrics.followerFetchedBytes.add(attempt.followerBytes);
-      if (request.rack === undefined) return results;
-      return results.map((result, at) => withLeader(context, client, request.entries[at]!.id, result));
+  const { clock } = context;
+  const { maxWaitMs, minBytes, rack, push } = request;
+  const client = { rack, isOldClient: request.isOldClient === true, listener };
+  let { entries } = request;
+  let untilMs = clock.monotonicMs() + maxWaitMs;
+  let wait: FetchWait | undefined;
+  try {
+    for (;;) {
+      if (wait !== undefined) wait.hasMissedChange = false;
+      const attempt = new FetchAttempt(context, request, entries, client, { untilMs, signal });
+      const reading = attempt.run();
+      const results = reading instanceof Promise ? await reading : reading;
+      const { awaitsRemote, bytes } = attempt;
+      const nowMs = clock.monotonicMs();
+      if (rack !== undefined) context.rackReaders.lastFetchMs = nowMs;
+      let wakeMs = awaitsRemote ? untilMs + Math.max(0, remoteWaitMsMin - maxWaitMs) : untilMs;
+      let missingBytes = minBytes - bytes;
+      if ((attempt.isEnough && !awaitsRemote) || wakeMs <= nowMs || signal.aborted) {
+        countFetched(context, request, attempt, results);
+        const next = push === undefined || bytes === 0 || signal.aborted ? undefined : attempt.entriesAtEnd;
+        if (next === undefined || !push!(results, next))
+          return finalResults(context, request, client, attempt, results);
+        entries = next;
+        untilMs = nowMs + maxWaitMs;
+        wakeMs = untilMs;
+        missingBytes = minBytes;
+      } else for (const result of results) if (result.kind === "batches") releaseAll(result.chunks);
+      wait ??= new FetchWait(context, request, signal);
+      // A change that a read from the disk has missed would otherwise wait for the next one.
+      if (signal.aborted || (wait.hasMissedChange && bytes > 0 && missingBytes <= 1)) continue;
+      void attempt.remoteReady?.then(wait.wake);
+      await wait.until(rack === undefined ? wakeMs : Math.min(wakeMs, nowMs + replicaCheckMs), missingBytes);
     }
-    for (const result of results) if (result.kind === "batches") releaseAll(result.chunks);
-    const nextAttemptMs = request.rack === undefined ? waitMs : Math.min(waitMs, replicaCheckMs);
-    await waitForData(context, request, attempt, nextAttemptMs, signal);
+  } finally {
+    wait?.close();
   }
+}
+
+/** Completes the results that end a fetch, with what the client needs in order to find another replica. */
+function finalResults(
+  context: BrokerContext,
+  request: FetchRequest,
+  client: ClientLocation,
+  { bytes }: FetchAttempt,
+  read: readonly FetchResult[],
+): readonly FetchResult[] {
+  const results = bytes === 0 && request.maxWaitMs > 0 ? redirected(context, request, read) : read;
+  if (request.rack === undefined) return results;
+  return results.map((result, at) => withLeader(context, client, request.entries[at]!.id, result));
 }
 
 /**
@@ -63,70 +92,17 @@ function redirected(
   });
 }
 
-function countFetched({ metrics }: BrokerContext, { entries }: FetchRequest, results: readonly FetchResult[]): void {
+function countFetched(
+  { metrics }: BrokerContext,
+  { entries }: FetchRequest,
+  { followerBytes }: FetchAttempt,
+  results: readonly FetchResult[],
+): void {
+  if (followerBytes > 0) metrics.followerFetchedBytes.add(followerBytes);
   for (let at = 0; at < results.length; at += 1) {
     const result = results[at]!;
     if (result.kind !== "batches" || result.byteLength === 0) continue;
     metrics.fetchedBytes.add(result.byteLength);
     metrics.topics.of(entries[at]!.id.topicId).fetchedBytes += result.byteLength;
   }
-}
-
-/** Holds a fetch until its partitions may have enough new data, the wait times out, or the fetch is aborted. */
-function waitForData(
-  context: BrokerContext,
-  request: FetchRequest,
-  { bytes: readBytes, remoteReady }: FetchAttempt,
-  waitMs: number,
-  signal: AbortSignal,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const partitions = request.entries
-      .map(({ id }) => context.partitions.get(id))
-      .filter((partition) => partition !== undefined);
-    const before = partitions.map(({ log: { byteLength, logStart, logEnd } }) => ({ byteLength, logStart, logEnd }));
-    const grownBytes = () => partitions.reduce((bytes, { log }, at) => bytes + growthOf(log, before[at]!), 0);
-    // Earlier appends may commit during the wait. Their size is unknown, so any change triggers a
-    // read.
-    const hasUncommitted = partitions.some((partition) => isAheadOfReaders(partition, request.isolation));
-    const rolesBefore = partitions.map((partition) => roleOf(partition));
-    const done = () => {
-      for (const stop of stops) stop();
-      timer.cancel();
-      signal.removeEventListener("abort", done);
-      resolve();
-    };
-    // Appended bytes are an upper bound on committed bytes; skip the read while they are too few.
-    const changed = () => {
-      const moved = partitions.some((partition, at) => roleOf(partition) !== rolesBefore[at]);
-      if (moved || hasUncommitted || readBytes + grownBytes() >= request.minBytes) done();
-    };
-    const stops = partitions.map((partition) => partition.onChange(changed));
-    const timer = context.clock.setTimer(waitMs, done);
-    signal.addEventListener("abort", done, { once: true });
-    void remoteReady?.then(done);
-  });
-}
-
-type LogExtent = Pick<Partition["log"], "byteLength" | "logStart" | "logEnd">;
-
-/** The bytes appended since `before`. If retention or compaction has removed others meanwhile, only a read can tell. */
-function growthOf(log: LogExtent, before: LogExtent): number {
-  if (log.logEnd === before.logEnd) return 0;
-  const bytes = log.byteLength - before.byteLength;
-  return bytes > 0 && log.logStart === before.logStart ? bytes : Number.POSITIVE_INFINITY;
-}
-
-function isAheadOfReaders(partition: Partition, isolation: Isolation | undefined): boolean {
-  // A follower wakes its readers only when they have something new to see.
-  if (partition.role === "follower") return true;
-  const led = partition.led(undefined);
-  return led.kind === "leader" && partition.log.logEnd > readableEnd(led.leadership, isolation);
-}
-
-/** Returns a value that changes whenever this broker gains or loses the partition's leadership. */
-function roleOf(partition: Partition): number | Failure["code"] {
-  if (partition.role === "follower") return "NOT_LEADER_OR_FOLLOWER";
-  const led = partition.led(undefined);
-  return led.kind === "leader" ? led.leadership.leaderEpoch : led.failure.code;
 }

@@ -33,6 +33,7 @@ export interface ReadSource {
   readonly leadership: Leadership | undefined;
   readonly leaderEpoch: number;
   readonly highWatermark: Offset;
+  readonly lastStableOffset: Offset;
 }
 
 export function readSource(
@@ -58,23 +59,26 @@ export function readSource(
       leadership: undefined,
       leaderEpoch: followership.leaderEpoch,
       highWatermark: readableEnd,
+      lastStableOffset: partition.log.lastStableOffset(readableEnd),
     };
   }
   const led = partition.led(leaderEpoch);
   if (led.kind === "failed") return led;
   const { leadership } = led;
+  const { highWatermark, lastStableOffset } = leadership;
   return {
     kind: "readable",
     partition,
     leadership,
     leaderEpoch: leadership.leaderEpoch,
-    highWatermark: leadership.highWatermark,
+    highWatermark,
+    lastStableOffset,
   };
 }
 
 /** Where the log ends for a client of this isolation level. */
-export function endOf({ partition, highWatermark }: ReadSource, isolation: Isolation | undefined): Offset {
-  return isolation === "read-committed" ? partition.log.lastStableOffset(highWatermark) : highWatermark;
+export function endOf({ highWatermark, lastStableOffset }: ReadSource, isolation: Isolation | undefined): Offset {
+  return isolation === "read-committed" ? lastStableOffset : highWatermark;
 }
 
 /** The follower to which the leader redirects a client's fetches, if any. */

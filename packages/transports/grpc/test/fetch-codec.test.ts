@@ -94,6 +94,8 @@ test("a request that we encode is decoded by protobufjs to the same fields", () 
         ...drawn,
         usesRuns: false,
         runs: [],
+        standing: false,
+        stop: false,
         entries: drawn.entries.map(({ leaderEpoch, ...entry }) =>
           leaderEpoch === undefined ? entry : { ...entry, leaderEpoch },
         ),

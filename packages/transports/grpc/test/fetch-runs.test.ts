@@ -56,7 +56,7 @@ test("a fetch of 300 rotating partitions, of which one has changed, takes few by
       expect(outcome).toEqual(results);
       sizes.push(responseBytes);
     }
-    expect(sizes[0]).toBeGreaterThan(2_000);
+    expect(sizes[0]).toBeGreaterThan(1_800);
     expect(Math.max(...sizes.slice(1))).toBeLessThan(60);
     // The server reuses the entries of a run, so these were not sent again.
     const [before, last] = api.fetchCalls.slice(-2).map(({ request }) => request.entries);

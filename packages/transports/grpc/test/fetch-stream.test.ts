@@ -57,6 +57,43 @@ test("requests wait concurrently and complete as their data arrives", () =>
     ]);
   }));
 
+test("a standing fetch pushes until it is stopped, and an ordinary one never does", () =>
+  onStage(async ({ world, api, connect }) => {
+    const consumer = new Consumer(connect());
+    consumer.write(request(1, { standing: true }));
+    consumer.write(request(2));
+    await world.runUntil(() => api.fetchCalls.length === 2);
+    expect(api.fetchCalls[1]!.request.push).toBeUndefined();
+    const { push, entries } = api.fetchCalls[0]!.request;
+    expect(push!([batches(2, Uint8Array.of(1))], entries)).toBe(true);
+    consumer.write(new Uint8Array(encodeTheirs("FetchRequest", { correlation: 1, stop: true })));
+    await world.runFor(100);
+    expect(push!([batches(3, Uint8Array.of(2))], entries)).toBe(false);
+    api.fetchCalls[0]!.resolve([batches(3, Uint8Array.of(2))]);
+    await world.runUntil(() => consumer.messages.length === 2);
+    expect(consumer.responses).toEqual([
+      { correlation: 1, results: [batches(2, Uint8Array.of(1))], continues: true },
+      { correlation: 1, results: [batches(3, Uint8Array.of(2))] },
+    ]);
+  }));
+
+test("a standing fetch pushes nothing without credit, and is reread from after its last push", () =>
+  onStage(async ({ world, api, connect }) => {
+    const consumer = new Consumer(connect());
+    consumer.write(request(1, { standing: true }));
+    consumer.write(request(2));
+    await world.runUntil(() => api.fetchCalls.length === 2);
+    const { push, entries } = api.fetchCalls[0]!.request;
+    expect(push!([batches(7, mebibyte)], [{ ...entries[0]!, from: 7 }])).toBe(true);
+    expect(push!([batches(8, Uint8Array.of(1))], [{ ...entries[0]!, from: 8 }])).toBe(false);
+    api.fetchCalls[1]!.resolve([batches(3, Uint8Array.of(2))]);
+    api.fetchCalls[0]!.resolve([batches(8, Uint8Array.of(1))]);
+    await world.runFor(100);
+    consumer.write(credit(2 * mebibyte.length));
+    await world.runUntil(() => api.fetchCalls.length === 3);
+    expect(api.fetchCalls[2]!.request).toMatchObject({ maxWaitMs: 0, entries: [{ from: 7 }], push: undefined });
+  }));
+
 test("the first response may have any size without a credit grant", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());

@@ -95,7 +95,7 @@ test("large batches are referenced; small ones and those with acks=none are copi
   expect(message).toHaveLength(3);
   expect((message as readonly Uint8Array[])[1]).toBe(batches[0]);
   const unanswered = encodeProduceRequest(9, { acks: "none", timeoutMs: 1_000, entries }, ids);
-  expect(unanswered.message).toBeInstanceOf(Uint8Array);
+  expect(unanswered.message).not.toContain(batches[0]);
 });
 
 test("a batch of a decoded request is a view into the message", () => {

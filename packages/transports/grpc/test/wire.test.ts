@@ -5,7 +5,7 @@ import fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
 import { WireReader } from "../src/wire/wire-reader.ts";
-import { int32Size, int64Size, uint32Size, WireWriter } from "../src/wire/wire-writer.ts";
+import { attachedBytesMin, WireWriter } from "../src/wire/wire-writer.ts";
 import { sent } from "./contract.ts";
 
 test("an int64 is written as protobufjs writes it and read back, over all safe integers", () => {
@@ -17,9 +17,9 @@ test("an int64 is written as protobufjs writes it and read back, over all safe i
         fc.constantFrom(0, -1, 2 ** 32, -(2 ** 32), 2 ** 53 - 1, -(2 ** 53 - 1)),
       ),
       (value) => {
-        const writer = new WireWriter(int64Size(value));
-        writer.int64(value);
-        const bytes = sent(writer.finish());
+        const writer = new WireWriter();
+        writer.int64(undefined, value);
+        const bytes = sent(writer.finish().message);
         expect(bytes).toEqual(new Uint8Array(new protobuf.Writer().int64(value).finish()));
         expect(new WireReader(bytes).int64()).toBe(value);
       },
@@ -30,13 +30,44 @@ test("an int64 is written as protobufjs writes it and read back, over all safe i
 test("32-bit numbers are written as protobufjs writes them and read back", () => {
   fc.assert(
     fc.property(fc.integer(), fc.nat(0xffff_ffff), (signed, unsigned) => {
-      const writer = new WireWriter(int32Size(signed) + uint32Size(unsigned));
-      writer.int32(signed);
-      writer.uint32(unsigned);
-      const bytes = sent(writer.finish());
-      expect(bytes).toEqual(new Uint8Array(new protobuf.Writer().int32(signed).uint32(unsigned).finish()));
+      const writer = new WireWriter();
+      writer.int64(undefined, signed);
+      writer.uint32(8, unsigned);
+      const bytes = sent(writer.finish().message);
+      expect(bytes).toEqual(new Uint8Array(new protobuf.Writer().int32(signed).uint32(8).uint32(unsigned).finish()));
       const reader = new WireReader(bytes);
-      expect([reader.int32(), reader.uint32(), reader.more]).toEqual([signed, unsigned, false]);
+      expect([reader.int32(), reader.tag(), reader.uint32(), reader.more]).toEqual([signed, 8, unsigned, false]);
+    }),
+  );
+});
+
+test("nested messages get the lengths that protobufjs gives them, whether their bytes are copied or attached", () => {
+  const length = fc.oneof(fc.nat(140), fc.constantFrom(attachedBytesMin - 1, attachedBytesMin, 16_380, 70_000));
+  const { message: messages } = fc.letrec((tie) => ({
+    message: fc.array(fc.oneof({ maxDepth: 3 }, length, tie("message")), { maxLength: 4 }),
+  }));
+  fc.assert(
+    fc.property(messages, (message) => {
+      const [ours, theirs] = [new WireWriter(), new protobuf.Writer()];
+      const write = (fields: unknown[]) => {
+        for (const field of fields) {
+          if (typeof field === "number") {
+            const bytes = new Uint8Array(field).fill(field % 251);
+            ours.attach(10, [bytes]);
+            theirs.uint32(10).bytes(bytes);
+            continue;
+          }
+          const start = ours.enter(18);
+          theirs.uint32(18).fork();
+          write(field as unknown[]);
+          ours.leave(start);
+          theirs.ldelim();
+        }
+      };
+      write(message);
+      const [encoded, expected] = [ours.finish(), theirs.finish()];
+      expect(Buffer.compare(sent(encoded.message), expected)).toBe(0);
+      expect(encoded.byteLength).toBe(expected.length);
     }),
   );
 });

@@ -3,8 +3,8 @@
 
 import type { ClusterError, Offset } from "@varve/model";
 import { ConsumedBatch } from "./consumed-batch.ts";
-import type { ResponseLease } from "./fetch-outcomes.ts";
 import type { OffsetAndEpoch, PartitionPosition } from "./position.ts";
+import type { ResponseLease } from "./response-lease.ts";
 
 interface BatchDelivery {
   readonly kind: "batch";

@@ -8,12 +8,7 @@ import { isTransient } from "../../connection/brokers/brokers.ts";
 import { isStaleMetadataError } from "../../connection/metadata/stale-metadata.ts";
 import { type CheckedBatches, checkBatches, epochAt } from "./checked-batches.ts";
 import type { PartitionPosition } from "./position.ts";
-
-/** A reference count on the bytes that a response occupies in its stream's flow control window. */
-export interface ResponseLease {
-  hold(): void;
-  release(): void;
-}
+import type { ResponseLease } from "./response-lease.ts";
 
 /** The log's offset range, as far as the broker reported it. */
 export interface LogRange {

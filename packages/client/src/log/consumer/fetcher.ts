@@ -11,11 +11,13 @@ import { silentMsMax } from "../../base/retries/retry-state.ts";
 import { StreamRoute } from "../../connection/brokers/stream-route.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicMetadata } from "../../connection/metadata/topic-metadata.ts";
-import { FetchOutcomes, type OutcomeOwner, type ResponseLease } from "./fetch-outcomes.ts";
+import { FetchOutcomes, type OutcomeOwner } from "./fetch-outcomes.ts";
 import { FetchSize } from "./fetch-size.ts";
 import { FetchWaits } from "./fetch-waits.ts";
 import type { PartitionPosition } from "./position.ts";
 import { ReadReplicas } from "./read-replicas.ts";
+import { CountedLease } from "./response-lease.ts";
+import { continueStanding, mayStand, type PartitionFetch } from "./standing-fetch.ts";
 
 /**
  * Metadata of an idle partition is refreshed this often. Its leader may have been partitioned from
@@ -31,6 +33,8 @@ const longPollCheckMs = 5_000;
  */
 const backlogBytesMin = 524_288;
 const backlogRequestsMax = 8;
+/** The most standing fetches to one broker. They may never end, so they must leave its stream ready for others. */
+const standingRequestsMax = 8;
 
 export interface FetcherOwner extends OutcomeOwner {
   readonly positions: readonly PartitionPosition[];
@@ -48,11 +52,6 @@ interface Route {
    * Undefined while it accepts them.
    */
   fullSinceMs?: number | undefined;
-}
-
-interface PartitionFetch {
-  readonly position: PartitionPosition;
-  readonly entry: FetchEntry;
 }
 
 export class Fetcher {
@@ -304,11 +303,21 @@ export class Fetcher {
       maxBytes,
       entries,
     };
-    call.send(request, (outcome, heldBytes) => {
+    let askedMs = nowMs;
+    const onResponse = (outcome: readonly FetchResult[] | ClusterError, heldBytes: number): void => {
+      const respondedMs = this.#context.ports.clock.monotonicMs();
       route.lastResponseBytes = heldBytes;
-      route.size.observe(heldBytes, this.#context.ports.clock.monotonicMs() - nowMs);
-      if (!this.#isClosed) this.#onResponse(route, call, requested, outcome, heldBytes);
-    });
+      route.size.observe(heldBytes, respondedMs - askedMs);
+      askedMs = respondedMs;
+      if (!this.#isClosed) this.#onResponse(route, call, requested, outcome, heldBytes, respondedMs);
+    };
+    const onPush = (results: readonly FetchResult[], heldBytes: number): boolean => {
+      const isCurrent = requested.every(({ position, entry }) => position.fetching === entry);
+      onResponse(results, heldBytes);
+      return isCurrent && !this.#isClosed && continueStanding(requested, askedMs, this.#settings.partitionMaxBytes);
+    };
+    const isStanding = minBytes === 1 && call.inFlight < standingRequestsMax && requested.every(mayStand);
+    call.send(request, onResponse, isStanding ? onPush : undefined);
   }
 
   #newRoute(address: string, nowMs: number): Route {
@@ -335,8 +344,8 @@ export class Fetcher {
     requested: readonly PartitionFetch[],
     outcome: readonly FetchResult[] | ClusterError,
     heldBytes: number,
+    nowMs: number,
   ): void {
-    const nowMs = this.#context.ports.clock.monotonicMs();
     route.heldBytes += heldBytes;
     const borrowed = this.reusesBuffers && !(outcome instanceof ClusterError) ? outcome.flatMap(chunksOf) : [];
     retainAll(borrowed);
@@ -383,31 +392,4 @@ function requestsMax({ lastResponseBytes, size }: Route): number {
  */
 function chunksOf(result: FetchResult): readonly Uint8Array[] {
   return result.kind === "batches" && result.byteLength > 0 ? result.chunks : [];
-}
-
-/**
- * Counts the unconsumed batches of one fetch response. When all are released, it returns the response's bytes to
- * the stream's flow control window.
- */
-class CountedLease implements ResponseLease {
-  readonly #done: () => void;
-  #references = 1;
-
-  constructor(done: () => void) {
-    this.#done = done;
-  }
-
-  hold(): void {
-    this.#references += 1;
-  }
-
-  release(): void {
-    this.#references -= 1;
-    if (this.#references === 0) this.#done();
-  }
-
-  /** Drops the initial reference to the fetch response's bytes, after each of its batches has taken its own. */
-  dispatched(): void {
-    this.release();
-  }
 }

@@ -14,13 +14,13 @@ import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
-import type { ResponseLease } from "./fetch-outcomes.ts";
 import { Fetcher } from "./fetcher.ts";
 import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
 import { type Resolved, resolveRange } from "./places.ts";
 import { PartitionPosition } from "./position.ts";
 import { type GroupControl, PositionRecovery } from "./position-recovery.ts";
 import type { BatchSource } from "./record-stream.ts";
+import type { ResponseLease } from "./response-lease.ts";
 
 interface Start extends PlacedPartition {
   readonly position: PartitionPosition;

@@ -53,7 +53,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
     this.requests = new RequestsInFlight(clock, {
       address: this.#address,
       receivedBytes: () => connection.receivedBytes ?? 0,
-      cancel: (cause) => this.#cancelWith(cause),
+      cancel: (cause) => this.cancelWith(cause),
       canRespond: () => this.canRespond,
     });
     this.#stream = connection.open(method, this);
@@ -83,7 +83,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
   }
 
   cancel(): void {
-    this.#cancelWith(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream was cancelled`));
+    this.cancelWith(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream was cancelled`));
   }
 
   message(bytes: Uint8Array): void {
@@ -91,7 +91,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
     try {
       response = this.decode(bytes);
     } catch (error) {
-      return this.#cancelWith(toClusterError(error));
+      return this.cancelWith(toClusterError(error));
     }
     this.handleResponse(response, bytes.length);
     this.#notifyReady();
@@ -143,7 +143,7 @@ export abstract class DataCallStream<Response, Done> implements DataCall, Stream
     if (isReady) this.#events.ready();
   }
 
-  #cancelWith(cause: ClusterError): void {
+  protected cancelWith(cause: ClusterError): void {
     if (this.#state === "closed") return;
     this.#cause ??= cause;
     this.#stream.cancel();

@@ -8,7 +8,8 @@ interface PendingRequest<Done> {
   readonly done: Done;
   readonly entryCount: number;
   readonly requestBytes: number;
-  readonly deadlineMs: number;
+  readonly waitMs: number;
+  deadlineMs: number;
 }
 
 export interface RequestsInFlightOptions {
@@ -71,17 +72,22 @@ export class RequestsInFlight<Done> {
     this.#requestBytes += requestBytes;
     const deadlineMs =
       this.#clock.monotonicMs() + waitMs + callerResponseGraceMs + Math.floor(this.#requestBytes / uploadBytesPerMsMin);
-    this.#pending.set(correlation, { done, entryCount, requestBytes, deadlineMs });
+    this.#pending.set(correlation, { done, entryCount, requestBytes, waitMs, deadlineMs });
     if (deadlineMs < this.#timerMs) this.#arm(deadlineMs);
   }
 
   /**
    * Removes the request that a response is for, and returns its callback. If the correlation id or the number of
    * results does not match, cancels the stream and returns undefined.
+   * @param continues keeps the request instead, and starts its timeout again, since another response will follow.
    */
-  take(correlation: number, resultCount: number): Done | undefined {
+  take(correlation: number, resultCount: number, continues = false): Done | undefined {
     const pending = this.#pending.get(correlation);
     if (pending !== undefined && resultCount === pending.entryCount) {
+      if (continues) {
+        pending.deadlineMs = this.#clock.monotonicMs() + pending.waitMs + callerResponseGraceMs;
+        return pending.done;
+      }
       this.#pending.delete(correlation);
       this.#pending = renewedMap(this.#pending);
       this.#requestBytes -= pending.requestBytes;

@@ -1,12 +1,12 @@
 // Client side of a fetch stream: pipelines requests and grants credit as responses are released.
 
 import type { FetchRequest, FetchResult } from "@varve/api";
-import { type ClusterError, invariant, type TopicIds } from "@varve/model";
+import { ClusterError, invariant, type TopicIds } from "@varve/model";
 import { fetchMethod } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
 import { type DataCall, type DataCallEvents, DataCallStream } from "../client/data-call.ts";
 import { fetchInFlightMax, fetchRunEntriesMin, initialCreditBytes } from "../limits.ts";
-import { decodeFetchResponse, encodeFetchRequest, type FetchResponse } from "./fetch-codec.ts";
+import { decodeFetchResponse, encodeFetchRequest, type FetchExtras, type FetchResponse } from "./fetch-codec.ts";
 import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./runs.ts";
 
 /**
@@ -15,13 +15,25 @@ import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./
  */
 export type FetchDone = (outcome: readonly FetchResult[] | ClusterError, heldBytes: number) => void;
 
+/**
+ * Called with each response to a standing fetch but the last. The next one continues at the end of each partition.
+ * @returns false to stop the fetch. Responses that are already on their way still arrive.
+ */
+export type FetchPushed = (results: readonly FetchResult[], heldBytes: number) => boolean;
+
+interface FetchCallbacks {
+  readonly done: FetchDone;
+  readonly pushed: FetchPushed | undefined;
+}
+
 /** The client's side of a fetch stream. It is ready while it has fewer than `fetchInFlightMax` requests in flight. */
 export interface FetchCall extends DataCall {
   /**
    * Sends a fetch request; `isReady` must be true. The caller owns the returned batches, unless it has set
    * `borrowsMessages`.
+   * @param pushed makes it a standing fetch, which the server may respond to many times before `done`.
    */
-  send(request: FetchRequest, done: FetchDone): void;
+  send(request: FetchRequest, done: FetchDone, pushed?: FetchPushed): void;
   /** Reports the bytes of consumed responses, which gives the server flow-control credit to send as many more. */
   release(heldBytes: number): void;
 }
@@ -47,7 +59,7 @@ export function openFetchCall(
   return new FetchCallStream(connection, clock, topicIds, windowBytes, events);
 }
 
-class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implements FetchCall {
+class FetchCallStream extends DataCallStream<FetchResponse, FetchCallbacks> implements FetchCall {
   readonly #topicIds: TopicIds;
   readonly #windowBytes: number;
   /** Response bytes received but not yet released. */
@@ -79,12 +91,12 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implement
     return this.isWritable && this.inFlight < fetchInFlightMax;
   }
 
-  send(request: FetchRequest, done: FetchDone): void {
+  send(request: FetchRequest, done: FetchDone, pushed?: FetchPushed): void {
     invariant(this.isReady, "a fetch request was sent on a stream that is not ready");
     invariant(request.entries.length > 0, "a fetch request needs at least one entry");
     const correlation = this.requests.nextCorrelation();
-    this.requests.add(correlation, request.entries.length, request.maxWaitMs, done);
-    this.#write(correlation, request);
+    this.requests.add(correlation, request.entries.length, request.maxWaitMs, { done, pushed });
+    this.#write(correlation, request, pushed && "standing");
   }
 
   release(heldBytes: number): void {
@@ -108,27 +120,33 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implement
     const response = decodeFetchResponse(bytes);
     if (response.runs === undefined) return response;
     this.#hasRuns = true;
-    return { correlation: response.correlation, results: this.#responses.unpack(response.runs, response.results) };
+    return { ...response, results: this.#responses.unpack(response.runs, response.results) };
   }
 
-  protected handleResponse({ correlation, results }: FetchResponse, byteLength: number): void {
-    const done = this.requests.take(correlation, results.length);
-    if (done === undefined) return;
+  protected handleResponse({ correlation, results, continues }: FetchResponse, byteLength: number): void {
+    const callbacks = this.requests.take(correlation, results.length, continues);
+    if (callbacks === undefined) return;
     this.#heldBytes += byteLength;
-    done(results, byteLength);
+    if (!continues) return callbacks.done(results, byteLength);
+    if (callbacks.pushed === undefined)
+      return this.cancelWith(
+        new ClusterError("INVALID_REQUEST", `fetch ${correlation} continues, but is not standing`),
+      );
+    // If the stream is full, the next push repeats this.
+    if (!callbacks.pushed(results, byteLength) && this.isWritable) this.#write(correlation, grantOnly, "stop");
   }
 
-  protected fail(done: FetchDone, error: ClusterError): void {
+  protected fail({ done }: FetchCallbacks, error: ClusterError): void {
     done(error, 0);
   }
 
-  #write(correlation: number, request: FetchRequest): void {
+  #write(correlation: number, request: FetchRequest, flag?: FetchExtras["flag"]): void {
     const creditBytes = this.#ungrantedBytes;
     this.#ungrantedBytes = 0;
     const { entries } = request;
     const packed =
       entries.length < fetchRunEntriesMin ? undefined : this.#requests.pack(entries, entries, this.#hasRuns);
     const sent = packed === undefined ? request : { ...request, entries: packed.rest };
-    this.write(encodeFetchRequest(correlation, sent, creditBytes, this.#topicIds, packed?.runs));
+    this.write(encodeFetchRequest(correlation, sent, creditBytes, this.#topicIds, { runs: packed?.runs, flag }));
   }
 }

@@ -6,29 +6,23 @@ import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, fetchBytesMax, fetchWaitMsMax } from "../limits.ts";
 import { invalid, repeatedPartition } from "../server/request-validation.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import {
-  copiedSize,
-  int32Size,
-  int64Size,
-  lengthSize,
-  uint32Size,
-  utf8Bytes,
-  WireWriter,
-} from "../wire/wire-writer.ts";
-import { decodeResult, encodeResult, resultSize } from "./fetch-result-codec.ts";
-import { type Run, readRun, runsSize, runsTag, writeRuns } from "./runs.ts";
+import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
+import { decodeResult, encodeResult } from "./fetch-result-codec.ts";
+import { type Run, readRun, runsTag, writeRuns } from "./runs.ts";
 
 /**
- * A decoded message of a fetch stream's client: a grant of flow-control credit, a valid request, or an invalid
- * request whose entries all fail. Entries that repeat the previous request are left out, and `runs` says which.
+ * A decoded message of a fetch stream's client: a grant of flow-control credit, which may also stop a standing
+ * fetch; a valid request; or an invalid request whose entries all fail. Entries that repeat the previous request are
+ * left out, and `runs` says which.
  */
 export type DecodedFetch =
-  | { readonly kind: "credit"; readonly creditBytes: number }
+  | { readonly kind: "credit"; readonly creditBytes: number; readonly stoppedCorrelation?: number }
   | {
       readonly kind: "request";
       readonly correlation: number;
       readonly creditBytes: number;
       readonly request: FetchRequest;
+      readonly isStanding?: true;
       readonly runs?: readonly Run[];
     }
   | {
@@ -48,6 +42,15 @@ export interface FetchResponse {
    */
   readonly results: readonly FetchResult[];
   readonly runs?: readonly Run[];
+  /** Whether the request is a standing fetch that goes on after this response. */
+  readonly continues?: boolean;
+}
+
+/** What a fetch stream adds to a request. */
+export interface FetchExtras {
+  readonly runs?: readonly Run[] | undefined;
+  /** Makes the request a standing fetch or, without entries, stops one. */
+  readonly flag?: "standing" | "stop" | undefined;
 }
 
 const invalidTopicId = "" as TopicId;
@@ -62,9 +65,11 @@ const requestTag = {
   creditBytes: 48,
   readCommitted: 56,
   rack: 66,
+  standing: 96,
+  stop: 104,
 } as const;
 const entryTag = { topicId: 10, partition: 16, from: 24, maxBytes: 32, leaderEpoch: 40, leaderOnly: 48 } as const;
-const responseTag = { correlation: 8, results: 18 } as const;
+const responseTag = { correlation: 8, results: 18, continues: 96 } as const;
 
 /**
  * Decodes a message of a fetch stream's client.
@@ -80,6 +85,8 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
   let creditBytes = 0;
   let isReadCommitted = false;
   let rack = "";
+  let isStanding = false;
+  let isStop = false;
   let usesRuns = false;
   const runs: Run[] = [];
   let failure: Failure | undefined;
@@ -107,6 +114,12 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
       case runsTag.runs:
         readRun(reader, runs);
         break;
+      case requestTag.standing:
+        isStanding = reader.uint64() !== 0;
+        break;
+      case requestTag.stop:
+        isStop = reader.uint64() !== 0;
+        break;
       case requestTag.rack:
         rack = reader.text();
         break;
@@ -132,7 +145,8 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
         reader.skip(tag);
     }
   }
-  if (entries.length === 0 && !usesRuns) return { kind: "credit", creditBytes };
+  if (entries.length === 0 && !usesRuns)
+    return { kind: "credit", creditBytes, ...(isStop && { stoppedCorrelation: correlation }) };
   failure ??= repeatedPartition(entries);
   if (failure !== undefined)
     return { kind: "invalid", correlation, creditBytes, entries, failure, ...(usesRuns && { runs }) };
@@ -148,6 +162,7 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
     correlation,
     creditBytes,
     request: isReadCommitted ? { ...request, isolation: "read-committed" } : request,
+    ...(isStanding && { isStanding }),
     ...(usesRuns && { runs }),
   };
 }
@@ -188,104 +203,49 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
   return isLeaderOnly ? { ...entry, isLeaderOnly } : entry;
 }
 
-/** Encodes a fetch request. One without entries only grants credit and gets no response. */
+/** Encodes a fetch request. One without entries gets no response. */
 export function encodeFetchRequest(
   correlation: number,
   request: FetchRequest,
   creditBytes: number,
   topicIds: TopicIds,
-  runs?: readonly Run[],
+  { runs, flag }: FetchExtras = {},
 ): OutgoingMessage {
-  let size = 1 + uint32Size(correlation) + 1 + uint32Size(request.maxWaitMs) + 1 + uint32Size(request.minBytes);
-  size += 1 + uint32Size(request.maxBytes) + runsSize(runs);
-  for (const entry of request.entries) size += 1 + lengthSize(entrySize(entry));
-  if (creditBytes > 0) size += 1 + int64Size(creditBytes);
-  if (request.isolation === "read-committed") size += 1 + 1;
-  const rack = request.rack === undefined ? undefined : utf8Bytes(request.rack);
-  if (rack !== undefined) size += 1 + lengthSize(rack.length);
-  const writer = new WireWriter(size);
-  writer.tag(requestTag.correlation);
-  writer.uint32(correlation);
-  writer.tag(requestTag.maxWaitMs);
-  writer.uint32(request.maxWaitMs);
-  writer.tag(requestTag.minBytes);
-  writer.uint32(request.minBytes);
-  writer.tag(requestTag.maxBytes);
-  writer.uint32(request.maxBytes);
+  const writer = new WireWriter();
+  writer.uint32(requestTag.correlation, correlation);
+  writer.uint32(requestTag.maxWaitMs, request.maxWaitMs);
+  writer.uint32(requestTag.minBytes, request.minBytes);
+  writer.uint32(requestTag.maxBytes, request.maxBytes);
   for (const entry of request.entries) {
-    writer.tag(requestTag.entries);
-    writer.uint32(entrySize(entry));
-    writer.tag(entryTag.topicId);
-    writer.bytes(topicIds.bytes(entry.id.topicId));
-    writer.tag(entryTag.partition);
-    writer.int32(entry.id.partition);
-    writer.tag(entryTag.from);
-    writer.int64(entry.from);
-    writer.tag(entryTag.maxBytes);
-    writer.uint32(entry.maxBytes);
-    if (entry.leaderEpoch !== undefined) {
-      writer.tag(entryTag.leaderEpoch);
-      writer.int32(entry.leaderEpoch);
-    }
-    if (entry.isLeaderOnly) {
-      writer.tag(entryTag.leaderOnly);
-      writer.uint32(1);
-    }
+    const start = writer.enter(requestTag.entries);
+    writer.bytes(entryTag.topicId, topicIds.bytes(entry.id.topicId));
+    writer.int64(entryTag.partition, entry.id.partition);
+    writer.int64(entryTag.from, entry.from);
+    writer.uint32(entryTag.maxBytes, entry.maxBytes);
+    if (entry.leaderEpoch !== undefined) writer.int64(entryTag.leaderEpoch, entry.leaderEpoch);
+    if (entry.isLeaderOnly) writer.uint32(entryTag.leaderOnly, 1);
+    writer.leave(start);
   }
-  if (creditBytes > 0) {
-    writer.tag(requestTag.creditBytes);
-    writer.int64(creditBytes);
-  }
-  if (request.isolation === "read-committed") {
-    writer.tag(requestTag.readCommitted);
-    writer.uint32(1);
-  }
-  if (rack !== undefined) {
-    writer.tag(requestTag.rack);
-    writer.bytes(rack);
-  }
+  if (creditBytes > 0) writer.int64(requestTag.creditBytes, creditBytes);
+  if (request.isolation === "read-committed") writer.uint32(requestTag.readCommitted, 1);
+  if (request.rack !== undefined) writer.text(requestTag.rack, request.rack);
   writeRuns(writer, runs);
-  return writer.finish();
-}
-
-function entrySize(entry: FetchEntry): number {
-  const epoch = entry.leaderEpoch === undefined ? 0 : 1 + int32Size(entry.leaderEpoch);
-  return (
-    1 +
-    lengthSize(16) +
-    1 +
-    int32Size(entry.id.partition) +
-    1 +
-    int64Size(entry.from) +
-    1 +
-    uint32Size(entry.maxBytes) +
-    epoch +
-    (entry.isLeaderOnly ? 2 : 0)
-  );
+  if (flag !== undefined) writer.uint32(requestTag[flag], 1);
+  return writer.finish().message;
 }
 
 /** Encodes a fetch response. The returned message references large batches instead of copying them. */
-export function encodeFetchResponse(response: FetchResponse): {
-  readonly message: OutgoingMessage;
-  readonly byteLength: number;
-} {
-  let byteLength = 1 + uint32Size(response.correlation) + runsSize(response.runs);
-  let attached = 0;
-  for (const result of response.results) {
-    byteLength += 1 + lengthSize(resultSize(result));
-    if (result.kind === "batches") for (const { length } of result.chunks) attached += length - copiedSize(length);
-  }
-  const size = byteLength - attached;
-  const writer = new WireWriter(size);
-  writer.tag(responseTag.correlation);
-  writer.uint32(response.correlation);
-  writeRuns(writer, response.runs);
-  for (const result of response.results) {
-    writer.tag(responseTag.results);
-    writer.uint32(resultSize(result));
+export function encodeFetchResponse({ correlation, results, runs, continues }: FetchResponse): EncodedMessage {
+  const writer = new WireWriter();
+  writer.uint32(responseTag.correlation, correlation);
+  writeRuns(writer, runs);
+  for (const result of results) {
+    const start = writer.enter(responseTag.results);
     encodeResult(writer, result);
+    writer.leave(start);
   }
-  return { message: writer.finish(), byteLength };
+  if (continues) writer.uint32(responseTag.continues, 1);
+  return writer.finish();
 }
 
 /**
@@ -297,6 +257,7 @@ export function decodeFetchResponse(message: Uint8Array): FetchResponse {
   const results: FetchResult[] = [];
   const runs: Run[] = [];
   let usesRuns = false;
+  let continues = false;
   let correlation = 0;
   while (reader.more) {
     const tag = reader.tag();
@@ -310,6 +271,9 @@ export function decodeFetchResponse(message: Uint8Array): FetchResponse {
       case runsTag.runs:
         readRun(reader, runs);
         break;
+      case responseTag.continues:
+        continues = reader.uint64() !== 0;
+        break;
       case responseTag.results: {
         const outer = reader.enter();
         results.push(decodeResult(reader));
@@ -320,5 +284,5 @@ export function decodeFetchResponse(message: Uint8Array): FetchResponse {
         reader.skip(tag);
     }
   }
-  return usesRuns ? { correlation, results, runs } : { correlation, results };
+  return { correlation, results, ...(usesRuns && { runs }), ...(continues && { continues }) };
 }

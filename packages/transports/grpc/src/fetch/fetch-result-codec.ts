@@ -3,7 +3,7 @@
 import type { AbortedTransaction, FetchResult } from "@varve/api";
 import { ClusterError, errorName, errorTable, type NodeId, type Offset } from "@varve/model";
 import type { WireReader } from "../wire/wire-reader.ts";
-import { int32Size, int64Size, lengthSize, utf8Bytes, type WireWriter } from "../wire/wire-writer.ts";
+import type { WireWriter } from "../wire/wire-writer.ts";
 
 const noBytes = new Uint8Array(0);
 
@@ -21,62 +21,28 @@ const resultTag = {
 } as const;
 const abortedTag = { producerId: 8, firstOffset: 16 } as const;
 
-export function resultSize(result: FetchResult): number {
-  const offsetsSize = offsetFieldSize(result.highWatermark) + offsetFieldSize(result.logStart);
-  if (result.kind === "batches") {
-    let size = offsetsSize + offsetFieldSize(result.lastStableOffset) + 1 + lengthSize(result.byteLength);
-    for (const aborted of result.aborted ?? []) size += 1 + lengthSize(abortedSize(aborted));
-    if (result.preferredReplica !== undefined) size += 1 + int32Size(result.preferredReplica);
-    return size;
-  }
-  const text = lengthSize(utf8Bytes(result.failure.message).length);
-  return (
-    1 + int32Size(errorTable[result.failure.code].code) + 1 + text + offsetsSize + offsetFieldSize(result.resumeAt)
-  );
-}
-
-function abortedSize({ producerId, firstOffset }: AbortedTransaction): number {
-  return 1 + int64Size(producerId) + 1 + int64Size(firstOffset);
-}
-
-function offsetFieldSize(offset: Offset | undefined): number {
-  return offset === undefined ? 0 : 1 + int64Size(offset);
-}
-
 export function encodeResult(writer: WireWriter, result: FetchResult): void {
   if (result.kind === "failed") {
-    writer.tag(resultTag.errorCode);
-    writer.int32(errorTable[result.failure.code].code);
-    writer.tag(resultTag.errorMessage);
-    writer.bytes(utf8Bytes(result.failure.message));
+    writer.int64(resultTag.errorCode, errorTable[result.failure.code].code);
+    writer.text(resultTag.errorMessage, result.failure.message);
   }
-  writeOffsetField(writer, resultTag.highWatermark, result.highWatermark);
-  writeOffsetField(writer, resultTag.logStart, result.logStart);
+  if (result.highWatermark !== undefined) writer.int64(resultTag.highWatermark, result.highWatermark);
+  if (result.logStart !== undefined) writer.int64(resultTag.logStart, result.logStart);
   if (result.kind === "failed") {
-    writeOffsetField(writer, resultTag.resumeAt, result.resumeAt);
+    if (result.resumeAt !== undefined) writer.int64(resultTag.resumeAt, result.resumeAt);
     return;
   }
-  writeOffsetField(writer, resultTag.lastStableOffset, result.lastStableOffset);
-  for (const aborted of result.aborted ?? []) {
-    writer.tag(resultTag.aborted);
-    writer.uint32(abortedSize(aborted));
-    writer.tag(abortedTag.producerId);
-    writer.int64(aborted.producerId);
-    writeOffsetField(writer, abortedTag.firstOffset, aborted.firstOffset);
-  }
-  if (result.preferredReplica !== undefined) {
-    writer.tag(resultTag.preferredReplica);
-    writer.int32(result.preferredReplica);
-  }
-  writer.tag(resultTag.batches);
-  writer.uint32(result.byteLength);
-  for (const chunk of result.chunks) writer.attach(chunk);
+  if (result.lastStableOffset !== undefined) writer.int64(resultTag.lastStableOffset, result.lastStableOffset);
+  if (result.aborted !== undefined) for (const aborted of result.aborted) encodeAborted(writer, aborted);
+  if (result.preferredReplica !== undefined) writer.int64(resultTag.preferredReplica, result.preferredReplica);
+  if (result.byteLength > 0) writer.attach(resultTag.batches, result.chunks);
 }
 
-function writeOffsetField(writer: WireWriter, tag: number, offset: Offset | undefined): void {
-  if (offset === undefined) return;
-  writer.tag(tag);
-  writer.int64(offset);
+function encodeAborted(writer: WireWriter, { producerId, firstOffset }: AbortedTransaction): void {
+  const start = writer.enter(resultTag.aborted);
+  writer.int64(abortedTag.producerId, producerId);
+  writer.int64(abortedTag.firstOffset, firstOffset);
+  writer.leave(start);
 }
 
 export function decodeResult(reader: WireReader): FetchResult {

@@ -1,8 +1,9 @@
 // Server side of a fetch stream. Requests wait for data concurrently; responses need credit and a
 // writable transport. At most one response with batches is buffered, and others are reread later.
 // While its user is over quota, a stream starts no reads and buffers no batches.
+// A standing fetch pushes its results while nothing holds sending back, and otherwise ends like any other fetch.
 
-import type { FetchRequest } from "@varve/api";
+import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import { invariant } from "@varve/model";
 import type { StreamStatus, Timer } from "@varve/runtime";
 import { busyStreamsShare, fetchCreditBytesMax, fetchInFlightMax, throttledFetchMsMax } from "../limits.ts";
@@ -21,12 +22,13 @@ const overdueCheckMs = 500;
 
 interface PendingFetch {
   readonly correlation: number;
-  readonly request: FetchRequest;
+  /** For a standing fetch, it starts after the last push. */
+  request: FetchRequest;
   /**
    * The monotonic time from which this fetch, if its user is over the quota, gets an empty response instead of
    * waiting longer.
    */
-  readonly overdueMs: number;
+  overdueMs: number;
 }
 
 /** A response that cannot be sent yet, with the request to reread if its batches are dropped. */
@@ -44,6 +46,8 @@ export class FetchStream extends DataStream {
   /** Requests whose results were dropped while sending was blocked. They are reread without waiting. */
   #rereads: PendingFetch[] = [];
   #isRereading = false;
+  /** The correlation ids of the standing fetches that may still push. */
+  readonly #standing = new Set<number>();
   /** Whether a queued request was started in this event loop turn. */
   #hasReadThisTurn = false;
   /** Unsent responses, oldest first. At most one has batches. */
@@ -103,6 +107,7 @@ export class FetchStream extends DataStream {
     const decoded = this.#runs.unpack(decodeFetchRequest(bytes, this.context.topicIds));
     this.creditBytes = Math.min(this.creditBytes + decoded.creditBytes, fetchCreditBytesMax);
     if (decoded.kind === "credit") {
+      if (decoded.stoppedCorrelation !== undefined) this.#standing.delete(decoded.stoppedCorrelation);
       this.#advance();
       return;
     }
@@ -131,11 +136,15 @@ export class FetchStream extends DataStream {
       this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
     } else {
       const { request } = decoded;
-      // A client with a rack takes a late follower for a hung one, so the quota must not make it late.
-      const graceMs = request.rack === undefined ? throttledFetchMsMax : 0;
-      this.#queued.push({ correlation, request, overdueMs: this.lastActivityMs + request.maxWaitMs + graceMs });
+      if (decoded.isStanding) this.#standing.add(correlation);
+      this.#queued.push({ correlation, request, overdueMs: this.#overdueMsOf(request) });
     }
     this.#advance();
+  }
+
+  #overdueMsOf({ rack, maxWaitMs }: FetchRequest): number {
+    // A client with a rack takes a late follower for a hung one, so the quota must not make it late.
+    return this.lastActivityMs + maxWaitMs + (rack === undefined ? throttledFetchMsMax : 0);
   }
 
   get #canSend(): boolean {
@@ -204,7 +213,10 @@ export class FetchStream extends DataStream {
   #read(pending: PendingFetch, request: FetchRequest, onSettled: () => void): void {
     const entryCount = request.entries.length;
     const memory = this.stream.acceptsMappings === true ? "mapped" : "pooled";
-    const limitedRequest: FetchRequest = { ...request, memory, bytesMaxNow: this.#bytesMaxNow };
+    // A request whose wait was shortened would keep that wait for all its pushes.
+    const mayPush = request === pending.request && this.#standing.has(pending.correlation);
+    const push: FetchRequest["push"] = mayPush ? (results, next) => this.#push(pending, results, next) : undefined;
+    const limitedRequest: FetchRequest = { ...request, memory, bytesMaxNow: this.#bytesMaxNow, push };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.api.fetch(limitedRequest, this.signal).then(
       (results) => {
@@ -222,6 +234,17 @@ export class FetchStream extends DataStream {
         this.#advance();
       },
     );
+  }
+
+  /** Sends a standing fetch's results, and keeps the request pending. Implements `FetchRequest.push`. */
+  #push(pending: PendingFetch, results: readonly FetchResult[], entries: readonly FetchEntry[]): boolean {
+    const { correlation } = pending;
+    const isHeldBack = !this.#canSend || this.#held.length > 0 || this.throttle.isBlocked;
+    if (isHeldBack || this.isEnding || !this.#standing.has(correlation)) return false;
+    this.#send({ correlation, results, continues: true });
+    pending.request = { ...pending.request, entries };
+    pending.overdueMs = this.#overdueMsOf(pending.request);
+    return true;
   }
 
   readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.context, this.throttle.quota);
@@ -269,8 +292,11 @@ export class FetchStream extends DataStream {
     const encoded = encodeFetchResponse(this.#runs.pack(response));
     this.throttle.quota.charge(batchBytes(response));
     this.creditBytes -= encoded.byteLength;
-    this.releaseCorrelation(response.correlation);
-    this.context.fetches.count -= 1;
+    if (!response.continues) {
+      this.#standing.delete(response.correlation);
+      this.releaseCorrelation(response.correlation);
+      this.context.fetches.count -= 1;
+    }
     this.touch();
     this.write(encoded);
     if (!this.isWritable) this.#setBufferedBytes(encoded.byteLength, this.#heldBytes);

@@ -5,7 +5,7 @@ import type { FetchEntry, FetchResult } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
 import { entriesMax } from "../limits.ts";
 import type { WireReader } from "../wire/wire-reader.ts";
-import { lengthSize, uint32Size, type WireWriter } from "../wire/wire-writer.ts";
+import type { WireWriter } from "../wire/wire-writer.ts";
 
 /**
  * A stretch of a fetch message that repeats the previous message, and so is not sent again: `count` items of the
@@ -149,28 +149,18 @@ export const runsTag = { usesRuns: 80, runs: 90 } as const;
 const runTag = { at: 8, from: 16, count: 24 } as const;
 
 /**
- * The encoded size of a fetch message's references to items of the previous message (runs).
+ * Writes a fetch message's references to items of the previous message (runs).
  * @param runs undefined for a message without `uses_runs`.
  */
-export function runsSize(runs: readonly Run[] | undefined): number {
-  return runs?.reduce((size, run) => size + 1 + lengthSize(runSize(run)), 2) ?? 0;
-}
-
-function runSize({ at, from, count }: Run): number {
-  return 3 + uint32Size(at) + uint32Size(from) + uint32Size(count);
-}
-
 export function writeRuns(writer: WireWriter, runs: readonly Run[] | undefined): void {
   if (runs === undefined) return;
-  writer.tag(runsTag.usesRuns);
-  writer.uint32(1);
-  for (const run of runs) {
-    writer.tag(runsTag.runs);
-    writer.uint32(runSize(run));
-    for (const field of ["at", "from", "count"] as const) {
-      writer.tag(runTag[field]);
-      writer.uint32(run[field]);
-    }
+  writer.uint32(runsTag.usesRuns, 1);
+  for (const { at, from, count } of runs) {
+    const start = writer.enter(runsTag.runs);
+    writer.uint32(runTag.at, at);
+    writer.uint32(runTag.from, from);
+    writer.uint32(runTag.count, count);
+    writer.leave(start);
   }
 }
 

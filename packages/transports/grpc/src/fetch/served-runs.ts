@@ -49,9 +49,9 @@ export class ServedRuns {
     const { correlation, results } = response;
     const entries = this.#pending.get(correlation);
     if (entries === undefined) return response;
-    this.#pending.delete(correlation);
+    if (!response.continues) this.#pending.delete(correlation);
     const { runs, rest } = this.#responses.pack(entries, results);
-    return { correlation, results: rest, runs };
+    return { ...response, results: rest, runs };
   }
 
   /**

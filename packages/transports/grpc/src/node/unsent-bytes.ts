@@ -43,7 +43,7 @@ export class UnsentBytes {
    */
   readonly sent = (): void => {
     this.#byteLength -= this.#lengths.shift() ?? 0;
-    this.#waitsSinceMs = performance.now();
+    if (this.#lengths.size > 0) this.#waitsSinceMs = performance.now();
     if (!this.#isFull || this.#byteLength > this.bytesMax / 2) return;
     this.#isFull = false;
     this.#onWritable();

@@ -2,7 +2,7 @@
 // allows fields in any order, so they follow the rest of the message.
 
 import type { IncomingStream, OutgoingMessage } from "@varve/runtime";
-import { uint32Size, WireWriter } from "../wire/wire-writer.ts";
+import { WireWriter } from "../wire/wire-writer.ts";
 import type { Bulk, Operation } from "./table.ts";
 
 const lengthDelimited = 2;
@@ -38,9 +38,8 @@ export function responseOf(operation: Operation, result: unknown): OutgoingMessa
  * @param rest the encoded message without its batches.
  */
 function withBatches(rest: Uint8Array, { fieldNumber }: Bulk, batches: Uint8Array): OutgoingMessage {
-  const header = new WireWriter(rest.length + 1 + uint32Size(batches.length));
+  const header = new WireWriter();
   header.raw(rest);
-  header.tag(fieldNumber * 8 + lengthDelimited);
-  header.uint32(batches.length);
-  return [header.finish() as Uint8Array, batches];
+  header.uint32(fieldNumber * 8 + lengthDelimited, batches.length);
+  return [header.finish().message as Uint8Array, batches];
 }

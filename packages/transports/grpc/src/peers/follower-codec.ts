@@ -2,12 +2,12 @@
 // progress after every fsync.
 
 import type { FollowerEntry, FollowerMessage } from "@varve/api";
-import { ClusterError, type Offset, type TopicIds } from "@varve/model";
+import { appended, ClusterError, type Offset, type TopicIds } from "@varve/model";
 import { replicationEntriesMax } from "../limits.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { type EncodedMessage, int32Size, int64Size, lengthSize, WireWriter } from "../wire/wire-writer.ts";
+import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
 import { readFailure } from "./failure-codec.ts";
-import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from "./subject-codec.ts";
+import { malformed, readOffset, SubjectReader, writeSubject } from "./subject-codec.ts";
 
 /** Protobuf tags: field number * 8 + wire type. The initial `Hello` is handled in handshake.ts. */
 const messageTag = { failure: 18, entries: 26, creditBytes: 32 } as const;
@@ -30,60 +30,27 @@ export function splitFollowerMessage(message: FollowerMessage): readonly Followe
 }
 
 export function encodeFollowerMessage({ entries, creditBytes }: FollowerMessage, topicIds: TopicIds): EncodedMessage {
-  // Two sizes per entry: the whole entry, then its body.
-  const sizes: number[] = [];
-  let byteLength = creditBytes === 0 ? 0 : 1 + int64Size(creditBytes);
+  const writer = new WireWriter();
   for (const entry of entries) {
-    const size = bodySize(entry);
-    const whole = subjectSize(entry) + 1 + lengthSize(size);
-    sizes.push(whole, size);
-    byteLength += 1 + lengthSize(whole);
-  }
-  const writer = new WireWriter(byteLength);
-  let at = 0;
-  for (const entry of entries) {
-    writer.tag(messageTag.entries);
-    writer.uint32(sizes[at]!);
+    const entryStart = writer.enter(messageTag.entries);
     writeSubject(writer, entry, topicIds);
-    writer.tag(entryTag[entry.kind]);
-    writer.uint32(sizes[at + 1]!);
+    const bodyStart = writer.enter(entryTag[entry.kind]);
     writeBody(writer, entry);
-    at += 2;
+    writer.leave(bodyStart);
+    writer.leave(entryStart);
   }
-  if (creditBytes !== 0) {
-    writer.tag(messageTag.creditBytes);
-    writer.int64(creditBytes);
-  }
-  return { message: writer.finish(), byteLength };
-}
-
-function bodySize(entry: FollowerEntry): number {
-  if (entry.kind === "leave") return 0;
-  const start = entry.logStart === undefined ? 0 : 1 + int64Size(entry.logStart);
-  const cleaned = entry.cleanedOffset === undefined ? 0 : 1 + int64Size(entry.cleanedOffset);
-  const ends = start + cleaned + 1 + int64Size(entry.logEnd) + 1 + int64Size(entry.durableEnd);
-  return entry.kind === "progress" || entry.lastEpoch === undefined ? ends : ends + 1 + int32Size(entry.lastEpoch);
+  if (creditBytes !== 0) writer.int64(messageTag.creditBytes, creditBytes);
+  return writer.finish();
 }
 
 function writeBody(writer: WireWriter, entry: FollowerEntry): void {
   if (entry.kind === "leave") return;
-  if (entry.kind === "position" && entry.lastEpoch !== undefined) {
-    writer.tag(positionTag.lastEpoch);
-    writer.int32(entry.lastEpoch);
-  }
+  if (entry.kind === "position" && entry.lastEpoch !== undefined) writer.int64(positionTag.lastEpoch, entry.lastEpoch);
   const tags = entry.kind === "position" ? positionTag : progressTag;
-  writer.tag(tags.logEnd);
-  writer.int64(entry.logEnd);
-  writer.tag(tags.durableEnd);
-  writer.int64(entry.durableEnd);
-  if (entry.logStart !== undefined) {
-    writer.tag(tags.logStart);
-    writer.int64(entry.logStart);
-  }
-  if (entry.cleanedOffset !== undefined) {
-    writer.tag(tags.cleanedOffset);
-    writer.int64(entry.cleanedOffset);
-  }
+  writer.int64(tags.logEnd, entry.logEnd);
+  writer.int64(tags.durableEnd, entry.durableEnd);
+  if (entry.logStart !== undefined) writer.int64(tags.logStart, entry.logStart);
+  if (entry.cleanedOffset !== undefined) writer.int64(tags.cleanedOffset, entry.cleanedOffset);
 }
 
 /**
@@ -94,7 +61,7 @@ function writeBody(writer: WireWriter, entry: FollowerEntry): void {
 export function decodeFollowerMessage(message: Uint8Array, topicIds: TopicIds): FollowerMessage | ClusterError {
   const reader = new WireReader(message);
   const subject = new SubjectReader(topicIds);
-  const entries: FollowerEntry[] = [];
+  let entries: FollowerEntry[] = [];
   let creditBytes = 0;
   while (reader.more) {
     const tag = reader.tag();
@@ -107,7 +74,7 @@ export function decodeFollowerMessage(message: Uint8Array, topicIds: TopicIds): 
           );
         }
         const outer = reader.enter();
-        entries.push(decodeEntry(reader, subject));
+        entries = appended(entries, decodeEntry(reader, subject));
         reader.leave(outer);
         break;
       }

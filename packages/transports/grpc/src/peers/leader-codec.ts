@@ -2,20 +2,12 @@
 // batches.
 
 import type { LeaderEntry, LeaderMessage, ReplicationSubject } from "@varve/api";
-import { ClusterError, invariant, type Offset, type TopicIds } from "@varve/model";
+import { appended, ClusterError, InvariantError, type Offset, type TopicIds } from "@varve/model";
 import { replicationEntriesMax, replicationErrorCharactersMax, replicationMessageBytesMax } from "../limits.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import {
-  copiedSize,
-  type EncodedMessage,
-  int32Size,
-  int64Size,
-  lengthSize,
-  utf8Bytes,
-  WireWriter,
-} from "../wire/wire-writer.ts";
-import { failureSize, readFailure, writeFailure } from "./failure-codec.ts";
-import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from "./subject-codec.ts";
+import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
+import { readFailure, writeFailure } from "./failure-codec.ts";
+import { malformed, readOffset, SubjectReader, writeSubject } from "./subject-codec.ts";
 
 /** Protobuf tags: field number * 8 + wire type. */
 const messageTag = { entries: 10 } as const;
@@ -32,12 +24,14 @@ export function splitLeaderMessage({ entries }: LeaderMessage): readonly (readon
   const parts: (readonly LeaderEntry[])[] = [];
   let begin = 0;
   let bytes = 0;
-  for (const [at, entry] of entries.entries()) {
+  for (let at = 0; at < entries.length; at += 1) {
+    const entry = entries[at]!;
     const entryBytes = entry.kind === "batches" ? entry.byteLength : 0;
-    invariant(
-      entryBytes <= replicationMessageBytesMax,
-      () => `a replication entry has ${entryBytes} bytes of batches, the limit is ${replicationMessageBytesMax}`,
-    );
+    if (entryBytes > replicationMessageBytesMax) {
+      throw new InvariantError(
+        `a replication entry has ${entryBytes} bytes of batches, the limit is ${replicationMessageBytesMax}`,
+      );
+    }
     if (at - begin === replicationEntriesMax || bytes + entryBytes > replicationMessageBytesMax) {
       parts.push(entries.slice(begin, at));
       begin = at;
@@ -45,94 +39,43 @@ export function splitLeaderMessage({ entries }: LeaderMessage): readonly (readon
     }
     bytes += entryBytes;
   }
-  parts.push(begin === 0 ? entries : entries.slice(begin));
-  return parts;
+  return appended(parts, begin === 0 ? entries : entries.slice(begin));
 }
 
 /** Encodes a leader's replication entries. The returned message references large batches instead of copying them. */
 export function encodeLeaderEntries(entries: readonly LeaderEntry[], topicIds: TopicIds): EncodedMessage {
-  // Two sizes per entry: the whole entry, then its body.
-  const sizes: number[] = [];
-  const texts: Uint8Array[] = [];
-  let byteLength = 0;
-  let attached = 0;
+  const writer = new WireWriter();
   for (const entry of entries) {
-    const size = bodySize(entry, texts);
-    const whole = subjectSize(entry) + 1 + lengthSize(size);
-    sizes.push(whole, size);
-    byteLength += 1 + lengthSize(whole);
-    if (entry.kind === "batches") for (const { length } of entry.chunks) attached += length - copiedSize(length);
-  }
-  const writer = new WireWriter(byteLength - attached);
-  let at = 0;
-  let text = 0;
-  for (const entry of entries) {
-    writer.tag(messageTag.entries);
-    writer.uint32(sizes[at]!);
+    const entryStart = writer.enter(messageTag.entries);
     writeSubject(writer, entry, topicIds);
-    writer.tag(entryTag[entry.kind === "out-of-range" ? "outOfRange" : entry.kind]);
-    writer.uint32(sizes[at + 1]!);
-    if (entry.kind === "refused") writeFailure(writer, entry.failure, texts[text++]!);
-    else writeBody(writer, entry);
-    at += 2;
+    const bodyStart = writer.enter(entryTag[entry.kind === "out-of-range" ? "outOfRange" : entry.kind]);
+    writeBody(writer, entry);
+    writer.leave(bodyStart);
+    writer.leave(entryStart);
   }
-  return { message: writer.finish(), byteLength };
+  return writer.finish();
 }
 
-/**
- * The encoded size of an entry's body.
- * @param texts collects the UTF-8 error messages, so that each is encoded once.
- */
-function bodySize(entry: LeaderEntry, texts: Uint8Array[]): number {
-  switch (entry.kind) {
-    case "batches": {
-      const { cleaning } = entry;
-      const cleaned =
-        cleaning === undefined ? 0 : 2 + int64Size(cleaning.targetOffset) + int64Size(cleaning.cleanedByAll);
-      const offsetsSize = cleaned + 1 + int64Size(entry.highWatermark) + 1 + int64Size(entry.logStart);
-      return entry.byteLength === 0 ? offsetsSize : offsetsSize + 1 + lengthSize(entry.byteLength);
-    }
-    case "diverging":
-      return (entry.epoch === undefined ? 0 : 1 + int32Size(entry.epoch)) + 1 + int64Size(entry.endOffset);
-    case "out-of-range":
-      return 1 + int64Size(entry.logStart);
-    case "refused": {
-      const text = utf8Bytes(entry.failure.message.slice(0, replicationErrorCharactersMax));
-      texts.push(text);
-      return failureSize(entry.failure, text);
-    }
-  }
-}
-
-function writeBody(writer: WireWriter, entry: Exclude<LeaderEntry, { kind: "refused" }>): void {
+function writeBody(writer: WireWriter, entry: LeaderEntry): void {
   switch (entry.kind) {
     case "batches":
-      writer.tag(batchesTag.highWatermark);
-      writer.int64(entry.highWatermark);
-      writer.tag(batchesTag.logStart);
-      writer.int64(entry.logStart);
+      writer.int64(batchesTag.highWatermark, entry.highWatermark);
+      writer.int64(batchesTag.logStart, entry.logStart);
       if (entry.cleaning !== undefined) {
-        writer.tag(batchesTag.cleanTarget);
-        writer.int64(entry.cleaning.targetOffset);
-        writer.tag(batchesTag.cleanedByAll);
-        writer.int64(entry.cleaning.cleanedByAll);
+        writer.int64(batchesTag.cleanTarget, entry.cleaning.targetOffset);
+        writer.int64(batchesTag.cleanedByAll, entry.cleaning.cleanedByAll);
       }
-      if (entry.byteLength === 0) return;
-      writer.tag(batchesTag.batches);
-      writer.uint32(entry.byteLength);
-      for (const chunk of entry.chunks) writer.attach(chunk);
+      if (entry.byteLength > 0) writer.attach(batchesTag.batches, entry.chunks);
       return;
     case "diverging":
-      if (entry.epoch !== undefined) {
-        writer.tag(divergingTag.epoch);
-        writer.int32(entry.epoch);
-      }
-      writer.tag(divergingTag.endOffset);
-      writer.int64(entry.endOffset);
-      return;
+      if (entry.epoch !== undefined) writer.int64(divergingTag.epoch, entry.epoch);
+      return writer.int64(divergingTag.endOffset, entry.endOffset);
     case "out-of-range":
-      writer.tag(outOfRangeTag.logStart);
-      writer.int64(entry.logStart);
+      return writer.int64(outOfRangeTag.logStart, entry.logStart);
+    case "refused": {
+      const { code, message } = entry.failure;
+      return writeFailure(writer, { code, message: message.slice(0, replicationErrorCharactersMax) });
+    }
   }
 }
 
@@ -143,7 +86,7 @@ function writeBody(writer: WireWriter, entry: Exclude<LeaderEntry, { kind: "refu
 export function decodeLeaderMessage(message: Uint8Array, topicIds: TopicIds): LeaderMessage {
   const reader = new WireReader(message);
   const subject = new SubjectReader(topicIds);
-  const entries: LeaderEntry[] = [];
+  let entries: LeaderEntry[] = [];
   while (reader.more) {
     const tag = reader.tag();
     if (tag !== messageTag.entries) {
@@ -154,7 +97,7 @@ export function decodeLeaderMessage(message: Uint8Array, topicIds: TopicIds): Le
       throw new ClusterError("INVALID_REQUEST", `more than ${replicationEntriesMax} entries in a replication message`);
     }
     const outer = reader.enter();
-    entries.push(decodeEntry(reader, subject));
+    entries = appended(entries, decodeEntry(reader, subject));
     reader.leave(outer);
   }
   return { entries };

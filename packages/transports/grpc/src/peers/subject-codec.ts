@@ -3,31 +3,20 @@
 import type { ReplicationSubject } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId, type TopicId, type TopicIds } from "@varve/model";
 import type { WireReader } from "../wire/wire-reader.ts";
-import { int32Size, lengthSize, uint32Size, type WireWriter } from "../wire/wire-writer.ts";
+import type { WireWriter } from "../wire/wire-writer.ts";
 
 /** Protobuf tags of fields 1 to 4, common to leader and follower entries. */
 const subjectTag = { topicId: 10, partition: 16, leaderEpoch: 24, generation: 32 } as const;
-const idLength = 16;
-
-export function subjectSize({ id, leaderEpoch, generation }: ReplicationSubject): number {
-  return (
-    1 + lengthSize(idLength) + 1 + int32Size(id.partition) + 1 + int32Size(leaderEpoch) + 1 + uint32Size(generation)
-  );
-}
 
 export function writeSubject(
   writer: WireWriter,
   { id, leaderEpoch, generation }: ReplicationSubject,
   topicIds: TopicIds,
 ): void {
-  writer.tag(subjectTag.topicId);
-  writer.bytes(topicIds.bytes(id.topicId));
-  writer.tag(subjectTag.partition);
-  writer.int32(id.partition);
-  writer.tag(subjectTag.leaderEpoch);
-  writer.int32(leaderEpoch);
-  writer.tag(subjectTag.generation);
-  writer.uint32(generation);
+  writer.bytes(subjectTag.topicId, topicIds.bytes(id.topicId));
+  writer.int64(subjectTag.partition, id.partition);
+  writer.int64(subjectTag.leaderEpoch, leaderEpoch);
+  writer.uint32(subjectTag.generation, generation);
 }
 
 /**

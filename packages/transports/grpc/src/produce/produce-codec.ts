@@ -3,12 +3,11 @@
 
 import type { Acks, ProduceEntry, ProduceRequest, TransactionalWrite } from "@varve/api";
 import { appended, ClusterError, type Failure, type TopicId, type TopicIds, toFailure } from "@varve/model";
-import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, produceTimeoutMsDefault, produceTimeoutMsMax } from "../limits.ts";
 import { invalid, repeatedPartition } from "../server/request-validation.ts";
 import { toProtocol, toTransactionalId } from "../transactions/values.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { copiedSize, int32Size, lengthSize, uint32Size, utf8Bytes, WireWriter } from "../wire/wire-writer.ts";
+import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
 
 /** A decoded produce request: a valid one, or an invalid one whose entries all fail. */
 export type DecodedProduce =
@@ -136,56 +135,23 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): ProduceEntry {
  * Encodes a produce request. The returned message references the batches, which must not change until the response
  * arrives. With acks=none there is no response, so they are copied.
  */
-export function encodeProduceRequest(
-  correlation: number,
-  request: ProduceRequest,
-  topicIds: TopicIds,
-): { readonly message: OutgoingMessage; readonly byteLength: number } {
-  const expectsResponse = request.acks !== "none";
-  let byteLength = 1 + uint32Size(correlation) + 1 + 1 + 1 + uint32Size(request.timeoutMs);
-  const transaction = request.transaction && {
-    id: utf8Bytes(request.transaction.transactionalId),
-    protocol: request.transaction.protocol,
-  };
-  if (transaction !== undefined) byteLength += 1 + lengthSize(transaction.id.length) + 1 + 1;
-  let attached = 0;
-  for (const entry of request.entries) {
-    byteLength += 1 + lengthSize(entrySize(entry));
-    if (expectsResponse) attached += entry.batch.length - copiedSize(entry.batch.length);
-  }
-  const writer = new WireWriter(byteLength - attached);
-  writer.tag(requestTag.correlation);
-  writer.uint32(correlation);
-  writer.tag(requestTag.acks);
-  writer.uint32(transaction !== undefined && request.acks === "all" ? transactionalAcks : acksNumbers[request.acks]);
-  writer.tag(requestTag.timeoutMs);
-  writer.uint32(request.timeoutMs);
+export function encodeProduceRequest(correlation: number, request: ProduceRequest, topicIds: TopicIds): EncodedMessage {
+  const { acks, transaction } = request;
+  const writer = new WireWriter();
+  writer.uint32(requestTag.correlation, correlation);
+  writer.uint32(requestTag.acks, transaction !== undefined && acks === "all" ? transactionalAcks : acksNumbers[acks]);
+  writer.uint32(requestTag.timeoutMs, request.timeoutMs);
   if (transaction !== undefined) {
-    writer.tag(requestTag.transactionalId);
-    writer.bytes(transaction.id);
-    writer.tag(requestTag.transactionProtocol);
-    writer.uint32(transaction.protocol);
+    writer.text(requestTag.transactionalId, transaction.transactionalId);
+    writer.uint32(requestTag.transactionProtocol, transaction.protocol);
   }
-  for (const entry of request.entries) {
-    writer.tag(requestTag.entries);
-    writer.uint32(entrySize(entry));
-    writer.tag(entryTag.topicId);
-    writer.bytes(topicIds.bytes(entry.id.topicId));
-    writer.tag(entryTag.partition);
-    writer.int32(entry.id.partition);
-    if (entry.leaderEpoch !== undefined) {
-      writer.tag(entryTag.leaderEpoch);
-      writer.int32(entry.leaderEpoch);
-    }
-    writer.tag(entryTag.batch);
-    writer.uint32(entry.batch.length);
-    if (expectsResponse) writer.attach(entry.batch);
-    else writer.raw(entry.batch);
+  for (const { id, leaderEpoch, batch } of request.entries) {
+    const start = writer.enter(requestTag.entries);
+    writer.bytes(entryTag.topicId, topicIds.bytes(id.topicId));
+    writer.int64(entryTag.partition, id.partition);
+    if (leaderEpoch !== undefined) writer.int64(entryTag.leaderEpoch, leaderEpoch);
+    writer.attach(entryTag.batch, [acks === "none" ? new Uint8Array(batch) : batch]);
+    writer.leave(start);
   }
-  return { message: writer.finish(), byteLength };
-}
-
-function entrySize(entry: ProduceEntry): number {
-  const epoch = entry.leaderEpoch === undefined ? 0 : 1 + int32Size(entry.leaderEpoch);
-  return 1 + lengthSize(16) + 1 + int32Size(entry.id.partition) + epoch + 1 + lengthSize(entry.batch.length);
+  return writer.finish();
 }

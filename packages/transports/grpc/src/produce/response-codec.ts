@@ -2,11 +2,10 @@
 
 import type { ProduceResult } from "@varve/api";
 import { ClusterError, type ErrorDetails, errorName, errorTable, type Offset } from "@varve/model";
-import type { OutgoingMessage } from "@varve/runtime";
 import { decodeErrorDetails, encodeErrorDetails } from "../wire/error-details.ts";
 import { releasedProduceDetails } from "../wire/released-errors.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { int32Size, int64Size, lengthSize, uint32Size, utf8Bytes, WireWriter } from "../wire/wire-writer.ts";
+import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
 
 /** The results of one request. A `ProduceResponse` carries several. */
 export interface ProduceAnswer {
@@ -31,72 +30,33 @@ const resultTag = {
   errorDetails: 50,
 } as const;
 
-export function encodeProduceResponse(response: ProduceResponse): {
-  readonly message: OutgoingMessage;
-  readonly byteLength: number;
-} {
-  const credit = response.creditBytes === 0 ? 0 : 1 + int64Size(response.creditBytes);
-  const sizes = response.answers.map(answerSize);
-  const size = sizes.reduce(addField, credit);
-  const writer = new WireWriter(size);
-  for (let index = 0; index < sizes.length; index += 1) {
-    const answer = response.answers[index]!;
-    writer.tag(responseTag.answers);
-    writer.uint32(sizes[index]!);
-    writer.tag(answerTag.correlation);
-    writer.uint32(answer.correlation);
-    for (const result of answer.results) {
-      writer.tag(answerTag.results);
-      writer.uint32(resultSize(result));
+export function encodeProduceResponse({ answers, creditBytes }: ProduceResponse): EncodedMessage {
+  const writer = new WireWriter();
+  for (const { correlation, results } of answers) {
+    const answerStart = writer.enter(responseTag.answers);
+    writer.uint32(answerTag.correlation, correlation);
+    for (const result of results) {
+      const resultStart = writer.enter(answerTag.results);
       encodeResult(writer, result);
+      writer.leave(resultStart);
     }
+    writer.leave(answerStart);
   }
-  if (credit > 0) {
-    writer.tag(responseTag.creditBytes);
-    writer.int64(response.creditBytes);
-  }
-  return { message: writer.finish(), byteLength: size };
-}
-
-/** Adds a length-delimited field and its tag to a size. */
-function addField(size: number, length: number): number {
-  return size + 1 + lengthSize(length);
-}
-
-function answerSize({ correlation, results }: ProduceAnswer): number {
-  return results.map(resultSize).reduce(addField, 1 + uint32Size(correlation));
-}
-
-function resultSize(result: ProduceResult): number {
-  if (result.kind === "failed") {
-    const { code, message, details } = result.failure;
-    const detailsSize = details === undefined ? 0 : 1 + lengthSize(encodeErrorDetails(details).length);
-    return 1 + int32Size(errorTable[code].code) + 1 + lengthSize(utf8Bytes(message).length) + detailsSize;
-  }
-  const time = result.appendTimeMs === undefined ? 0 : 1 + int64Size(result.appendTimeMs);
-  return 1 + int64Size(result.baseOffset) + time + 1 + int64Size(result.logStart);
+  if (creditBytes !== 0) writer.int64(responseTag.creditBytes, creditBytes);
+  return writer.finish();
 }
 
 function encodeResult(writer: WireWriter, result: ProduceResult): void {
   if (result.kind === "failed") {
-    writer.tag(resultTag.errorCode);
-    writer.int32(errorTable[result.failure.code].code);
-    writer.tag(resultTag.errorMessage);
-    writer.bytes(utf8Bytes(result.failure.message));
-    if (result.failure.details !== undefined) {
-      writer.tag(resultTag.errorDetails);
-      writer.bytes(encodeErrorDetails(result.failure.details));
-    }
+    const { code, message, details } = result.failure;
+    writer.int64(resultTag.errorCode, errorTable[code].code);
+    writer.text(resultTag.errorMessage, message);
+    if (details !== undefined) writer.bytes(resultTag.errorDetails, encodeErrorDetails(details));
     return;
   }
-  writer.tag(resultTag.baseOffset);
-  writer.int64(result.baseOffset);
-  if (result.appendTimeMs !== undefined) {
-    writer.tag(resultTag.appendTimeMs);
-    writer.int64(result.appendTimeMs);
-  }
-  writer.tag(resultTag.logStart);
-  writer.int64(result.logStart);
+  writer.int64(resultTag.baseOffset, result.baseOffset);
+  if (result.appendTimeMs !== undefined) writer.int64(resultTag.appendTimeMs, result.appendTimeMs);
+  writer.int64(resultTag.logStart, result.logStart);
 }
 
 /**

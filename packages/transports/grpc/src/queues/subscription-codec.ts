@@ -6,8 +6,8 @@ import { invalidRequest } from "../admin/values.ts";
 import { adminRequestBytesMax, entriesMax, heldNumbersMax } from "../limits.ts";
 import { queueOperations } from "../operations/queues.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { type EncodedMessage, int64Size, lengthSize, uint32Size, WireWriter } from "../wire/wire-writer.ts";
-import { encodeAcquireResponse } from "./acquire-response.ts";
+import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
+import { writeAcquireResponse } from "./acquire-response.ts";
 
 const tags = {
   correlation: 0x08,
@@ -47,23 +47,19 @@ export const interruptRequest: Uint8Array = Uint8Array.of(tags.interrupt, 1);
  * @param terms the acquire parameters; undefined if the stream has them already.
  */
 export function encodeCredit(correlation: number, terms: AcquireRequest | undefined, credit: Credit): OutgoingMessage {
-  const [records, bytes] = [Math.min(credit.maxRecords, 2 ** 31), Math.min(credit.maxBytes, 2 ** 31)];
-  const size = 4 + uint32Size(records) + uint32Size(bytes);
-  const writer = startRequest(correlation, terms, tags.credit, size);
-  writer.tag(creditTags.maxRecords);
-  writer.uint32(records);
-  writer.tag(creditTags.maxBytes);
-  writer.uint32(bytes);
-  writer.tag(creditTags.mayWait);
-  writer.uint32(credit.maxWaitMs > 0 ? 1 : 0);
-  return writer.finish();
+  const writer = startRequest(correlation, terms);
+  const start = writer.enter(tags.credit);
+  writer.uint32(creditTags.maxRecords, Math.min(credit.maxRecords, 2 ** 31));
+  writer.uint32(creditTags.maxBytes, Math.min(credit.maxBytes, 2 ** 31));
+  writer.uint32(creditTags.mayWait, credit.maxWaitMs > 0 ? 1 : 0);
+  writer.leave(start);
+  return writer.finish().message;
 }
 
 export function encodeAcknowledge(correlation: number, request: AcknowledgeRequest): OutgoingMessage {
-  const bytes = queueOperations.acknowledge.encodeRequest([request]);
-  const writer = startRequest(correlation, undefined, tags.acknowledge, bytes.length);
-  writer.raw(bytes);
-  return writer.finish();
+  const writer = startRequest(correlation, undefined);
+  writer.bytes(tags.acknowledge, queueOperations.acknowledge.encodeRequest([request]));
+  return writer.finish().message;
 }
 
 export function encodeHold(
@@ -71,45 +67,27 @@ export function encodeHold(
   terms: AcquireRequest,
   { generation, received, onlyReturns }: Hold,
 ): OutgoingMessage {
-  const sizes = received.map((numbers) => numbers.reduce((sum, number) => sum + int64Size(number), 0));
-  const size = sizes.reduce((sum, bytes) => sum + 1 + lengthSize(1 + lengthSize(bytes)), 1 + int64Size(generation));
-  const writer = startRequest(correlation, terms, tags.hold, size, 2);
-  writer.tag(holdTags.generation);
-  writer.int64(generation);
-  for (const [at, numbers] of received.entries()) {
-    writer.tag(holdTags.received);
-    writer.uint32(1 + lengthSize(sizes[at]!));
-    writer.tag(holdTags.ranges);
-    writer.uint32(sizes[at]!);
-    for (const number of numbers) writer.int64(number);
+  const writer = startRequest(correlation, terms);
+  const holdStart = writer.enter(tags.hold);
+  writer.int64(holdTags.generation, generation);
+  for (const numbers of received) {
+    const receivedStart = writer.enter(holdTags.received);
+    const rangesStart = writer.enter(holdTags.ranges);
+    for (const number of numbers) writer.int64(undefined, number);
+    writer.leave(rangesStart);
+    writer.leave(receivedStart);
   }
-  writer.tag(tags.onlyReturns);
-  writer.uint32(onlyReturns ? 1 : 0);
-  return writer.finish();
+  writer.leave(holdStart);
+  writer.uint32(tags.onlyReturns, onlyReturns ? 1 : 0);
+  return writer.finish().message;
 }
 
-/**
- * Starts encoding a job subscription's request, up to the content of the field with `tag`.
- * @param restSize the size of the fields after that one.
- */
-function startRequest(
-  correlation: number,
-  terms: AcquireRequest | undefined,
-  tag: number,
-  size: number,
-  restSize = 0,
-): WireWriter {
-  const encoded = terms && queueOperations.acquire.encodeRequest([{ ...terms, maxRecords: 1, maxWaitMs: 0 }]);
-  const termsSize = encoded === undefined ? 0 : 1 + lengthSize(encoded.length);
-  const writer = new WireWriter(1 + uint32Size(correlation) + termsSize + 1 + lengthSize(size) + restSize);
-  writer.tag(tags.correlation);
-  writer.uint32(correlation);
-  if (encoded !== undefined) {
-    writer.tag(tags.terms);
-    writer.bytes(encoded);
-  }
-  writer.tag(tag);
-  writer.uint32(size);
+/** Starts encoding a job subscription's request, with the fields that all kinds share. */
+function startRequest(correlation: number, terms: AcquireRequest | undefined): WireWriter {
+  const writer = new WireWriter();
+  writer.uint32(tags.correlation, correlation);
+  if (terms !== undefined)
+    writer.bytes(tags.terms, queueOperations.acquire.encodeRequest([{ ...terms, maxRecords: 1, maxWaitMs: 0 }]));
   return writer;
 }
 
@@ -218,35 +196,26 @@ function decodeRanges(reader: WireReader, countMax: number): number[] {
 }
 
 export function encodeAcquired(correlation: number, outcomes: readonly Outcome<AcquiredJobs>[]): EncodedMessage {
-  return encodeAcquireResponse(outcomes, (size, copiedSize) =>
-    startResponse(correlation, responseTags.acquired, size, copiedSize),
-  );
+  const writer = new WireWriter();
+  writer.uint32(responseTags.correlation, correlation);
+  const start = writer.enter(responseTags.acquired);
+  writeAcquireResponse(writer, outcomes);
+  writer.leave(start);
+  return writer.finish();
 }
 
 export function encodeDone(correlation: number, outcomes: readonly Outcome<void>[]): EncodedMessage {
-  const failures = outcomes.some(isFailed) ? queueOperations.acknowledge.encodeResult(outcomes) : undefined;
-  const byteLength = failures?.length ?? emptyResult.length * outcomes.length;
-  const writer = startResponse(correlation, responseTags.done, byteLength, byteLength);
-  if (failures !== undefined) writer.raw(failures);
+  const writer = new WireWriter();
+  writer.uint32(responseTags.correlation, correlation);
+  const start = writer.enter(responseTags.done);
+  if (outcomes.some(isFailed)) writer.raw(queueOperations.acknowledge.encodeResult(outcomes));
   else for (let count = 0; count < outcomes.length; count += 1) writer.raw(emptyResult);
-  return { message: writer.finish(), byteLength };
+  writer.leave(start);
+  return writer.finish();
 }
 
 function isFailed({ kind }: Outcome<void>): boolean {
   return kind === "failed";
-}
-
-/**
- * Starts encoding a job subscription's response.
- * @param copiedSize the part of `size` that is not attached by reference.
- */
-function startResponse(correlation: number, tag: number, size: number, copiedSize: number): WireWriter {
-  const writer = new WireWriter(2 + uint32Size(correlation) + uint32Size(size) + copiedSize);
-  writer.tag(responseTags.correlation);
-  writer.uint32(correlation);
-  writer.tag(tag);
-  writer.uint32(size);
-  return writer;
 }
 
 /**

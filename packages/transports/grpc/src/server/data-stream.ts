@@ -113,6 +113,11 @@ export abstract class DataStream implements ServedStream {
     return !this.isBusy;
   }
 
+  /** Whether the stream takes no more requests, and finishes after its last response. */
+  protected get isEnding(): boolean {
+    return this.#finalStatus !== undefined;
+  }
+
   /** Aborts when the stream finishes or closes. */
   protected get signal(): AbortSignal {
     return this.#abort.signal;

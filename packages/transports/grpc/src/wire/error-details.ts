@@ -2,25 +2,18 @@
 
 import type { ErrorDetails, ErrorReason } from "@varve/model";
 import { WireReader } from "./wire-reader.ts";
-import { int64Size, lengthSize, utf8Bytes, WireWriter } from "./wire-writer.ts";
+import { WireWriter } from "./wire-writer.ts";
 
 const detailsTag = { reason: 10, limit: 16, nowMs: 24, allowsAnyRatio: 32 } as const;
 
 export function encodeErrorDetails(details: ErrorDetails): Uint8Array {
-  const reason = utf8Bytes(details.reason);
   const fields = (["limit", "nowMs", "allowsAnyRatio"] as const)
     .map((name) => ({ tag: detailsTag[name], value: Math.floor(Number(details[name])) }))
     .filter(({ value }) => Number.isSafeInteger(value));
-  const writer = new WireWriter(
-    fields.reduce((size, { value }) => size + 1 + int64Size(value), 1 + lengthSize(reason.length)),
-  );
-  writer.tag(detailsTag.reason);
-  writer.bytes(reason);
-  for (const { tag, value } of fields) {
-    writer.tag(tag);
-    writer.int64(value);
-  }
-  return writer.finish() as Uint8Array;
+  const writer = new WireWriter();
+  writer.text(detailsTag.reason, details.reason);
+  for (const { tag, value } of fields) writer.int64(tag, value);
+  return writer.finish().message as Uint8Array;
 }
 
 /**

@@ -45,6 +45,11 @@ export class WireReader {
 
   /** Reads the next tag: field number * 8 + wire type. */
   tag(): number {
+    const byte = this.#bytes[this.#position]!;
+    if (byte >= 8 && byte < 128 && this.#position < this.#end) {
+      this.#position += 1;
+      return byte;
+    }
     this.#varint();
     const tag = this.#low + this.#middle * twoTo28;
     if (tag < 8 || tag > 0xffff_ffff || this.#high !== 0) this.#malformed("a field without a number");
@@ -65,6 +70,7 @@ export class WireReader {
   /** Reads an int64. Returns NaN beyond ±(2^53 - 1), so that the caller can name the field in its error. */
   int64(): number {
     this.#varint();
+    if (this.#middle === 0 && this.#high === 0) return this.#low;
     const upper = this.#high * twoTo28 + this.#middle;
     return safeOrNaN((this.#high >= 128 ? upper - twoTo36 : upper) * twoTo28 + this.#low);
   }
@@ -164,7 +170,7 @@ export class WireReader {
     const end = this.#end;
     this.#middle = 0;
     this.#high = 0;
-    // Most varints are one byte: tags, counts, small numbers.
+    // Most varints are one byte: counts and small numbers.
     if (begin < end && bytes[begin]! < 128) {
       this.#low = bytes[begin]!;
       this.#position = begin + 1;

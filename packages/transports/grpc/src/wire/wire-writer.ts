@@ -1,31 +1,25 @@
-// Writes the protobuf wire format into one buffer, presized with the `…Size` functions. Large byte
-// fields are not copied; they become separate parts of the outgoing message.
+// Writes the protobuf wire format in one pass. Large byte fields are not copied; they become separate parts of the
+// outgoing message.
 
-import { InvariantError } from "@varve/model";
-import type { OutgoingMessage } from "@varve/runtime";
+import { appended, InvariantError } from "@varve/model";
+import { byteLengthOf, type OutgoingMessage } from "@varve/runtime";
 
 /** Smallest size attached by reference. Below it, a copy is cheaper than a separate part. */
 export const attachedBytesMin = 2_048;
 
 const twoTo32 = 0x1_0000_0000;
+/** The longest tag and varint. */
+const numberFieldBytesMax = 11;
+const bufferBytesMin = 4_096;
+const spareBytesMax = 1_048_576;
 const utf8 = new TextEncoder();
+
+/** The buffer of the last finished message, which the next one is written into. */
+let spare: Uint8Array | undefined;
 
 /** Returns the size in bytes of a uint32 as a Protobuf varint. */
 export function uint32Size(value: number): number {
   return value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : value < 0x1000_0000 ? 4 : 5;
-}
-
-/** Returns the size in bytes of an int32 as a Protobuf varint: ten for a negative number. */
-export function int32Size(value: number): number {
-  return value < 0 ? 10 : uint32Size(value);
-}
-
-/** Returns the size in bytes of an int64 as a Protobuf varint. */
-export function int64Size(value: number): number {
-  if (value < 0) return 10;
-  let size = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) size += 1;
-  return size;
 }
 
 /** Size of a length-delimited field without its tag. */
@@ -33,118 +27,137 @@ export function lengthSize(length: number): number {
   return uint32Size(length) + length;
 }
 
-export function utf8Bytes(text: string): Uint8Array {
-  return utf8.encode(text);
-}
-
-/** Returns how many bytes `WireWriter.attach` copies of an input of this length. It copies none of a large one. */
-export function copiedSize(length: number): number {
-  return length < attachedBytesMin ? length : 0;
-}
-
 export interface EncodedMessage {
   readonly message: OutgoingMessage;
   readonly byteLength: number;
 }
 
-/** Writes a protobuf message of known size. It supports only one-byte tags (field number * 8 + wire type below 128). */
+/** Bytes that belong at `position` of the writer's buffer, but are sent by reference. */
+interface Attachment {
+  position: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Writes one protobuf message. It supports only one-byte tags (field number * 8 + wire type below 128). */
 export class WireWriter {
-  readonly #bytes: Uint8Array;
-  readonly #parts: Uint8Array[] = [];
-  /** Start of the part being written. */
-  #partStart = 0;
+  #bytes: Uint8Array;
   #position = 0;
+  #attachments: Attachment[] = [];
 
-  /**
-   * Allocates the message's buffer.
-   * @param length the message size, excluding bytes attached by reference.
-   */
-  constructor(length: number) {
-    this.#bytes = new Uint8Array(length);
-  }
-
-  tag(tag: number): void {
-    this.#bytes[this.#position] = tag;
-    this.#position += 1;
+  constructor() {
+    this.#bytes = spare ?? new Uint8Array(bufferBytesMin);
+    spare = undefined;
   }
 
   /**
-   * Writes a varint.
+   * Writes a uint32 or bool field.
    * @param value an integer in [0, 2^32).
    */
-  uint32(value: number): void {
-    let rest = value;
-    while (rest > 127) {
-      this.#bytes[this.#position] = (rest & 127) | 128;
-      this.#position += 1;
-      rest >>>= 7;
-    }
-    this.#bytes[this.#position] = rest;
-    this.#position += 1;
+  uint32(tag: number, value: number): void {
+    if (this.#position + numberFieldBytesMax > this.#bytes.length) this.#grow(numberFieldBytesMax);
+    this.#bytes[this.#position++] = tag;
+    if (value >>> 7 === 0) this.#bytes[this.#position++] = value;
+    else this.#position = writeVarint(this.#bytes, this.#position, value >>> 0, 0);
   }
 
   /**
-   * Writes an int32.
-   * @param value an integer in [-2^31, 2^31).
-   */
-  int32(value: number): void {
-    if (value < 0) this.int64(value);
-    else this.uint32(value);
-  }
-
-  /**
-   * Writes an int64.
+   * Writes an int32, int64 or uint64 field, which are encoded alike.
+   * @param tag undefined for an item of a packed field.
    * @param value a safe integer.
    */
-  int64(value: number): void {
+  int64(tag: number | undefined, value: number): void {
     if (!Number.isSafeInteger(value))
       throw new InvariantError(`${value} is not a safe integer, as an int64 field requires`);
-    let low = (value % twoTo32) >>> 0;
-    // Two's complement: for a negative value the upper word is rounded down, and `low` above is already its lower word.
-    let high = Math.floor(value / twoTo32) >>> 0;
-    while (high !== 0 || low > 127) {
-      this.#bytes[this.#position] = (low & 127) | 128;
-      this.#position += 1;
-      low = ((low >>> 7) | (high << 25)) >>> 0;
-      high >>>= 7;
-    }
-    this.#bytes[this.#position] = low;
-    this.#position += 1;
+    if (this.#position + numberFieldBytesMax > this.#bytes.length) this.#grow(numberFieldBytesMax);
+    if (tag !== undefined) this.#bytes[this.#position++] = tag;
+    if (value >= 0 && value < 0x80) this.#bytes[this.#position++] = value;
+    // Two's complement: for a negative value the upper word is rounded down.
+    else this.#position = writeVarint(this.#bytes, this.#position, value >>> 0, Math.floor(value / twoTo32) >>> 0);
   }
 
-  /** Copies bytes without a length prefix. */
+  /** Writes a bytes field, or an encoded nested message, by copying it. */
+  bytes(tag: number, bytes: Uint8Array): void {
+    this.uint32(tag, bytes.length);
+    this.raw(bytes);
+  }
+
+  text(tag: number, text: string): void {
+    this.bytes(tag, utf8.encode(text));
+  }
+
+  /** Writes a bytes field from its parts. It references large ones, which must not change until the message is sent. */
+  attach(tag: number, parts: readonly Uint8Array[]): void {
+    this.uint32(tag, byteLengthOf(parts));
+    for (const bytes of parts) {
+      if (bytes.length < attachedBytesMin) this.raw(bytes);
+      else this.#attachments = appended(this.#attachments, { position: this.#position, bytes });
+    }
+  }
+
+  /** Copies fields that are encoded already. */
   raw(bytes: Uint8Array): void {
+    if (this.#position + bytes.length > this.#bytes.length) this.#grow(bytes.length);
     this.#bytes.set(bytes, this.#position);
     this.#position += bytes.length;
   }
 
-  /** Writes a length prefix and the bytes. */
-  bytes(bytes: Uint8Array): void {
-    this.uint32(bytes.length);
-    this.raw(bytes);
+  /**
+   * Starts a nested message or a packed field, with one byte for its length.
+   * @returns the position of its content, to pass to `leave`.
+   */
+  enter(tag: number): number {
+    this.uint32(tag, 0);
+    return this.#position;
   }
 
-  /** Like `raw`, but references large inputs, which must not change until the message is sent. */
-  attach(bytes: Uint8Array): void {
-    if (bytes.length < attachedBytesMin) {
-      this.raw(bytes);
-      return;
+  /** Ends a nested message by filling in its length. If that needs several bytes, the content moves up. */
+  leave(start: number): void {
+    const attachments = this.#attachments;
+    let length = this.#position - start;
+    let first = attachments.length;
+    for (; first > 0 && attachments[first - 1]!.position >= start; first -= 1)
+      length += attachments[first - 1]!.bytes.length;
+    this.#bytes[start - 1] = length;
+    if (length < 0x80) return;
+    const shift = uint32Size(length) - 1;
+    if (this.#position + shift > this.#bytes.length) this.#grow(shift);
+    this.#bytes.copyWithin(start + shift, start, this.#position);
+    this.#position += shift;
+    for (let at = first; at < attachments.length; at += 1) attachments[at]!.position += shift;
+    writeVarint(this.#bytes, start - 1, length, 0);
+  }
+
+  /** Returns the message. The writer must not be used afterwards. */
+  finish(): EncodedMessage {
+    const copied = this.#bytes.slice(0, this.#position);
+    if (this.#bytes.length <= spareBytesMax) spare = this.#bytes;
+    if (this.#attachments.length === 0) return { message: copied, byteLength: copied.length };
+    const parts: Uint8Array[] = [];
+    let start = 0;
+    for (const { position, bytes } of this.#attachments) {
+      if (position > start) parts.push(copied.subarray(start, position));
+      parts.push(bytes);
+      start = position;
     }
-    this.#endPart();
-    this.#parts.push(bytes);
+    if (start < copied.length) parts.push(copied.subarray(start));
+    return { message: parts, byteLength: byteLengthOf(parts) };
   }
 
-  /** Returns the message. The buffer must be exactly full. */
-  finish(): OutgoingMessage {
-    if (this.#position !== this.#bytes.length)
-      throw new InvariantError(`a message of ${this.#bytes.length} bytes was written with ${this.#position}`);
-    if (this.#parts.length === 0) return this.#bytes;
-    this.#endPart();
-    return this.#parts;
+  #grow(missingBytes: number): void {
+    const grown = new Uint8Array(Math.max(2 * this.#bytes.length, this.#position + missingBytes));
+    grown.set(this.#bytes.subarray(0, this.#position));
+    this.#bytes = grown;
   }
+}
 
-  #endPart(): void {
-    if (this.#position > this.#partStart) this.#parts.push(this.#bytes.subarray(this.#partStart, this.#position));
-    this.#partStart = this.#position;
+/** Writes the 64 bits of two unsigned words as a varint. @returns the position after it. */
+function writeVarint(bytes: Uint8Array, position: number, lowWord: number, highWord: number): number {
+  let at = position;
+  let low = lowWord;
+  for (let high = highWord; high !== 0 || low > 127; high >>>= 7) {
+    bytes[at++] = (low & 127) | 128;
+    low = ((low >>> 7) | (high << 25)) >>> 0;
   }
+  bytes[at] = low;
+  return at + 1;
 }

@@ -1,6 +1,14 @@
 // The permission that each topic and cluster operation needs. The rules are Kafka's (KIP-11).
 
-import type { AffectedPartitions, BrokerApi, FetchResult, TopicPage, TopicReference, TopicSummary } from "@varve/api";
+import type {
+  AffectedPartitions,
+  BrokerApi,
+  FetchRequest,
+  FetchResult,
+  TopicPage,
+  TopicReference,
+  TopicSummary,
+} from "@varve/api";
 import {
   type AclOperation,
   clusterResource,
@@ -61,7 +69,10 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     },
     fetch: (request, signal) =>
       runAllowed(request.entries, onPartition("read"), async (entries, hasDenials) => {
-        const results = await api.fetch({ ...request, entries, maxWaitMs: hasDenials ? 0 : request.maxWaitMs }, signal);
+        const push: FetchRequest["push"] = (results, next) =>
+          next.every(({ id }) => topics.check("read", id) === undefined) && request.push!(results, next);
+        const allowed = hasDenials ? { maxWaitMs: 0, push: undefined } : { push: request.push && push };
+        const results = await api.fetch({ ...request, entries, ...allowed }, signal);
         if (caller.isUnrestricted) return results;
         // The permission may have been revoked during a long poll.
         return results.map((result, at): FetchResult => {

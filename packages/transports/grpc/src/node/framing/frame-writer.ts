@@ -2,6 +2,7 @@
 // together; large payloads stay where they are.
 
 import { Buffer } from "node:buffer";
+import { appended } from "@varve/model";
 import { isMapped } from "@varve/runtime";
 import type { Headers } from "../session.ts";
 import { frameFlags, frameHeaderBytes, frameTypes, payloadBytesDefault, writeFrameHeader } from "./frames.ts";
@@ -9,7 +10,6 @@ import { encodeHeaders } from "./hpack.ts";
 
 /** The longest payload that is copied. A longer one is written by reference. */
 const copiedBytesMax = 2_048;
-const bufferBytesMin = 256;
 const empty: Uint8Array = new Uint8Array(0);
 const nothing: readonly Uint8Array[] = [];
 
@@ -59,25 +59,29 @@ export class FrameWriter {
 
   /** Removes and returns the bytes of all frames written so far. */
   take(): readonly Uint8Array[] {
+    if (this.#end === this.#start && this.#chunks.length === 0) return nothing;
     this.#seal();
     const chunks = this.#chunks;
-    if (chunks.length > 0) this.#chunks = [];
+    this.#chunks = [];
     // An idle connection must not pin a block of Node's buffer pool.
     this.#buffer = empty;
     this.#start = 0;
     this.#end = 0;
-    return chunks.length > 0 ? chunks : nothing;
+    return chunks;
   }
 
   #seal(): void {
-    if (this.#end > this.#start) this.#chunks.push(this.#buffer.subarray(this.#start, this.#end));
+    const isWhole = this.#start === 0 && this.#end === this.#buffer.length;
+    if (this.#end > this.#start)
+      this.#chunks = appended(this.#chunks, isWhole ? this.#buffer : this.#buffer.subarray(this.#start, this.#end));
     this.#start = this.#end;
   }
 
+  /** Most writes have a single frame, which then fills its buffer exactly. */
   #reserve(length: number): void {
     if (this.#end + length <= this.#buffer.length) return;
     const pending = this.#end - this.#start;
-    const grown = Buffer.allocUnsafe(Math.max(bufferBytesMin, 2 * pending + length));
+    const grown = Buffer.allocUnsafe(2 * pending + length);
     if (pending > 0) grown.set(this.#buffer.subarray(this.#start, this.#end));
     this.#buffer = grown;
     this.#start = 0;

@@ -2,8 +2,8 @@
 // each stream's data. Unsent data stays with its stream, where a reset can drop it.
 
 import type { Socket } from "node:net";
-import { renewedSet } from "@varve/model";
-import { Fifo, partsAfter, releaseAll } from "@varve/runtime";
+import { appended } from "@varve/model";
+import { byteLengthOf, Fifo, partsAfter, releaseAll } from "@varve/runtime";
 import { SocketWriter } from "@varve/runtime/node";
 import { initialWindowBytes } from "../session.ts";
 import { FrameWriter } from "./frame-writer.ts";
@@ -23,7 +23,8 @@ export class ConnectionOutput {
   /** How many frames the peer has caused, such as acks, since the last write began. */
   replyCount = 0;
   readonly #writer: SocketWriter;
-  #ready = new Set<FramedStream>();
+  /** The streams that have output to send, in the order of their turns. */
+  #ready: FramedStream[] = [];
   /** The pieces of streams' queued output whose last bytes are in the current socket write. */
   readonly #framed = new Fifo<Output>();
   #state: "idle" | "scheduled" | "writing" = "idle";
@@ -38,12 +39,14 @@ export class ConnectionOutput {
 
   wake(stream: FramedStream): void {
     if (!stream.isReady) return;
-    this.#ready.add(stream);
+    if (!stream.awaitsTurn) this.#ready = appended(this.#ready, stream);
+    stream.awaitsTurn = true;
     this.schedule();
   }
 
   remove(stream: FramedStream): void {
-    this.#ready.delete(stream);
+    if (stream.awaitsTurn) this.#ready = this.#ready.filter((other) => other !== stream);
+    stream.awaitsTurn = false;
   }
 
   /** Writes after the current callback and its promises, so that their frames share a system call. */
@@ -64,11 +67,11 @@ export class ConnectionOutput {
     for (;;) {
       this.#completeFramed();
       this.replyCount = 0;
-      this.#frameStreams();
+      if (this.#ready.length > 0) this.#frameStreams();
       const chunks = this.frames.take();
       if (chunks.length === 0) break;
-      const unsent = partsAfter(chunks, this.#writer.tryWrite(chunks));
-      if (unsent.length > 0) return this.#writer.write(unsent, this.#flush);
+      const sentBytes = this.#writer.tryWrite(chunks);
+      if (sentBytes < byteLengthOf(chunks)) return this.#writer.write(partsAfter(chunks, sentBytes), this.#flush);
     }
     this.#state = "idle";
     if (this.#isEnding) this.#writer.end(true);
@@ -82,17 +85,18 @@ export class ConnectionOutput {
   }
 
   #frameStreams(): void {
-    let turns = this.#ready.size;
-    if (turns === 0) return;
-    for (const stream of this.#ready) {
+    const streams = this.#ready;
+    const served: FramedStream[] = [];
+    this.#ready = [];
+    for (const stream of streams) {
+      stream.awaitsTurn = false;
       const bytesMax = Math.min(shareBytesMax, this.creditBytes);
       const dataBytes = stream.frameOutput(this.frames, bytesMax, this.payloadBytesMax, this.#framed);
       this.creditBytes -= dataBytes;
-      // A stream that has had its share goes to the back.
-      if (dataBytes > 0 || !stream.isReady) this.#ready.delete(stream);
-      if (stream.isReady) this.#ready.add(stream);
-      if (--turns === 0) break;
+      stream.awaitsTurn = stream.isReady;
+      if (stream.awaitsTurn) (dataBytes > 0 ? served : this.#ready).push(stream);
     }
-    this.#ready = renewedSet(this.#ready);
+    // A stream that has had its share goes to the back.
+    for (const stream of served) this.#ready.push(stream);
   }
 }

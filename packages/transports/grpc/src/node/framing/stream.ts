@@ -34,6 +34,8 @@ export class FramedStream implements ServerStream {
   /** The error code, if either end has reset the stream. */
   resetCode: number | undefined;
   hasInputEnded = false;
+  /** Whether the stream is in line to have its output put into frames. */
+  awaitsTurn = false;
   readonly #host: StreamHost;
   #events: Http2StreamEvents | undefined;
   readonly #output = new Fifo<Output>();

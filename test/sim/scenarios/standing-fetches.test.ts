@@ -1,0 +1,71 @@
+// A consumer at the end of its partitions gets new records without asking again, and can still pause, seek and fail over.
+
+import { expect, test } from "vitest";
+import { type HangCluster, inHangCluster } from "./hung-node-world.ts";
+
+/** Writes `count` records to partition 0, one after another. Each has its offset as its value. */
+async function write({ world, varve }: HangCluster, from: number, count: number): Promise<void> {
+  for (let offset = from; offset < from + count; offset++) {
+    await world.run(varve.send("events", { value: String(offset), partition: 0 }), 60_000);
+    await world.runFor(10);
+  }
+}
+
+async function startReading(cluster: HangCluster, options = {}) {
+  const { world, varve } = cluster;
+  await world.run(varve.admin.createTopic({ name: "events", partitions: 6, replicationFactor: 3 }));
+  const consumer = varve.consume("events", { from: "earliest", ...options });
+  const values: number[] = [];
+  void (async () => {
+    for await (const record of consumer) values.push(Number(record.text()));
+  })();
+  await world.runFor(1_000);
+  return { consumer, values };
+}
+
+const fetchRequests = ({ servers }: HangCluster) =>
+  servers.reduce(
+    (sum, { node }) => sum + node.ports.metrics.value("varve_grpc_requests_total", { method: "fetch" }),
+    0,
+  );
+const range = (from: number, count: number) => Array.from({ length: count }, (_, at) => from + at);
+
+test.each([
+  ["needs no request for each record", {}, 0, 20],
+  ["that waits for more bytes asks each time", { minBytes: 2 }, 100, 150],
+])("a consumer at the end %s", (_, options, requestsMin, requestsMax) =>
+  inHangCluster({}, async (cluster) => {
+    const { values } = await startReading(cluster, options);
+    const before = fetchRequests(cluster);
+    await write(cluster, 0, 100);
+    expect(values).toEqual(range(0, 100));
+    expect(fetchRequests(cluster) - before).toSatisfy((count) => count >= requestsMin && count <= requestsMax);
+  }),
+);
+
+test("a pause and a seek during a standing fetch skip nothing, and deliver nothing out of place", () =>
+  inHangCluster({}, async (cluster) => {
+    const { consumer, values } = await startReading(cluster);
+    const place = { topic: "events", partition: 0 };
+    await write(cluster, 0, 10);
+    consumer.pause(place);
+    await write(cluster, 10, 10);
+    expect(values).toEqual(range(0, 10));
+    consumer.resume(place);
+    await write(cluster, 20, 10);
+    expect(values.splice(0)).toEqual(range(0, 30));
+    await cluster.world.run(consumer.seek(place, 5));
+    await write(cluster, 30, 10);
+    expect(values).toEqual(range(5, 35));
+  }));
+
+test("a consumer with a standing fetch follows its partition to a new leader", () =>
+  inHangCluster({}, async (cluster) => {
+    const { values } = await startReading(cluster);
+    await write(cluster, 0, 10);
+    const { leader } = cluster.observer.topic("events")!.partitions.get(0)!;
+    cluster.servers.find(({ nodeId }) => nodeId === leader)!.kill("process", 60_000);
+    await write(cluster, 10, 10);
+    await cluster.world.runFor(2_000);
+    expect(values).toEqual(range(0, 20));
+  }));
