@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { dirname, join, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type Plugin, RolldownMagicString, rolldown } from "rolldown";
+import { directImports } from "./packaging/direct-imports.mjs";
 import { prebuiltConsole } from "./packaging/prebuilt-console.mjs";
 import { bundledSources, bundlesDirectory, canRunSources } from "./program.mjs";
 
@@ -109,7 +110,7 @@ export async function makeBundle(root: string, name: string): Promise<string> {
     makeAbsoluteExternalsRelative: false,
     // The output is CommonJS because importing a Node built-in evaluates all its lazy exports: 29
     // ms for node:http and 16 ms for node:fs.
-    plugins: [prebuiltConsole, sourceLocations, cheapAddresses, externals],
+    plugins: [prebuiltConsole, sourceLocations, cheapAddresses, externals, directImports],
   });
   try {
     await build.write({

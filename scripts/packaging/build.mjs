@@ -5,6 +5,7 @@
 import { isAbsolute, join } from "node:path";
 import { rolldown } from "rolldown";
 import { packagesByName } from "../workspace.mjs";
+import { directImports } from "./direct-imports.mjs";
 import { prebuiltConsole } from "./prebuilt-console.mjs";
 
 const root = join(import.meta.dirname, "../..");
@@ -136,6 +137,7 @@ export async function buildPackage(source, outputDirectory) {
       source.shares.includes("@varve/client") && sharedErrorClass,
       isLibrary && foreignLoaders,
       isLibrary && sharedLeases,
+      !isLibrary && directImports,
     ],
     transform: {
       target: "es2023",

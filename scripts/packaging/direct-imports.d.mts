@@ -1,0 +1,5 @@
+// Types of direct-imports.mjs.
+
+import type { Plugin } from "rolldown";
+
+export const directImports: Plugin;
