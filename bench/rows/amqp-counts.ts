@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type ConfirmChannel, connect } from "amqplib";
 import { freePort } from "../../test/peers/free-port.ts";
 import { retry } from "../broker-process.ts";
-import { type CountedBroker, startCountedBroker } from "../delivery/counted-broker.ts";
+import { type CountedBroker, startCountedBroker } from "../counts/counted-broker.ts";
 import { type Row, rowOfPairs } from "../row.ts";
 
 const body = Buffer.alloc(1_024, "m");

@@ -2,7 +2,7 @@
 
 import { connect, type QueuePolicy } from "@varve/client";
 import { retry } from "../broker-process.ts";
-import { startCountedBroker } from "../delivery/counted-broker.ts";
+import { startCountedBroker } from "../counts/counted-broker.ts";
 import { type Row, rowOfPairs } from "../row.ts";
 import { until } from "../versus/polling.ts";
 

@@ -3,7 +3,7 @@
 import { connect } from "amqplib";
 import { freePort } from "../../test/peers/free-port.ts";
 import { retry } from "../broker-process.ts";
-import { startCountedBroker } from "../delivery/counted-broker.ts";
+import { startCountedBroker } from "../counts/counted-broker.ts";
 import { type Row, rowOfPairs, shown } from "../row.ts";
 
 const body = Buffer.alloc(100, "m");

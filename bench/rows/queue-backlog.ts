@@ -4,7 +4,7 @@ import { connect } from "@varve/client";
 import { connect as connectAmqp } from "amqplib";
 import { freePort } from "../../test/peers/free-port.ts";
 import { retry } from "../broker-process.ts";
-import { type CountedBroker, startCountedBroker } from "../delivery/counted-broker.ts";
+import { type CountedBroker, startCountedBroker } from "../counts/counted-broker.ts";
 import type { Measure } from "../figures.ts";
 import { type Row, rowOfPairs } from "../row.ts";
 

@@ -1,6 +1,6 @@
 // What a job costs the broker, in counts that do not depend on the machine's speed.
 
-import { startCountedBroker } from "../delivery/counted-broker.ts";
+import { startCountedBroker } from "../counts/counted-broker.ts";
 import { varveQueues } from "../delivery/job-loads.ts";
 import { type Row, rowOfPairs, shown } from "../row.ts";
 

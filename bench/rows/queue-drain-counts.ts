@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { connect } from "@varve/client";
-import { type Counts, startCountedBroker } from "../delivery/counted-broker.ts";
+import { type Counts, startCountedBroker } from "../counts/counted-broker.ts";
 import { jobValue, workerCount } from "../delivery/jobs.ts";
 import { WorkerProcesses } from "../delivery/worker-processes.ts";
 import { type Row, rowOfPairs, shown } from "../row.ts";

@@ -173,6 +173,20 @@ export const parts: readonly Part[] = [
     ],
   },
   {
+    name: "counts",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 120,
+    files: /^test\/system\/small-writes\.test\.ts$/,
+    paths: [
+      "packages/base/runtime/",
+      "packages/broker/src/handlers/",
+      "packages/cluster/partition/",
+      "packages/storage/log/",
+      "packages/transports/grpc/",
+    ],
+  },
+  {
     name: "churn",
     tier: "system",
     load: "processes",

@@ -1,10 +1,13 @@
-// Preloaded into a broker. On SIGUSR2 it writes what the process has counted to the file that BENCH_COUNTS_FILE names.
+// Preloaded into a broker. On SIGUSR2 it writes what the process has counted to a file, which probed-counts.ts reads.
 
 import { createHook } from "node:async_hooks";
 import { renameSync, writeFileSync } from "node:fs";
+import { Session } from "node:inspector";
 import { GCProfiler, getHeapStatistics, promiseHooks } from "node:v8";
+import type { ProbedCounts } from "./probed-counts.ts";
 
-const path = process.env.BENCH_COUNTS_FILE!;
+const path = `${process.env.BENCH_COUNTS_DIRECTORY}/varve-counts-${process.pid}.json`;
+let calls = 0;
 let promises = 0;
 let timers = 0;
 
@@ -20,6 +23,34 @@ if (process.env.BENCH_COUNTS_CALLBACKS === "true") {
     promises += 1;
   });
   createHook(timerHook).enable();
+}
+
+let inspector: Session | undefined;
+
+// From this signal on, V8 counts calls. It then runs no optimized code, which changes all other costs.
+process.on("SIGURG", () => {
+  inspector = new Session();
+  inspector.connect();
+  inspector.post("Profiler.enable");
+  inspector.post("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
+});
+
+/** Returns the calls of each function since the last reading, and adds them to `calls`. */
+function takeCalls(): Record<string, number> {
+  const callsByFunction: Record<string, number> = {};
+  // A session of the same thread responds synchronously.
+  inspector?.post("Profiler.takePreciseCoverage", (error, { result }) => {
+    if (error !== null) throw error;
+    for (const { url, functions } of result) {
+      if (url === import.meta.url || url.includes("async_hooks")) continue;
+      for (const { functionName, ranges } of functions) {
+        const { count, startOffset } = ranges[0]!;
+        if (count > 0) callsByFunction[`${functionName} ${url}:${startOffset}`] = count;
+        calls += count;
+      }
+    }
+  });
+  return callsByFunction;
 }
 
 let bytes = 0;
@@ -46,6 +77,9 @@ function countAllocations(): void {
     usedBytes = afterGC.heapStatistics.usedHeapSize;
   }
   bytes += endBytes - usedBytes;
+}
+
+function resumeCountingAllocations(): void {
   collections = new GCProfiler();
   collections.start();
   usedBytes = getHeapStatistics().used_heap_size;
@@ -59,6 +93,10 @@ process.on("SIGUSR2", () => {
   const { heapUsed, external } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
   const costs = { bufferBytes: freedBufferBytes + external, collectorMicros, cpuMicros: user + system };
-  writeFileSync(`${path}.new`, JSON.stringify({ promises, timers, bytes, ...costs, liveBytes: heapUsed + external }));
+  const callsByFunction = takeCalls();
+  const events = { promises, timers, turns: performance.nodeTiming.uvMetricsInfo.loopCount, calls };
+  const counts: ProbedCounts = { ...events, bytes, ...costs, liveBytes: heapUsed + external, callsByFunction };
+  writeFileSync(`${path}.new`, JSON.stringify(counts));
   renameSync(`${path}.new`, path);
+  resumeCountingAllocations();
 });

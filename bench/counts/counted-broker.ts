@@ -1,9 +1,8 @@
 // A broker that counts its fsyncs, promises, timers, allocations and garbage collection.
 
-import { readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { retry, spawnBroker } from "../broker-process.ts";
+import { spawnBroker } from "../broker-process.ts";
+import { probeEnvironment, probeFlags, readCounts } from "./probed-counts.ts";
 
 const countNames = ["fsyncs", "promises", "timers", "bytes", "bufferBytes", "collectorMicros", "cpuMicros"] as const;
 
@@ -28,20 +27,15 @@ export async function startCountedBroker(
   extraNodeFlags: readonly string[] = [],
   { countsCallbacks = true }: { readonly countsCallbacks?: boolean } = {},
 ): Promise<CountedBroker> {
-  const file = join(directory || tmpdir(), `varve-counts-${process.pid}.json`);
-  const nodeFlags = [...extraNodeFlags, "--import", new URL("count-probe.ts", import.meta.url).href];
-  const environment = { BENCH_COUNTS_FILE: file, BENCH_COUNTS_CALLBACKS: String(countsCallbacks) };
+  const readings = directory || tmpdir();
+  const nodeFlags = [...extraNodeFlags, ...probeFlags];
+  const environment = probeEnvironment(readings, countsCallbacks);
   const broker = await spawnBroker({ directory, flags, nodeFlags, environment });
   const fsyncs = async () => {
     const metrics = await (await fetch(`http://${broker.httpAddress}/metrics`)).text();
     return Number(/^varve_journal_syncs_total\S* (\d+)/m.exec(metrics)![1]);
   };
-  const probe = async (): Promise<Omit<Counts, "fsyncs"> & { liveBytes: number }> => {
-    process.kill(broker.pid, "SIGUSR2");
-    const text = await retry(() => readFile(file, "utf8"));
-    await rm(file);
-    return JSON.parse(text);
-  };
+  const probe = () => readCounts(readings, broker.pid);
   return {
     pid: broker.pid,
     address: broker.address,

@@ -1,0 +1,14 @@
+// Fails when a change adds work to the path of a small event. Lower a limit when a change removes some.
+
+import { expect, test } from "vitest";
+import { countEvents } from "../../bench/small-writes/counts.ts";
+
+/** The measured counts, with a margin for a machine that runs other tests meanwhile. */
+const limits = { calls: 3_700, bytes: 40_000, promises: 23, timers: 1.2, turns: 10 };
+
+test("three brokers do no more work for a small event than is recorded", { timeout: 300_000 }, async () => {
+  const { perEvent } = await countEvents({ directory: "", events: 2_000, idleSeconds: 5, countsSystemCalls: false });
+  for (const [name, limit] of Object.entries(limits)) expect.soft(perEvent[name], name).toBeLessThan(limit);
+  // A probe that has stopped counting would pass every limit.
+  expect(perEvent.calls).toBeGreaterThan(limits.calls / 2);
+});
