@@ -21,6 +21,21 @@ await runReplay(varve, { topic: "source", to: { topic: "copy" } });
 for await (const record of varve.consume("copy", { from: "earliest", until: "end" })) console.log(String(record.value.length));
 `;
 
+const useIntegrations = `
+import assert from "node:assert/strict";
+import { VarveModule } from "@varve/nestjs";
+import { defineOutbox } from "@varve/postgres";
+
+assert.equal(VarveModule.forRoot({ bootstrap: "127.0.0.1:7070" }).module, VarveModule);
+assert.match(defineOutbox({ name: "shop" }).sql, /CREATE TABLE/);
+`;
+
+/** Loads both libraries with the peers that npm installed. test/system/recipes/ runs them in applications. */
+export async function checkIntegrations(project: Project): Promise<void> {
+  project.write("integrations.mjs", useIntegrations);
+  await project.run("node", "integrations.mjs");
+}
+
 /** Compiles the examples strictly and runs them. Needs a Node that runs TypeScript and `await using`. */
 export async function checkExamples(project: Project, bootstrap: string): Promise<void> {
   for (const [index, example] of selfContainedPages.flatMap(examplesOf).entries()) {

@@ -1,5 +1,5 @@
 // Installs Varve outside the checkout by every route in docs/install.md, and uses it there on each
-// supported Node. Third-party packages come from npm's registry or cache; ours never do.
+// supported Node and npm. Third-party packages come from npm's registry or cache; ours never do.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
@@ -8,14 +8,17 @@ import { join } from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
+import { readPage } from "../../support/examples.ts";
 import { checkTracing, installTraced } from "../recipes/recipes.ts";
 import { checkCommand, checkLibraryDependencies, checkSecurity, snapshotRepository, withCluster } from "./command.ts";
-import { checkBundles, checkExamples, checkNodeApis } from "./libraries.ts";
-import { installNode, nodeVersions, Project, pack } from "./project.ts";
+import { checkBundles, checkExamples, checkIntegrations, checkNodeApis } from "./libraries.ts";
+import { installNode, Project, pack, toolchains } from "./project.ts";
 
 const tools = ["jest@30.5.2", "kafkajs@2.2.4", "zod@4.6.7", "esbuild@0.28.2", "@types/node@20.19"];
 const socketIo = ["socket.io@4.8.4", "socket.io-client@4.8.4"];
 const localBin = "node_modules/.bin/varve";
+/** The flags of the manual's install from git, except `--global`. */
+const gitFlags = /^npm install --global (.+) git\+file:/m.exec(readPage("docs/install.md"))![1]!.split(" ");
 
 async function lint(tarball: string): Promise<void> {
   const bytes = new Uint8Array(readFileSync(tarball));
@@ -41,24 +44,27 @@ async function step(name: string, act: () => Promise<unknown>): Promise<void> {
 }
 
 async function main(directory: string): Promise<void> {
-  const nodes = Promise.all(nodeVersions.map((version) => installNode(directory, version)));
-  await step("install Node 20, 22 and 24", () => nodes);
+  const nodes = Promise.all(toolchains.map((toolchain) => installNode(directory, toolchain)));
+  await step("install Node 20 with npm 10, Node 22 with npm 11, and Node 24 with npm 12", () => nodes);
   const [node20, node22, node24] = await nodes;
   const project = (name: string, node = node20) => new Project(join(directory, name), node);
 
-  const packing = pack(project("packer"));
-  await step("pack to a relative path", () => packing);
+  const packing = pack(project("packer", node24));
+  await step("pack to a relative path, npm 12", () => packing);
   const tarballs = await packing;
   await step("publint and arethetypeswrong", () => Promise.all(tarballs.map(lint)));
 
   const app = project("app");
+  const newestApp = project("newest-app", node24);
   const gitGlobal = project("git-global");
   const gitUrl = await snapshotRepository(project("repository"));
   const routes: readonly [name: string, target: Project, args: string[]][] = [
-    ["tarballs, local, Node 20", app, [...tarballs, ...tools, ...socketIo]],
-    ["tarballs, global, Node 22", project("tarballs-global", node22), ["--global", ...tarballs]],
-    ["git URL, local, Node 22", project("git local", node22), ["--ignore-scripts", gitUrl]],
-    ["git URL, global, Node 20", gitGlobal, ["--global", gitUrl]],
+    ["tarballs, local, npm 10", app, [...tarballs, ...tools, ...socketIo]],
+    ["tarballs, global, npm 11", project("tarballs-global", node22), ["--global", ...tarballs]],
+    ["tarballs, local, npm 12", newestApp, tarballs],
+    ["git URL, global, npm 10", gitGlobal, ["--global", ...gitFlags, gitUrl]],
+    ["git URL, local, npm 11", project("git local", node22), ["--ignore-scripts", ...gitFlags, gitUrl]],
+    ["git URL, global, npm 12", project("git-newest", node24), ["--global", ...gitFlags, gitUrl]],
   ];
   for (const [name, target, args] of routes) {
     await step(name, async () => {
@@ -70,6 +76,14 @@ async function main(directory: string): Promise<void> {
       await checkCommand(target, args.includes("--global") ? "bin/varve" : localBin);
     });
   }
+
+  await step("NestJS and PostgreSQL libraries, npm 10", () => checkIntegrations(app));
+  await step("NestJS and PostgreSQL libraries, npm 11", async () => {
+    const target = project("integrations", node22);
+    await target.install(...tarballs.filter((path) => /varve-(?:client|nestjs|postgres)-[^/]*$/.test(path)));
+    await checkIntegrations(target);
+  });
+  await step("NestJS and PostgreSQL libraries, npm 12", () => checkIntegrations(newestApp));
 
   await step("certificates and JWTs, Node 20", () => checkSecurity(app, localBin));
   await step("libraries need no X.509 or JWT library", async () => checkLibraryDependencies(app));

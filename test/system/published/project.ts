@@ -8,8 +8,13 @@ import { promisify } from "node:util";
 
 export const root: string = join(import.meta.dirname, "../../..");
 
-/** The Node versions that the packages are tested on, oldest first. */
-export const nodeVersions = ["20.19.0", "22.12.0", "24.17.0"] as const;
+/** The Node versions that the packages are tested on, oldest first. Each gets another major version of npm. */
+export const toolchains = [
+  { node: "20.19.0", npm: "10.9.11" },
+  { node: "22.12.0", npm: "11.21.3" },
+  { node: "24.17.0", npm: "12.2.3" },
+] as const;
+export type Toolchain = (typeof toolchains)[number];
 
 /** Only ends a command that hangs. */
 const commandMsMax = 900_000;
@@ -74,11 +79,15 @@ export async function pack(project: Project): Promise<readonly string[]> {
   return readdirSync(project.path("tarballs")).map((name) => project.path(`tarballs/${name}`));
 }
 
-/** @returns the directory that holds the `node` executable. */
-export async function installNode(parent: string, version: string): Promise<string> {
-  const project = new Project(join(parent, `node-${version}`));
-  await project.install(`node@${version}`);
+/** @returns the directory that holds the executables `node`, `npm` and `npx`. */
+export async function installNode(parent: string, { node, npm }: Toolchain): Promise<string> {
+  const project = new Project(join(parent, `node-${node}`));
+  // The package's install script downloads the executable, and npm 12 runs only the scripts that a project allows.
+  project.write("package.json", JSON.stringify({ allowScripts: { node: true } }));
+  await project.install(`node@${node}`, `npm@${npm}`);
   const nodeDirectory = project.path("node_modules/.bin");
-  assert.equal(await new Project(parent, nodeDirectory).run("node", "--version"), `v${version}\n`);
+  const user = new Project(parent, nodeDirectory);
+  assert.equal(await user.run("node", "--version"), `v${node}\n`);
+  assert.equal(await user.run("npm", "--version"), `${npm}\n`);
   return nodeDirectory;
 }
