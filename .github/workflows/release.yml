@@ -11,7 +11,28 @@ permissions:
 concurrency: release-${{ github.ref }}
 
 jobs:
+  # npm would reject the packages' provenance only after hours of tests.
+  address:
+    name: package.json names this repository
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: |
+          named=$(node --print 'require("./scripts/packaging/repository.ts").repositoryUrl(".")')
+          if [ "$named" != "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" ]; then
+            echo "::error::run npm pkg set repository=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY, commit, and move the tag"
+            exit 1
+          fi
+
   full:
+    needs: address
     uses: ./.github/workflows/ci-run.yml
     with:
       arguments: full
@@ -19,7 +40,8 @@ jobs:
   build:
     needs: full
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    # The image for arm64 is built under an emulator.
+    timeout-minutes: 90
     env:
       VARVE_TEST_PASSED: /tmp/varve-passed
     steps:
@@ -30,13 +52,17 @@ jobs:
         with:
           name: passed-stages
           path: /tmp/varve-passed
-      - run: npm run release -- --tag "$GITHUB_REF_NAME"
+      - uses: docker/setup-qemu-action@v3
+        with:
+          platforms: arm64
+      - run: npm run release -- --tag "$GITHUB_REF_NAME" --oci "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
       - uses: actions/upload-artifact@v7
         with:
           name: release
           path: release
 
-  # A job of its own, so that a repeat uploads the same files.
+  # A job of its own, so that a repeat uploads the same files. Any of its steps could publish, so it installs no
+  # dependencies, and runs the script without the launcher.
   publish:
     needs: build
     runs-on: ubuntu-latest
@@ -45,29 +71,31 @@ jobs:
     permissions:
       contents: write
       packages: write
+      # npm exchanges the job's OIDC token for a login, and signs the provenance with it.
+      id-token: write
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - name: Install the dependencies, before any step has a token
-        run: npm run release:publish -- --help
       - uses: actions/setup-node@v6
         with:
+          # Trusted publishing needs npm 11.5.1 or newer.
           node-version: 24
-          registry-url: https://registry.npmjs.org
+          check-latest: true
           package-manager-cache: false
       - uses: actions/download-artifact@v7
         with:
           name: release
           path: release
-      - name: Publish the image, the chart and the packages
+      - name: Publish the packages, the image and the chart
         env:
           GH_TOKEN: ${{ github.token }}
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+          # By default, npm publishes without provenance where it cannot make one.
+          NPM_CONFIG_PROVENANCE: "true"
         run: |
           skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
           helm registry login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
-          npm run release:publish -- --npm https://registry.npmjs.org --oci "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+          node scripts/release/publish.ts --npm https://registry.npmjs.org --oci "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
       - name: Attach the files to a GitHub release
         env:
           GH_TOKEN: ${{ github.token }}

@@ -1,6 +1,6 @@
 # docs/kubernetes.md explains how to install, scale and upgrade.
 
-# No image is published. Build deploy/Dockerfile, and push it to a registry that the cluster can read.
+# A released chart names its image. For the chart in a clone, build deploy/Dockerfile and push it to your registry.
 image:
   repository: ""
   # Defaults to the chart's appVersion.

@@ -19,8 +19,10 @@ import { type OutputChunk, rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 import * as tooling from "../../packages/client/src/tooling.ts";
 import { buildPackage, inlinedLibraries, inputOptions, type PackageSource } from "./build.mjs";
+import { repositoryUrl } from "./repository.ts";
 
 const root = join(import.meta.dirname, "../..");
+const repository = repositoryUrl(root);
 
 const packages: Readonly<Record<string, PackageSource>> = {
   "@varve/client": { directory: "packages/client", kind: "library", shares: [], subpaths: ["state"] },
@@ -88,6 +90,8 @@ function manifestOf(name: string, { directory, kind, shares }: PackageSource, ch
     description,
     keywords: ["kafka", "log", "event-streaming", "varve"],
     license,
+    // npm accepts a package's provenance only if this field names the repository that built it.
+    ...(repository !== undefined && { repository: { type: "git", url: `git+${repository}.git`, directory } }),
     engines,
     type: "commonjs",
     ...entryFields[kind],

@@ -1,20 +1,17 @@
 // `npm run release`: checks the commit, and builds the files of its release. Publishes nothing.
 // See docs/internals/releasing.md.
 
-import { mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { checkSource, checkTests, versionOf } from "./checks.ts";
-import { run, runScript } from "./commands.ts";
+import { repositoryUrl } from "../packaging/repository.ts";
+import { buildChart } from "./chart.ts";
+import { checkOciPrefix, checkSource, checkTests, versionOf } from "./checks.ts";
+import { ReleaseError, run, runScript } from "./commands.ts";
 import { completeRelease, pathOf, type Release, releaseDirectory } from "./directory.ts";
 
-function buildChart(version: string): string {
-  const file = `varve-chart-${version}.tgz`;
-  run("helm", "package", "deploy/helm", "--destination", releaseDirectory);
-  renameSync(pathOf(`varve-${version}.tgz`), pathOf(file));
-  return file;
-}
+const architectures = ["amd64", "arm64"];
 
 function buildPackages(): Release["packages"] {
   const tarballs = run(process.execPath, "scripts/packaging/pack.ts", releaseDirectory).split("\n");
@@ -24,17 +21,30 @@ function buildPackages(): Release["packages"] {
   });
 }
 
-function buildImage(version: string, commit: string, nodeImage: string | undefined): string {
-  const [name, file] = [`varve:${version}-${commit.slice(0, 8)}`, `varve-image-${version}.tar`];
+interface ImageOptions {
+  readonly version: string;
+  readonly commit: string;
+  readonly repository: string | undefined;
+  /** Replaces the Dockerfile's base image. */
+  readonly nodeImage: string | undefined;
+}
+
+/** Docker needs an emulator for any architecture other than the machine's. */
+function buildImage(architecture: string, options: ImageOptions): Release["images"][number] {
+  const { version, commit, repository, nodeImage } = options;
+  const name = `varve:${version}-${commit.slice(0, 8)}-${architecture}`;
+  const file = `varve-image-${version}-${architecture}.tar`;
   const flags = [
+    `--platform=linux/${architecture}`,
     `--label=org.opencontainers.image.version=${version}`,
     `--label=org.opencontainers.image.revision=${commit}`,
+    ...(repository === undefined ? [] : [`--label=org.opencontainers.image.source=${repository}`]),
     nodeImage === undefined ? "--pull" : `--build-arg=NODE_IMAGE=${nodeImage}`,
   ];
   run("docker", "build", "--file=deploy/Dockerfile", `--tag=${name}`, ...flags, ".");
   run("docker", "save", "--output", pathOf(file), name);
   run("docker", "image", "rm", name);
-  return file;
+  return { architecture, file };
 }
 
 /** The root's dependencies are all the libraries that the packages and the image load or inline. */
@@ -44,10 +54,21 @@ function buildSbom(version: string): void {
   run("npx", "--yes", packageManager, "sbom", ...flags, "--out", pathOf(`varve-${version}.cdx.json`));
 }
 
-runScript("npm run release -- [--check] [--tag TAG] [--node-image IMAGE]", () => {
+runScript("npm run release -- [--check] [--tag TAG] [--oci HOST/PATH] [--arch ARCH] [--node-image IMAGE]", () => {
   const { values } = parseArgs({
-    options: { check: { type: "boolean" }, tag: { type: "string" }, "node-image": { type: "string" } },
+    options: {
+      check: { type: "boolean" },
+      tag: { type: "string" },
+      oci: { type: "string" },
+      arch: { type: "string" },
+      "node-image": { type: "string" },
+    },
   });
+  const { oci, arch } = values;
+  if (oci !== undefined) checkOciPrefix(oci);
+  if (arch !== undefined && !architectures.includes(arch))
+    throw new ReleaseError(`--arch must be ${architectures.join(" or ")}`);
+  const repository = repositoryUrl(".");
   const [version, commit] = [versionOf("."), run("git", "rev-parse", "HEAD")];
   checkSource(version, commit, values.tag);
   if (values.check) {
@@ -59,15 +80,15 @@ runScript("npm run release -- [--check] [--tag TAG] [--node-image IMAGE]", () =>
   run("docker", "version");
   checkTests(true);
 
-  console.log("building the chart, the packages, the SBOM and the image");
+  console.log("building the chart, the packages, the SBOM and the images");
   rmSync(releaseDirectory, { recursive: true, force: true });
   mkdirSync(releaseDirectory);
-  // The chart comes first, since Helm gives its file the name of the command's tarball.
-  const chartFile = buildChart(version);
+  const chartFile = buildChart(version, oci, repository);
   const packages = buildPackages();
   buildSbom(version);
-  const imageFile = buildImage(version, commit, values["node-image"]);
+  const imageOptions = { version, commit, repository, nodeImage: values["node-image"] };
+  const images = (arch === undefined ? architectures : [arch]).map((one) => buildImage(one, imageOptions));
   checkSource(version, commit, values.tag);
-  completeRelease({ version, commit, packages, imageFile, chartFile });
+  completeRelease({ version, commit, packages, images, chartFile, oci });
   console.log(`${version} is in ${releaseDirectory}/; npm run release:publish uploads it`);
 });

@@ -1,4 +1,4 @@
-// What a commit must satisfy before it is released.
+// What a commit and the flags must satisfy before a release.
 
 import { readFileSync } from "node:fs";
 import { packageDirectories } from "../workspace.mjs";
@@ -6,6 +6,12 @@ import { ReleaseError, run, runShown } from "./commands.ts";
 
 export function versionOf(directory: string): string {
   return (JSON.parse(readFileSync(`${directory}/package.json`, "utf8")) as { version: string }).version;
+}
+
+/** @throws {ReleaseError} unless `oci` starts with a host. Without one, skopeo and Kubernetes would choose Docker Hub. */
+export function checkOciPrefix(oci: string): void {
+  if (!/^[\w-]+[.:][\w.:-]+(?:\/[a-z0-9._-]+)*$/.test(oci))
+    throw new ReleaseError("--oci must be a registry's host and a lowercase path, such as registry.example.com/team");
 }
 
 /**

@@ -16,8 +16,11 @@ export interface Release {
   readonly commit: string;
   /** The npm packages, each after its peers. */
   readonly packages: readonly { readonly name: string; readonly file: string }[];
-  readonly imageFile: string;
+  /** An archive of `docker save` for each architecture. */
+  readonly images: readonly { readonly architecture: string; readonly file: string }[];
   readonly chartFile: string;
+  /** `HOST/PATH` of the registry in which the chart expects its image, if the build was given one. */
+  readonly oci: string | undefined;
 }
 
 export function pathOf(file: string): string {

@@ -1,9 +1,12 @@
 // How each file of a release is looked up in its registry, and uploaded to it.
 
 import { hash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { ReleaseError, run, runShown } from "./commands.ts";
 import { pathOf, type Release, sha256Of } from "./directory.ts";
+import { writeImageList } from "./image-list.ts";
 
 export interface Upload {
   /** The name and version in the registry. */
@@ -18,6 +21,8 @@ export interface Upload {
 interface OciManifest {
   readonly config?: { readonly digest: string };
   readonly layers?: readonly { readonly digest: string }[];
+  /** Only in a manifest list: the image of each architecture. */
+  readonly manifests?: readonly { readonly digest: string }[];
 }
 
 /** Only a registry's own "not found" means that a version is absent. After any other failure, it may exist. */
@@ -42,10 +47,9 @@ export function npmUploads({ version, packages }: Release, registry: string): re
 }
 
 /** @param prefix `HOST/PATH` of an OCI registry. Only one on loopback is reached without TLS. */
-export function ociUploads({ version, imageFile, chartFile }: Release, prefix: string): readonly Upload[] {
+export function ociUploads({ version, images, chartFile }: Release, prefix: string): readonly Upload[] {
   const needsTls = !/^(?:127\.0\.0\.1|localhost)(?::\d+)?(?:\/|$)/.test(prefix);
   const [image, chart] = [`${prefix}/varve:${version}`, `${prefix}/charts/varve:${version}`];
-  const archive = `docker-archive:${pathOf(imageFile)}`;
   const digestAt = (location: string, pick: (manifest: OciManifest) => string | undefined) => {
     const args = ["inspect", "--raw", `--tls-verify=${needsTls}`, location];
     // Harbor says "artifact … not found" or "repository … not found", where the specification has the other two.
@@ -54,12 +58,18 @@ export function ociUploads({ version, imageFile, chartFile }: Release, prefix: s
   };
   // An upload compresses the layers, so only the image's configuration keeps its digest.
   const configDigest = ({ config }: OciManifest) => config?.digest;
+  const listedDigests = ({ manifests }: OciManifest) =>
+    manifests?.map(({ digest }) => digestAt(`docker://${prefix}/varve@${digest}`, configDigest)).join();
   return [
     {
       name: image,
-      digest: digestAt(archive, configDigest)!,
-      publishedDigest: () => digestAt(`docker://${image}`, configDigest),
-      publish: () => runShown("skopeo", "copy", `--dest-tls-verify=${needsTls}`, archive, `docker://${image}`),
+      digest: images.map(({ file }) => digestAt(`docker-archive:${pathOf(file)}`, configDigest)).join(),
+      publishedDigest: () => digestAt(`docker://${image}`, listedDigests),
+      publish() {
+        using list = mkdtempDisposableSync(join(tmpdir(), "varve-images-"));
+        writeImageList(images, list.path);
+        runShown("skopeo", "copy", "--all", `--dest-tls-verify=${needsTls}`, `dir:${list.path}`, `docker://${image}`);
+      },
     },
     {
       name: chart,

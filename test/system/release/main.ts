@@ -12,7 +12,8 @@ import { exampleAddress, examplesOf, readPage } from "../../support/examples.ts"
 import { docker } from "../compose/compose-engine.ts";
 import { buildNodeImage, leftOut, nodeImage } from "../compose/compose-image.ts";
 import { snapshotRepository } from "../published/command.ts";
-import { Project } from "../published/project.ts";
+import { checkIntegrations } from "../published/libraries.ts";
+import { installNode, Project, toolchains } from "../published/project.ts";
 import { addUser, type Registry, startInstallRegistry, startNpmRegistry, startOciRegistry } from "./registries.ts";
 
 const { version } = JSON.parse(readPage("package.json")) as { version: string };
@@ -26,6 +27,7 @@ const identity = ["-c", "user.name=test", "-c", "user.email=test@example.com", "
 const git = (...args: string[]) => clone.run("git", ...identity, ...args);
 const read = (file: string) => readFileSync(clone.path(file), "utf8");
 const offlineBase = process.env.VARVE_TEST_BASE;
+const repository = "https://git.example.com/team/varve";
 
 /** Commits a releasable snapshot, whose parent has the release's tag. */
 async function prepareClone(): Promise<void> {
@@ -33,6 +35,7 @@ async function prepareClone(): Promise<void> {
   await git("reset", "--hard");
   await git("update-ref", `refs/tags/v${version}`, "HEAD");
   clone.write("CHANGELOG.md", `# Changelog\n\n## ${version}\n\n- A change.\n`);
+  await clone.run("npm", "pkg", "set", `repository=${repository}`);
   if (offlineBase !== undefined) {
     // An offline build takes the clone's own dependencies.
     const unneeded = leftOut.map((path) => `node_modules/${path.startsWith("*") ? "**/" : ""}${path}`);
@@ -59,7 +62,7 @@ async function checkRejectedSource(): Promise<void> {
 }
 
 /** The full run includes this test, so the snapshot's passes are made up, in a record of its own. */
-async function checkBuild(): Promise<void> {
+async function checkBuild(oci: Registry): Promise<void> {
   const record = new PassRecord(passes, clone.directory);
   const late = [fastStage.name, "kills", "site"];
   for (const { name } of [...stages, ...parts]) if (!late.includes(name)) record.update(name, tallyOfExit(0));
@@ -67,7 +70,9 @@ async function checkBuild(): Promise<void> {
   for (const name of late) record.update(name, tallyOfExit(0));
   assert.match(await release("--check"), /can be released/);
 
-  await release("--tag", `v${version}`, ...(offlineBase === undefined ? [] : ["--node-image", nodeImage]));
+  // The engine has no emulator, so uploads.test.ts covers the second architecture.
+  const target = ["--oci", `${oci.address}/team`, "--arch", process.arch === "x64" ? "amd64" : process.arch];
+  await release("--tag", `v${version}`, ...target, ...(offlineBase === undefined ? [] : ["--node-image", nodeImage]));
   await project("clone/release").run("sha256sum", "--check", "--strict", "SHA256SUMS");
   const { components } = JSON.parse(read(`release/varve-${version}.cdx.json`)) as { components: { purl: string }[] };
   const listed = components.map(({ purl }) => decodeURIComponent(purl));
@@ -84,11 +89,15 @@ async function checkPublish(npm: Registry, oci: Registry): Promise<void> {
   clone.write(".git/npmrc", await addUser(npm, "guest"));
   await assert.rejects(publish(), ({ message }: Error) => {
     assert.match(message, /code E403/);
-    assert.equal(uploadsIn(message).length, 6);
+    assert.equal(uploadsIn(message).length, 6, "only the libraries precede the command");
     return true;
   });
   clone.write(".git/npmrc", await addUser(npm, "owner"));
-  assert.deepEqual(uploadsIn(await publish()), [`varve@${version}`]);
+  assert.deepEqual(uploadsIn(await publish()), [
+    `varve@${version}`,
+    `${oci.address}/team/varve:${version}`,
+    `${oci.address}/team/charts/varve:${version}`,
+  ]);
   assert.deepEqual(uploadsIn(await publish()), []);
 
   for (const file of [`varve-client-${version}.tgz`, `varve-chart-${version}.tgz`]) {
@@ -120,12 +129,35 @@ async function checkReadme(npm: Registry): Promise<void> {
     const output = await app.run("node", "readme.mts");
     assert.match(output, /^on disk: partition [0-2], offset 0\nc42 9\nmailing ada@example\.com\n$/);
     const requests = readPage("README.md")
-      .match(/^curl .*/gm)!
+      .match(/^curl (?:.*\\\n)*.*/gm)!
       .join("\n");
     const responses = await app.run("bash", "-ec", requests.replaceAll("localhost:8080", new URL(gatewayUrl).host));
     assert.match(responses, /"key":"c42","value":"\{\\"total\\":19\.90\}"/);
+    const commands = readPage("README.md").match(/^varve (?:replay|bench) .*/gm)!;
+    assert.equal(commands.length, 2);
+    for (const command of commands) await app.run("bash", "-ec", `npx --yes ${command} --bootstrap ${bootstrap}`);
   } finally {
     await varve("reset", "--yes");
+  }
+}
+
+async function checkInstalls(npm: Registry): Promise<void> {
+  await using registry = await startInstallRegistry(npm, (await clone.run("npm", "config", "get", "registry")).trim());
+  const { packages } = JSON.parse(read("release/release.json")) as { packages: { name: string }[] };
+  for (const toolchain of toolchains) {
+    const app = new Project(join(scratch.path, `npm-${toolchain.npm}`), await installNode(scratch.path, toolchain), {
+      npm_config_registry: `http://${registry.address}`,
+      npm_config_cache: join(scratch.path, "npm-cache"),
+      // This registry redirects, so its tarballs are on other hosts, which npm 12 rejects by default.
+      npm_config_allow_remote: "all",
+    });
+    await app.install(...packages.map(({ name }) => name));
+    assert.equal(await app.run(app.path("node_modules/.bin/varve"), "--version"), `${version}\n`);
+    await checkIntegrations(app);
+    for (const { name } of packages) {
+      const manifest = JSON.parse(readFileSync(app.path(`node_modules/${name}/package.json`), "utf8"));
+      assert.equal(manifest.repository.url, `git+${repository}.git`, name);
+    }
   }
 }
 
@@ -139,6 +171,8 @@ async function checkImageAndChart({ address }: Registry): Promise<void> {
   }
   const chart = [`oci://${address}/team/charts/varve`, "--version", version, "--plain-http"];
   assert.match(await clone.run("helm", "show", "chart", ...chart), new RegExp(`^appVersion: ${version}$`, "m"));
+  const manifests = await clone.run("helm", "template", "varve", ...chart, "--set", "insecure=true");
+  assert(manifests.includes(`image: "${image}"`), "the chart does not name its image");
 }
 
 await using npm = await startNpmRegistry(project("registries"));
@@ -146,9 +180,10 @@ await using oci = await startOciRegistry(project("registries"));
 const steps = {
   "snapshot the working tree": prepareClone,
   "reject a wrong version, changelog, tag and tree": checkRejectedSource,
-  "build once every stage and part has passed": checkBuild,
+  "build once every stage and part has passed": () => checkBuild(oci),
   "publish, resume after a failure, and reject changed files": () => checkPublish(npm, oci),
   "npx varve up, and the README's examples": () => checkReadme(npm),
+  "install from the registry with npm 10, 11 and 12": () => checkInstalls(npm),
   "pull the image and the chart": () => checkImageAndChart(oci),
 };
 for (const [name, step] of Object.entries(steps)) {
