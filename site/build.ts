@@ -9,7 +9,13 @@ import { readExamples } from "./api/examples.ts";
 import { apiPages } from "./api/pages.ts";
 import { brokenLinks } from "./broken-links.ts";
 import { manualFiles } from "./manual/pages.ts";
-import { outputDirectory, pagesDirectory, siteDirectory, writeFile } from "./paths.ts";
+import { outputDirectory, pagesDirectory, root, siteDirectory, writeFile } from "./paths.ts";
+
+/** The images that the theme refers to by a fixed URL. The site and the console share one logo. */
+const publicImages = {
+  "logo.svg": "packages/gateways/console/src/page/icon.svg",
+  "hero.png": "docs/console.png",
+};
 
 /**
  * @param base the URL path at which the site will be served.
@@ -27,7 +33,8 @@ export async function buildSite(base: string): Promise<readonly string[]> {
   } catch (error) {
     return [(error as Error).message];
   }
-  writeFile(join(pagesDirectory, "public/logo.svg"), readFileSync(join(siteDirectory, "logo.svg")));
+  for (const [name, path] of Object.entries(publicImages))
+    writeFile(join(pagesDirectory, "public", name), readFileSync(join(root, path)));
   writeFile(join(pagesDirectory, "public/base.txt"), base);
 
   try {

@@ -5,6 +5,7 @@ import { defineConfig, type MarkdownRenderer } from "vitepress";
 import { type Chapter, chaptersApart, chaptersByGuide } from "../api/chapters.ts";
 import { manualSidebar } from "../manual/navigation.ts";
 import { outputDirectory, pagesDirectory } from "../paths.ts";
+import { version } from "../source.ts";
 import { searchOptions } from "./search.ts";
 
 const itemOf = ({ name, title }: Chapter) => ({ text: title, link: `/api/${name}` });
@@ -21,7 +22,7 @@ function escapeTemplateSyntax({ renderer, utils }: MarkdownRenderer): void {
 
 export default defineConfig({
   title: "Varve",
-  description: "A distributed log and job queue for Node.js",
+  description: "Event streams and background jobs for Node.js, from one small cluster",
   srcDir: pagesDirectory,
   outDir: outputDirectory,
   cacheDir: ".cache/vite",
@@ -40,12 +41,13 @@ export default defineConfig({
   vite: { build: { chunkSizeWarningLimit: 4096 } },
   themeConfig: {
     logo: "/logo.svg",
+    siteTitle: `Varve ${version}`,
     nav: [
       { text: "Get started", link: "/getting-started" },
       { text: "Manual", link: "/manual" },
       { text: "API", link: "/api/", activeMatch: "^/api/" },
-      { text: "Benchmarks", link: "/bench" },
       { text: "Changelog", link: "/repository/CHANGELOG" },
+      { text: "Source", link: "/source" },
     ],
     sidebar: {
       "/api/": [

@@ -5,7 +5,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
 import { join, posix, sep } from "node:path";
 import { root } from "../paths.ts";
-import { homePage, isDirectory, isImage, readSource, routeOf, titleOf } from "./routes.ts";
+import { sourceOverview } from "../source.ts";
+import { homePage, isDirectory, isImage, readSource, repositoryRoot, routeOf, titleOf } from "./routes.ts";
 
 /** Longer source files are not highlighted, since that multiplies their size by about ten. */
 const HIGHLIGHTED_LENGTH_MAX = 20_000;
@@ -16,7 +17,7 @@ const codeOrLink = /(`+)[\s\S]*?(?<!`)\1(?!`)|(?<=\]\(|^\[[^\]\n]+\]: )(?![a-z]+
 /** Returns the content of each page and image, by its route. */
 export function manualFiles(): ReadonlyMap<string, string | Uint8Array> {
   const manual = globSync("docs/**/*.md", { cwd: root }).map((path) => path.replaceAll(sep, "/"));
-  const reached = new Set([homePage, ...manual]);
+  const reached = new Set([homePage, repositoryRoot, ...manual]);
 
   const withSiteLinks = (page: string) =>
     withIncludedExamples(readSource(page)).replaceAll(codeOrLink, (text, _ticks, link?: string) => {
@@ -29,6 +30,7 @@ export function manualFiles(): ReadonlyMap<string, string | Uint8Array> {
     });
 
   const contentOf = (path: string) => {
+    if (path === repositoryRoot) return sourceOverview();
     if (isDirectory(path)) return directoryPage(path);
     if (isImage(path)) return readFileSync(join(root, path));
     return path.endsWith(".md") ? withSiteLinks(path) : sourcePage(path);

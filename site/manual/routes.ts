@@ -6,6 +6,7 @@ import { root } from "../paths.ts";
 
 export const homePage = "site/home.md";
 export const indexPage = "docs/README.md";
+export const repositoryRoot = "./";
 
 export const readSource = (path: string): string => readFileSync(join(root, path), "utf8");
 export const isImage = (path: string): boolean => /\.(png|svg)$/.test(path);
@@ -20,6 +21,7 @@ export function titleOf(page: string): string {
 export function routeOf(path: string): string {
   if (path === homePage) return "index.md";
   if (path === indexPage) return "manual.md";
+  if (path === repositoryRoot) return "source.md";
   // VitePress and many hosts skip names that start with a dot.
   const route = path.startsWith("docs/") ? path.slice("docs/".length) : `repository/${path}`.replaceAll("/.", "/dot-");
   if (isDirectory(path)) return posix.join(route, "index.md");

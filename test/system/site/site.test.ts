@@ -10,6 +10,7 @@ import * as client from "@varve/client";
 import { afterAll, describe, expect, test } from "vitest";
 import { outputDirectory, root } from "../../../site/paths.ts";
 import { patience, startBrowser } from "../../support/clients/browser.ts";
+import { readPage } from "../../support/examples.ts";
 
 const node = (...args: string[]) =>
   promisify(execFile)(process.execPath, args, { cwd: root, env: { ...process.env, NODE_ENV: "production" } });
@@ -47,6 +48,10 @@ const questions = {
   "set up TLS": "security",
   "restore a backup": "backup",
   "deploy on Kubernetes": "kubernetes",
+  Prisma: "postgres",
+  Debezium: "recipes/debezium",
+  GDPR: "erasing-data",
+  "graceful shutdown": "getting-started",
   "unit test my handler": "testing",
 };
 
@@ -105,6 +110,15 @@ describe.for([
     await results.and(page.locator('[href*="/testing.html"]')).first().click();
     await page.getByRole("heading", { level: 1, name: "Test" }).waitFor();
   });
+});
+
+test("the header has the version, and the tutorial leads to the source", async () => {
+  const { version } = JSON.parse(readPage("package.json")) as { version: string };
+  const { screen, page, visit } = await open(1440);
+  await visit("getting-started.html");
+  expect(await page.locator(".VPNavBarTitle").textContent()).toContain(`Varve ${version}`);
+  await page.locator("main").getByRole("link", { name: "Varve's repository" }).click();
+  await screen.sees(new RegExp(`describes Varve ${version}, at commit [0-9a-f]{12}`));
 });
 
 test("the theme follows the system's", async () => {
