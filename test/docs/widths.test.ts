@@ -12,13 +12,9 @@ const codeBlock = /^```(?:ts|js|java|python|sh|console)\n(.*?)^```$/gms;
 
 /** Pages that still have longer lines. Remove a page once it fits. */
 const widePages = [
-  "README.md",
   // Its tests run each line as one command.
   "docs/backup.md",
   "docs/bench.md",
-  "docs/getting-started.md",
-  "docs/internals/releasing.md",
-  "docs/postgres.md",
   "docs/reference/bench-kafka.md",
   "docs/reference/work.md",
   "docs/replay.md",
