@@ -119,6 +119,7 @@ async function checkReadme(npm: Registry): Promise<void> {
     npm_config_registry: `http://${registry.address}`,
     npm_config_cache: cache,
     npm_config_audit: "false",
+    XDG_STATE_HOME: join(scratch.path, "state"),
   });
   const varve = (...args: string[]) => app.run("npx", "--yes", "varve", ...args, "--data-dir", app.path("data"));
   const { bootstrap, gatewayUrl } = JSON.parse(await varve("up", "--detach", "--port", "0", "--format", "json"));
