@@ -59,6 +59,17 @@ test.each(["process", "power"] as const)(
   },
 );
 
+test("on a disk that another program has filled, the ballast makes space for the gathered appends", async () => {
+  const host = machine();
+  const outcome = await host.run(async (ports) => {
+    const { log } = await openWithAppends(ports, appendCount);
+    host.disk.capacityBytes = host.disk.usedBytes;
+    await sleep(ports.clock, 4 * defaultTuning.unsyncedMsMax);
+    return log.byteLength - (await ports.disk.open(segment, "read")).size;
+  });
+  expect(outcome).toMatchObject({ value: 0 });
+});
+
 test("a quiet log writes each append at once, and needs no ballast", async () => {
   const host = machine();
   const writes = countSegmentWrites(host);

@@ -45,6 +45,7 @@ export class Ballast {
     this.#deferred = options.writes;
     this.#deferred.diskBytesMax = 0;
     this.#deferred.onWritten = () => void this.adjust();
+    this.#deferred.onNoSpace = () => this.#releaseSlack();
   }
 
   /**
@@ -81,15 +82,30 @@ export class Ballast {
    * @returns the running resize, if any.
    */
   adjust(): Promise<void> | undefined {
-    const { ports, mayResize, mayShrink, onFailure } = this.#options;
+    const { ports, mayResize, mayShrink } = this.#options;
     if (this.#resizing !== undefined || !mayResize()) return this.#resizing;
     const excessBytes = this.#deferred.diskBytesMax - this.#targetBytes;
     if (Math.abs(excessBytes) <= this.#slackBytes / 2 || (excessBytes > 0 && !mayShrink())) return undefined;
     if (ports.clock.monotonicMs() < this.#retryAtMs) return undefined;
-    this.#resizing = (excessBytes < 0 ? this.#grow() : this.#shrink())
+    return this.#track(excessBytes < 0 ? this.#grow() : this.#shrink(this.#targetBytes));
+  }
+
+  /**
+   * Gives a full disk the space that no deferred work needs, so that a segment can write its appends. That frees
+   * their reservation for the next segment.
+   */
+  #releaseSlack(): void {
+    const { diskBytes, diskBytesMax } = this.#deferred;
+    if (this.#resizing !== undefined || !this.#options.mayResize() || diskBytes >= diskBytesMax) return;
+    this.#backOff();
+    void this.#track(this.#shrink(diskBytes));
+  }
+
+  #track(resize: Promise<void>): Promise<void> {
+    this.#resizing = resize
       .catch((error: unknown) => {
         this.#backOff();
-        if (!isShortage(error)) onFailure(error);
+        if (!isShortage(error)) this.#options.onFailure(error);
       })
       .then(() => {
         this.#resizing = undefined;
@@ -122,8 +138,8 @@ export class Ballast {
     this.#deferred.diskBytesMax = toBytes;
   }
 
-  #shrink(): Promise<void> {
-    this.#deferred.diskBytesMax = this.#targetBytes;
+  #shrink(toBytes: number): Promise<void> {
+    this.#deferred.diskBytesMax = toBytes;
     return shrinkBallast(this.#options.ports.disk, this.#deferred.diskBytesMax);
   }
 

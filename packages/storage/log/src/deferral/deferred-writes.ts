@@ -44,6 +44,8 @@ export class DeferredWrites {
   diskBytesMax: number = Number.POSITIVE_INFINITY;
   /** Called when a segment's postponed writes have ended, so that they need no more reserved disk space. */
   onWritten: () => void = () => {};
+  /** Called when the disk had no space for a write of deferred appends. */
+  onNoSpace: () => void = () => {};
 
   constructor(memoryBytesMax: number) {
     this.#memoryBytesMax = memoryBytesMax;

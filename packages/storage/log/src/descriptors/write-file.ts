@@ -187,7 +187,10 @@ export class WriteFile implements Omit<DiskFile, "writeSync"> {
     await handle.close().finally(() => this.#pool.release(this));
   }
 
-  /** Gives up the descriptor of an idle file. Never rejects: the next call reports a failure. */
+  /**
+   * Gives up the descriptor of an idle file, whose deferred appends stay in memory. Never rejects: the next call
+   * reports a failure.
+   */
   evict(): Promise<void> {
     const handle = this.#handle;
     const eviction = (this.isDirty ? this.#sync(handle) : Promise.resolve())
@@ -272,7 +275,12 @@ export class WriteFile implements Omit<DiskFile, "writeSync"> {
   #writeDeferred(handle: DiskFile): void {
     const range = this.#pool.deferred.get(this.path);
     if (range === undefined) return;
-    this.#writeBatches(handle, contentOf(range), range.position);
+    try {
+      this.#writeBatches(handle, contentOf(range), range.position);
+    } catch (error) {
+      if (error instanceof DiskError && error.kind === "no-space") this.#pool.deferred.onNoSpace();
+      throw error;
+    }
     this.#pool.deferred.delete(this.path);
   }
 

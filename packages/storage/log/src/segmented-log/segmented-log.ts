@@ -89,7 +89,7 @@ export interface SegmentedLog {
   checkProducer(batch: Uint8Array, nowMs: number): ProducerCheck;
 
   /**
-   * Writes batches to the page cache and takes ownership of them. The caller has checked that they
+   * Appends batches to the active segment and takes ownership of them. The caller has checked that they
    * are valid, start at `logEnd` and do not lower the epoch.
    * @param hasFrame whether the journal will get the batches, so that they may wait in memory for a later write.
    * @throws {DiskError} no-space or io. The log is unchanged, but needs `truncate(logEnd)` before
