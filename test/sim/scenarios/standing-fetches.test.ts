@@ -1,6 +1,7 @@
 // A consumer at the end of its partitions gets new records without asking again, and can still pause, seek and fail over.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { FetchStream } from "../../../packages/transports/grpc/src/fetch/fetch-stream.ts";
 import { type HangCluster, inHangCluster } from "./hung-node-world.ts";
 
 /** Writes `count` records to partition 0, one after another. Each has its offset as its value. */
@@ -23,11 +24,6 @@ async function startReading(cluster: HangCluster, options = {}) {
   return { consumer, values };
 }
 
-const fetchRequests = ({ servers }: HangCluster) =>
-  servers.reduce(
-    (sum, { node }) => sum + node.ports.metrics.value("varve_grpc_requests_total", { method: "fetch" }),
-    0,
-  );
 const range = (from: number, count: number) => Array.from({ length: count }, (_, at) => from + at);
 
 test.each([
@@ -36,10 +32,10 @@ test.each([
 ])("a consumer at the end %s", (_, options, requestsMin, requestsMax) =>
   inHangCluster({}, async (cluster) => {
     const { values } = await startReading(cluster, options);
-    const before = fetchRequests(cluster);
+    using requests = vi.spyOn(FetchStream.prototype, "handleRequest");
     await write(cluster, 0, 100);
     expect(values).toEqual(range(0, 100));
-    expect(fetchRequests(cluster) - before).toSatisfy((count) => count >= requestsMin && count <= requestsMax);
+    expect(requests.mock.calls.length).toSatisfy((count) => count >= requestsMin && count <= requestsMax);
   }),
 );
 

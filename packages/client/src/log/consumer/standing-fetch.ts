@@ -12,8 +12,8 @@ export interface PartitionFetch {
 }
 
 /**
- * Whether the partition's next fetch would differ from this one only in its offset. It would not after a check for
- * truncation, at an end that `until` sets, or once the consumer may use a follower again.
+ * Whether a fetch may be a standing one for this partition. It may not if it checks for truncation, stops at an end
+ * that `until` sets, or avoids followers for a while.
  */
 export function mayStand({ position, entry }: PartitionFetch): boolean {
   return entry.from === position.fetchFrom && position.end === undefined && entry.isLeaderOnly !== true;

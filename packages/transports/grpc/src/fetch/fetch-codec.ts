@@ -145,7 +145,7 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
         reader.skip(tag);
     }
   }
-  if (entries.length === 0 && !usesRuns)
+  if (entries.length === 0 && (!usesRuns || isStop))
     return { kind: "credit", creditBytes, ...(isStop && { stoppedCorrelation: correlation }) };
   failure ??= repeatedPartition(entries);
   if (failure !== undefined)

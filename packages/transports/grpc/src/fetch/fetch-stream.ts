@@ -242,6 +242,8 @@ export class FetchStream extends DataStream {
     const isHeldBack = !this.#canSend || this.#held.length > 0 || this.throttle.isBlocked;
     if (isHeldBack || this.isEnding || !this.#standing.has(correlation)) return false;
     this.#send({ correlation, results, continues: true });
+    // A push stands for the request that the client would have sent next.
+    this.context.metrics.requests.add(1, this.labels);
     pending.request = { ...pending.request, entries };
     pending.overdueMs = this.#overdueMsOf(pending.request);
     return true;
