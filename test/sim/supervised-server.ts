@@ -31,6 +31,8 @@ export interface SupervisedServerOptions {
   readonly node: SimNode;
   readonly config: ServerConfig;
   readonly writeFilesMax?: number | undefined;
+  /** From when a segment gathers its appends. By default none does, since most checkers and faults read the files. */
+  readonly busyAppendsMin?: number;
   /** Both bounds of the memory budget, so that its metrics always include buffers. Without it, there is no budget. */
   readonly budgetBytes?: number | undefined;
   readonly history: History;
@@ -228,7 +230,7 @@ export class SupervisedServer {
         budgetBytes === undefined ? undefined : () => ({ heapBytes: budgetBytes, totalBytes: budgetBytes }),
       journalTuning: {
         directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices),
-        busyAppendsMin: this.#options.random.stream("gathered appends").pick([0, 4, 16]),
+        busyAppendsMin: this.#options.busyAppendsMin ?? Number.POSITIVE_INFINITY,
         ...(this.#options.writeFilesMax === undefined ? undefined : earlyPacing),
       },
     };

@@ -122,8 +122,9 @@ export class Invariants {
           known.stored.seek(Math.max(known.readTo, known.history.compactedEnd));
         }
         if (end <= known.readTo) continue;
-        known.readTo = end;
-        this.#logs.read({ nodeId, id, stored: known.stored, end, rule: isInSync ? "P3" : "P4" });
+        // The files may still lack deferred appends, which a later call then reads.
+        const readTo = this.#logs.read({ nodeId, id, stored: known.stored, end, rule: isInSync ? "P3" : "P4" });
+        known.readTo = Math.max(known.readTo, readTo);
       }
     }
   }

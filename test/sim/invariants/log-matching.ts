@@ -40,12 +40,14 @@ export interface ReadReplica {
 export class LogMatchingInvariants {
   readonly #logs = new Map<string, CommittedLog>();
 
-  /** Compares the batches below `end` that have not been read yet. */
-  read({ id, nodeId, stored, end, rule }: ReadReplica): void {
+  /** Compares the batches below `end` that have not been read yet. @returns where the last of them ends, or 0. */
+  read({ id, nodeId, stored, end, rule }: ReadReplica): number {
     const key = partitionKey(id);
     const log = this.#logs.get(key) ?? new CommittedLog();
     this.#logs.set(key, log);
+    let readTo = 0;
     for (let batch = stored.next(end); batch !== undefined; batch = stored.next(end)) {
+      readTo = batch.lastOffset + 1;
       const known = log.get(batch.baseOffset);
       if (known === undefined ? log.add(batch) : isSame(known, batch)) continue;
       failInvariant(
@@ -53,6 +55,7 @@ export class LogMatchingInvariants {
         `${key} on node ${nodeId} holds ${describeBatch(batch)}, and ${describeBatch(known)} was committed there`,
       );
     }
+    return readTo;
   }
 }
 

@@ -191,6 +191,7 @@ export class Site {
       restartMs: 1_000,
       // With so few descriptors a broker defers its creations and appends, as if it had many logs.
       writeFilesMax: world.seed % 3 === 0 ? 6 : undefined,
+      busyAppendsMin: world.random.stream(`gathered appends/${name}`).pick([0, 4, 16]),
       budgetBytes,
       proof: undefined,
       losses: this.losses,

@@ -77,6 +77,12 @@ test.for(codecs)(
       await using varve = await connect(server.address);
       await using producer = varve.producer({ compression: codec, batchBytes: 8_192, lingerMs: 5 });
       await Promise.all(records.map((record) => producer.send("orders", record)));
+      // The newest small batches reach their segment at its next sync.
+      const storedRecords = async () =>
+        (await segmentBytes(server.dataDirectory, topicId))
+          .flatMap(batchesOf)
+          .reduce((count, batch) => count + batch.readInt32BE(57), 0);
+      await expect.poll(storedRecords, { timeout: 30_000 }).toBe(records.length);
       const segments = await segmentBytes(server.dataDirectory, topicId);
       if (codec === "none") expect(segments.length).toBeGreaterThan(2);
       const readers = kafkajs.codecs.includes(codec) ? [platformatic, kafkajs] : [platformatic];
