@@ -1,8 +1,10 @@
 // A consumer at the end of its partitions gets new records without asking again, and can still pause, seek and fail over.
 
 import { expect, test, vi } from "vitest";
-import { FetchStream } from "../../../packages/transports/grpc/src/fetch/fetch-stream.ts";
 import { type HangCluster, inHangCluster } from "./hung-node-world.ts";
+
+/** The size of a simulated packet that only acknowledges another. */
+const emptyPacketBytes = 40;
 
 /** Writes `count` records to partition 0, one after another. Each has its offset as its value. */
 async function write({ world, varve }: HangCluster, from: number, count: number): Promise<void> {
@@ -27,15 +29,17 @@ async function startReading(cluster: HangCluster, options = {}) {
 const range = (from: number, count: number) => Array.from({ length: count }, (_, at) => from + at);
 
 test.each([
-  ["needs no request for each record", {}, 0, 20],
+  ["needs no request for each record", {}, 0, 25],
   ["that waits for more bytes asks each time", { minBytes: 2 }, 100, 150],
 ])("a consumer at the end %s", (_, options, requestsMin, requestsMax) =>
   inHangCluster({}, async (cluster) => {
     const { values } = await startReading(cluster, options);
-    using requests = vi.spyOn(FetchStream.prototype, "handleRequest");
+    using packets = vi.spyOn(cluster.world.network.links, "send");
     await write(cluster, 0, 100);
     expect(values).toEqual(range(0, 100));
-    expect(requests.mock.calls.length).toSatisfy((count) => count >= requestsMin && count <= requestsMax);
+    // The client's packets with a payload are its 100 writes, its fetch requests and a few pings.
+    const sent = packets.mock.calls.filter(([from, , bytes]) => from === "client" && bytes > emptyPacketBytes);
+    expect(sent.length - 100).toSatisfy((count) => count >= requestsMin && count <= requestsMax);
   }),
 );
 
