@@ -153,6 +153,7 @@ export function createBroker(
     link,
     controllerIds: () => controllers.endpoints.map((one) => one.nodeId),
     capacity: options.memoryCapacity,
+    isStopping: options.isStopping,
   });
   const replication = new Replication({
     nodeId,

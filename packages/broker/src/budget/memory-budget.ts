@@ -155,11 +155,6 @@ export class MemoryBudget implements StateMemory {
     this.#peers.set(report.nodeId, { ...report, atMs: this.#options.clock.monotonicMs(), localResident });
   }
 
-  /** The current memory reports of the peers. */
-  get peerReports(): Iterable<MemoryReport> {
-    return this.#peers.values();
-  }
-
   /**
    * This node's memory use and the forecasts of how full its budget is. They are cached, and computed again once
    * the local state has changed by `reassessmentShare` of the budget.

@@ -24,7 +24,7 @@ import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
 import { closedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
-import { changedFigures, readAbsentNodes, roleOf } from "./stored-figures.ts";
+import { FigureTracker, readAbsentNodes, roleOf } from "./stored-figures.ts";
 
 const assessmentIntervalMs = 1_000;
 const exchangeTimeoutMs = 3_000;
@@ -49,6 +49,8 @@ export interface MemoryMonitorOptions {
   readonly peers?: PeerLinks;
   /** Stores the nodes' memory figures. Absent on a node that is only a controller: the brokers store its figures. */
   readonly link?: Pick<ControllerApi, "recordMemory">;
+  /** Whether the node has been told to stop. */
+  readonly isStopping?: (() => boolean) | undefined;
   readonly controllerIds?: () => readonly NodeId[];
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -72,6 +74,7 @@ export class MemoryMonitor {
   #round = { age: assessmentsPerRound, usedBytes: 0, budgetBytes: 0 };
   /** The nodes whose memory figures this broker is storing. */
   readonly #storing = new Set<NodeId>();
+  readonly #figures = new Map<NodeId, FigureTracker>();
 
   constructor(options: MemoryMonitorOptions) {
     const { nodeId, role, metadata, metrics } = options;
@@ -161,23 +164,26 @@ export class MemoryMonitor {
     }
   }
 
-  /** Brings the metadata's figures of this broker up to date, and those of the nodes that are only controllers. */
-  #storeFigures(own: MemoryReport): void {
-    const { metadata, link, closeSignal } = this.#options;
+  /**
+   * Brings the metadata's figures of a node up to date. The report must be new: brokers that compared their cached
+   * reports of a controller with the metadata would overwrite each other's figures.
+   */
+  #storeFigures(report: MemoryReport): void {
+    const { nodeId: ownId, clock, metadata, link, isStopping, closeSignal } = this.#options;
     const { image } = metadata;
-    const isAlone = image.brokers.size === 1 && image.controllers.every(({ nodeId }) => nodeId === own.nodeId);
+    const { nodeId } = report;
+    const isAlone = image.brokers.size === 1 && image.controllers.every((one) => one.nodeId === ownId);
     if (link === undefined || isAlone || image.featureLevel < featureLevels.nodeMemory) return;
-    const controllers = [...this.budget.peerReports].filter(({ nodeId }) => roleOf(image, nodeId) === "controller");
-    for (const report of [own, ...controllers]) {
-      const { nodeId } = report;
-      const figures = hasNode(image, nodeId) && !this.#storing.has(nodeId) ? changedFigures(image, report) : undefined;
-      if (figures === undefined) continue;
-      this.#storing.add(nodeId);
-      void link
-        .recordMemory(nodeId, figures, closeSignal)
-        .catch(failureOf)
-        .then(() => this.#storing.delete(nodeId));
-    }
+    // A stopping node closes its gateways first, so its report lacks tables that its next start loads.
+    if (isStopping?.() || !hasNode(image, nodeId) || this.#storing.has(nodeId)) return;
+    if (!this.#figures.has(nodeId)) this.#figures.set(nodeId, new FigureTracker());
+    const figures = this.#figures.get(nodeId)!.changedFigures(image, report, clock.monotonicMs());
+    if (figures === undefined) return;
+    this.#storing.add(nodeId);
+    void link
+      .recordMemory(nodeId, figures, closeSignal)
+      .catch(failureOf)
+      .then(() => this.#storing.delete(nodeId));
   }
 
   #report(assessment: Assessment): void {
@@ -216,9 +222,11 @@ export class MemoryMonitor {
   }
 
   async #send(nodeId: NodeId, report: MemoryReport): Promise<void> {
-    const { clock, peers, closeSignal } = this.#options;
+    const { clock, metadata, peers, closeSignal } = this.#options;
     const call = (signal: AbortSignal) => peers!.node(nodeId).exchangeMemory(report, signal);
     // A derived signal keeps one listener per peer off the broker's own.
-    this.budget.receive(await attempt(clock, exchangeTimeoutMs, anySignal([closeSignal]), call));
+    const response = await attempt(clock, exchangeTimeoutMs, anySignal([closeSignal]), call);
+    this.budget.receive(response);
+    if (roleOf(metadata.image, response.nodeId) === "controller") this.#storeFigures(response);
   }
 }

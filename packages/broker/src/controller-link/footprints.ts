@@ -41,7 +41,9 @@ export function demotionFootprint(nodeId: NodeId): Footprint {
       .map(({ demotion }) => demotion?.cause);
 }
 
-export const settingsFootprint: Footprint = ({ settings }) => Object.values(settings);
+/** Selects all settings but the nodes' memory figures, which brokers store at any time. */
+export const settingsFootprint: Footprint = ({ settings }) =>
+  Object.entries(settings).flatMap(([type, resources]) => (type === "node-memory" ? [] : [resources]));
 
 export const securityFootprint: Footprint = ({ users, acls, quotas }) => [users, acls, quotas];
 
