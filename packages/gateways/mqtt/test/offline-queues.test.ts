@@ -32,7 +32,6 @@ function setUp(filterCounts: readonly number[]) {
   const gateway = {
     nodeId: 1,
     ports: { clock },
-    links: { liveNodes: () => [1] },
     permissionsOf: () => allPermissions,
     memory: {
       add: (_, source) => Object.assign(budget, { source }),
@@ -95,7 +94,18 @@ function setUp(filterCounts: readonly number[]) {
     clock.nowMs += afterMs;
     await queues.pass([], signal);
   }
-  return { budget, log, mirror, held, followed, queues, adopt, pass, bytes: () => budget.source.use().heapBytes };
+  return {
+    store,
+    budget,
+    log,
+    mirror,
+    held,
+    followed,
+    queues,
+    adopt,
+    pass,
+    bytes: () => budget.source.use().heapBytes,
+  };
 }
 
 const fleet = Array<number>(40).fill(100);
@@ -111,6 +121,19 @@ test("sessions that exceed the memory for readers take turns, and all are follow
   expect(new Set([...first, ...followed]).size).toBe(fleet.length);
   queues.close();
   expect(bytes()).toBe(0);
+});
+
+test("another node's session is reported to retention from a change of the MQTT nodes until the next pass", async () => {
+  const { store, mirror, queues, adopt, pass } = setUp(Array<number>(20).fill(1));
+  const reported = (nodes: string) => [...mirror.values()].filter((entry) => queues.unreadOf(entry, nodes)).length;
+  store.servingNodes = async () => [1, 2];
+  await adopt();
+  await pass(2_000);
+  expect(reported("1,2")).toBeLessThan(20);
+  expect(reported("1,2,3")).toBe(20);
+  store.servingNodes = async () => [1, 2, 3];
+  await pass(2_000);
+  expect(reported("1,2,3")).toBeLessThan(20);
 });
 
 test("a full budget leaves the readers a mebibyte", async () => {

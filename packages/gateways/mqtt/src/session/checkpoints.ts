@@ -18,8 +18,11 @@ export interface Checkpointed {
    * records deleted.
    */
   isStale(nowMs: number, logStarts: BusCursor): boolean;
-  /** Where the node is reading the log for a persistent session. Undefined while it waits for the client instead. */
-  scanCursor(): BusCursor | undefined;
+  /**
+   * The stored cursor of a persistent session, in the topics that the node reads for it. The session continues there
+   * if the node fails. Undefined while the node waits for the client instead of reading.
+   */
+  heldCursor(): BusCursor | undefined;
   evict(cause: "lost"): void;
 }
 
@@ -73,7 +76,10 @@ export class Checkpoints {
     return this.#sessions;
   }
 
-  /** Has the next pass come soon, and store the progress of the sessions whose cursors are before these offsets. */
+  /**
+   * Schedules an early round of upkeep, which stores the progress of the sessions whose stored cursors are before
+   * `logStarts`. Retention can then delete up to those offsets.
+   */
   prepareFor(logStarts: BusCursor): void {
     this.#wantedStarts = latestOf(this.#wantedStarts, logStarts);
     this.start();

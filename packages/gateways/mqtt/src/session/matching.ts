@@ -124,6 +124,14 @@ export function latestOf(one: BusCursor, other: BusCursor): BusCursor {
   return Array.from(byTopic, ([topicId, offsets]) => ({ topicId, offsets }));
 }
 
+/** Returns `cursor` with each offset lowered to that of `other`, which counts as 0 where it has none. */
+export function earliestOf(cursor: BusCursor, other: BusCursor): BusCursor {
+  return cursor.map(({ topicId, offsets }) => ({
+    topicId,
+    offsets: offsets.map((offset, at) => Math.min(offset, offsetIn(other, topicId, at))),
+  }));
+}
+
 /** Returns the cursor moved back as far as needed for all the given records to be read again. */
 export function rewoundTo(cursor: BusCursor, positions: readonly RecordPosition[]): BusCursor {
   const rewound = cursor.map(({ topicId, offsets }) => ({ topicId, offsets: [...offsets] }));

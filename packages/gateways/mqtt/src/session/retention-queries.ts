@@ -9,6 +9,9 @@ import { visitSessions } from "../store/reader-rounds.ts";
 import type { SessionStore } from "../store/session-store.ts";
 import type { Checkpointed, Checkpoints } from "./checkpoints.ts";
 
+/** How long a query waits for the other MQTT nodes. It is well below the broker's timeout for the query. */
+const servingTimeoutMs = 500;
+
 export interface QueriedSessions {
   readonly gateway: Gateway;
   readonly store: SessionStore;
@@ -30,31 +33,32 @@ async function firstUnread(
   { topic, partition, wanted }: UnreadQuery,
   signal: AbortSignal,
 ): Promise<number> {
-  const { nodeId, links, ports } = gateway;
+  const { nodeId, ports } = gateway;
   const { topicId, partitionCount = 0 } = gateway.topicOf(topic) ?? {};
   // This node cannot yet tell what its sessions need.
   if (topicId === undefined || partition >= partitionCount || !store.mirror.isCurrent) return 0;
+  const serving = await store.promptServingNodes(servingTimeoutMs);
   let first = wanted;
   const running = new Set<string>();
   const noteRunning = (session: Checkpointed) => {
     running.add(session.key);
-    const offsets = session.scanCursor()?.find((each) => each.topicId === topicId)?.offsets;
+    const offsets = session.heldCursor()?.find((each) => each.topicId === topicId)?.offsets;
     if (offsets !== undefined) first = Math.min(first, offsets[partition] ?? 0);
   };
   await visitSessions(ports.clock, checkpoints.sessions, noteRunning, signal);
-  const live = links.liveNodes();
-  const liveText = live.join();
-  // An entry with an owner is covered here while this node opens or closes it, and from its owner's fencing on.
+  const servingText = serving.join();
+  // An entry with an owner is covered here while this node opens or closes it, and while its owner serves no MQTT.
   const noteStored = (entry: CatalogEntry) => {
     const owner = entry.owner?.nodeId;
-    if (owner === nodeId ? running.has(entry.key) : owner !== undefined && live.includes(owner)) return;
-    const offsets = offline.unreadOf(entry, liveText)?.get(topic);
+    if (owner === nodeId ? running.has(entry.key) : owner !== undefined && serving.includes(owner)) return;
+    const offsets = offline.unreadOf(entry, servingText)?.get(topic);
     if (offsets !== undefined) first = Math.min(first, offsets[partition] ?? 0);
   };
   await visitSessions(ports.clock, store.mirror.entries(), noteStored, signal);
-  signal.throwIfAborted();
   const offsets = Array.from({ length: partitionCount }, (_, at) => (at === partition ? wanted : 0));
-  if (first < wanted) checkpoints.prepareFor([{ topicId, offsets }]);
+  // A scan is slowest while sessions await a round of upkeep, so a query that has timed out asks for one too.
+  if (first < wanted || signal.aborted) checkpoints.prepareFor([{ topicId, offsets }]);
+  signal.throwIfAborted();
   return first;
 }
 

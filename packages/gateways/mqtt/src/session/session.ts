@@ -25,7 +25,7 @@ import type { ChangePacket } from "../subscribe-run.ts";
 import type { Checkpointed } from "./checkpoints.ts";
 import type { MqttCaller, SessionHost } from "./host.ts";
 import { Inbound } from "./inbound.ts";
-import { isWorthStoring } from "./matching.ts";
+import { earliestOf, isWorthStoring } from "./matching.ts";
 import { Outbound } from "./outbound.ts";
 import { Subscriptions } from "./subscriptions.ts";
 
@@ -253,8 +253,9 @@ export class Session implements SessionHost, Checkpointed {
     return this.#claim.key;
   }
 
-  scanCursor(): BusCursor | undefined {
-    return this.expiryMs > 0 ? this.#subscriptions.scanCursor() : undefined;
+  heldCursor(): BusCursor | undefined {
+    const cursor = this.expiryMs > 0 ? this.#subscriptions.scanCursor() : undefined;
+    return cursor && earliestOf(cursor, this.#storedCursor);
   }
 
   capacityFreed(): void {

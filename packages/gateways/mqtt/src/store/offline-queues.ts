@@ -57,7 +57,7 @@ export class OfflineQueues {
    * must remove it.
    */
   #mayFindHolds = true;
-  /** The live nodes when the offline sessions were last spread over those of them that serve MQTT. */
+  /** The MQTT nodes over which the offline sessions were last spread, joined with commas. */
   #spreadOver = "";
 
   constructor(gateway: Gateway, store: SessionStore, hold: RetentionHold, copiesPerIdentifier: boolean) {
@@ -123,13 +123,12 @@ export class OfflineQueues {
    * sessions.
    */
   async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
-    const liveNodes = this.#gateway.links.liveNodes().join();
     const nodes = await this.#servingNodes(signal);
     const found = await this.#hold.find(nodes, signal).catch((error) => void failureOf(error));
     // A hold that was computed from part of the sessions would release the others.
     const holds = this.#store.mirror.isCurrent ? found : undefined;
     await this.#giveTurns(nodes, logStarts, found?.coversOwn ?? false, signal);
-    this.#spreadOver = liveNodes;
+    this.#spreadOver = nodes.join();
     if (holds === undefined) return;
     const unread = await this.#unread.find(holds.coversOwn, this.#recentBounds, signal);
     await this.#hold.replace(holds, unread, signal);
@@ -139,14 +138,14 @@ export class OfflineQueues {
   /**
    * Returns the offsets from which the log has yet to be read for a session that runs on no connection. Undefined if
    * that needs no reading, or is up to another node.
-   * @param liveNodes from `NodeLinks.liveNodes`, joined with commas.
+   * @param servingNodes the nodes that serve MQTT now, ascending and joined with commas.
    */
-  unreadOf(entry: CatalogEntry, liveNodes: string): HeldOffsets | undefined {
+  unreadOf(entry: CatalogEntry, servingNodes: string): HeldOffsets | undefined {
     const { key } = entry;
     if (this.#offline.get(key) !== undefined)
       return this.#queues.get(key)?.isWaiting ? undefined : this.#unread.of(key);
-    // Until the sessions are spread again, the node that read for this one may be gone.
-    const isUnassigned = this.#recent.has(key) || (this.#offline.has(key) && liveNodes !== this.#spreadOver);
+    // Until the sessions are spread again, the node that read for this one may be gone, or have dropped it.
+    const isUnassigned = this.#recent.has(key) || (this.#offline.has(key) && servingNodes !== this.#spreadOver);
     const followable = isUnassigned || entry.owner !== undefined ? readFollowable(entry) : undefined;
     return followable && unreadOffsets(this.#gateway, topicsOf(this.#gateway, followable), followable.session);
   }

@@ -171,6 +171,17 @@ export class SessionStore implements ClaimHost {
     return nodes.filter((_, at) => responses[at] !== undefined);
   }
 
+  /** The live nodes that serve MQTT and respond within `timeoutMs`, ascending. */
+  async promptServingNodes(timeoutMs: number): Promise<NodeId[]> {
+    const impatient = new AbortController();
+    const timer = this.#gateway.ports.clock.setTimer(timeoutMs, () =>
+      impatient.abort(new ClusterError("REQUEST_TIMED_OUT", "no response")),
+    );
+    const nodes = await this.servingNodes(impatient.signal);
+    timer.cancel();
+    return nodes;
+  }
+
   /**
    * Whether this node reaches neither the cluster's key-value store nor another MQTT node. It then cannot learn
    * that it is fenced.
@@ -178,14 +189,9 @@ export class SessionStore implements ClaimHost {
   async isIsolated(signal: AbortSignal): Promise<boolean> {
     const failure = await this.#catalog.get(sessionTable, "a", signal).then(() => undefined, failureOf);
     if (failure?.code !== "COORDINATOR_NOT_AVAILABLE") return false;
-    const { nodeId, links, ports } = this.#gateway;
+    const { nodeId, links } = this.#gateway;
     if (links.liveNodes().every((node) => node === nodeId)) return false;
-    const impatient = new AbortController();
-    const timer = ports.clock.setTimer(2_000, () =>
-      impatient.abort(new ClusterError("REQUEST_TIMED_OUT", "no response")),
-    );
-    const nodes = await this.servingNodes(impatient.signal);
-    timer.cancel();
+    const nodes = await this.promptServingNodes(2_000);
     return nodes.every((node) => node === nodeId);
   }
 

@@ -95,6 +95,21 @@ test("a size limit waits for a session whose node fails while its client is conn
   expect(await resume(clientId)).toEqual(["kept"]);
 });
 
+test("retention advances while a client is connected, and its session then survives its node", async () => {
+  const clientId = stage.name("device");
+  const node = (await leaderOfLog()) === 3 ? 2 : 3;
+  await stage.subscriber(mqtt, clientId, { clientId, isPersistent: true, node });
+  const cursor = await offsetAt("latest");
+  await flood(4, 0);
+  for (let step = 0; step < 100 && (await offsetAt("earliest")) <= cursor; step += 1) await world.runFor(100);
+  expect(await offsetAt("earliest")).toBeGreaterThan(cursor);
+  stage.kill(node);
+  await world.runFor(15_000);
+  await stage.run(stage.boot(node));
+  await world.runFor(5_000);
+  expect(await resume(clientId)).toEqual(["kept"]);
+});
+
 test("a size limit waits for as long as a returned client's node scans the log", async () => {
   const clientId = await leaveLargeSession();
   const cursor = await offsetAt("latest");

@@ -30,10 +30,10 @@ export async function startWaitingStage(configOf: (node: string) => Partial<Serv
   }
 
   /** Writes records that no session awaits, and lets retention run. */
-  async function flood(mebibytes: number): Promise<void> {
+  async function flood(mebibytes: number, waitMs = 3_000): Promise<void> {
     for (let count = 0; count < 4 * mebibytes; count += 1)
       await stage.run(varve.send("mqtt", { key: "noise", value: noise }));
-    await world.runFor(3_000);
+    await world.runFor(waitMs);
   }
 
   async function configure(set: Record<string, number | boolean>): Promise<void> {
