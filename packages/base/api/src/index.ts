@@ -42,3 +42,4 @@ export * from "./settings.ts";
 export * from "./temporary-queues.ts";
 export * from "./topic-claims.ts";
 export * from "./transactions.ts";
+export * from "./unread-offset.ts";

@@ -1,6 +1,5 @@
 // The catalog table in which MQTT nodes keep retention behind the absent sessions that wait for a reader.
-// This is a stored format: docs/formats/mqtt-sessions.md. Also the call by which retention asks those nodes for
-// what they have not stored.
+// This is a stored format: docs/formats/mqtt-sessions.md.
 
 import type { NodeId } from "@varve/model";
 import type { CatalogApi, CatalogEntry, CatalogTable } from "./catalog.ts";
@@ -48,18 +47,4 @@ export async function listSessionHolds(catalog: CatalogApi, signal: AbortSignal)
     }
     if (!more) return holds;
   }
-}
-
-/**
- * The service by which a broker asks an MQTT node before retention deletes records. The request is an
- * `UnreadQuery` as JSON. The response is a JSON number: the first offset that the node has yet to read for a
- * persistent session, or `wanted` if there is none before it.
- */
-export const unreadOffsetService = "mqtt.unread-offset";
-
-export interface UnreadQuery {
-  readonly topic: string;
-  readonly partition: number;
-  /** The log start offset that retention calls for. */
-  readonly wanted: number;
 }

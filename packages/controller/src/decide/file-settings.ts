@@ -6,6 +6,7 @@ import { type MetadataImage, type MetadataRecord, replayAll, type SettingRecord,
 import { ClusterError, featureLevels, type NodeId, parseSetting, requireFeature, topicDefaultKeys } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { withPartitionChanges } from "./default-change.ts";
+import { replaceNodeSettings } from "./node-settings.ts";
 
 /**
  * Stores the values of a broker's settings file in the metadata.
@@ -43,19 +44,6 @@ export function removalRecords(image: MetadataImage, brokerId: NodeId): readonly
     ...replaceNodeSettings(image, "broker-file", brokerId, new Map()),
     ...replaceNodeSettings(image, "node-memory", brokerId, new Map()),
   ]);
-}
-
-/** Returns the records that make `texts` a node's only settings of one type. */
-export function replaceNodeSettings(
-  image: MetadataImage,
-  resourceType: "broker" | "broker-file" | "node-memory",
-  brokerId: NodeId,
-  texts: ReadonlyMap<string, string>,
-): readonly SettingRecord[] {
-  const stored = settingsOf(image, resourceType, brokerId);
-  return [...new Set([...stored.keys(), ...texts.keys()])]
-    .filter((key) => stored.get(key) !== texts.get(key))
-    .map((key) => ({ kind: "setting", resourceType, resourceName: String(brokerId), key, value: texts.get(key) }));
 }
 
 /**

@@ -3,7 +3,7 @@
 import { hasNode, type MetadataImage } from "@varve/metadata";
 import { ClusterError, featureLevels, type NodeId, requireFeature } from "@varve/model";
 import type { Decision } from "./decision.ts";
-import { replaceNodeSettings } from "./file-settings.ts";
+import { replaceNodeSettings } from "./node-settings.ts";
 
 const figuresMax = 100;
 const keyPattern = /^[ -~]{1,128}$/;

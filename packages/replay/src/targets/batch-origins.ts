@@ -65,7 +65,8 @@ export class OriginTracker {
 /**
  * Returns the form of a step that has origins in place of batches, or undefined if it would omit none. A batch of
  * one record stays, since a leader could not tell it from its substitute (see ../removed-batches.ts).
- * @param origins that of each of the step's batches, or null for a batch that must stay.
+ * @param origins for each of the step's batches, the source offsets of its records, or null if the checkpoint must
+ * keep the batch.
  */
 export function reduceStep(
   { state, chunks, checksums }: Step<TopicState>,

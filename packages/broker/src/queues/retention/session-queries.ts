@@ -1,5 +1,6 @@
-// Asks the MQTT nodes which records their sessions have not been read for. A stored hold lags behind its node's
-// state: a client may just have left or returned, or a reader may just have stopped.
+// Asks each MQTT node for the first offset that its persistent sessions still need, before retention deletes
+// records. The offsets that the nodes store in the catalog (session-holds.ts) lag behind: a client may just have
+// disconnected or reconnected.
 
 import { type UnreadQuery, unreadOffsetService } from "@varve/api";
 import { ClusterError, type Failure, failureOf, type NodeId, type Offset, offsetZero } from "@varve/model";
