@@ -42,6 +42,8 @@ export interface Checkpoint {
 
 interface Header extends Omit<Checkpoint, "step"> {
   readonly version: number;
+  /** The name of the source topic, if the step omits records. `range.topic` is then `releaseBarrier`. */
+  readonly reducedFrom?: string;
   readonly target: unknown;
   readonly chunks: readonly { readonly length: number; readonly crc: number }[];
 }
@@ -49,8 +51,12 @@ interface Header extends Omit<Checkpoint, "step"> {
 const fileName = "checkpoint";
 const temporaryName = "checkpoint.tmp";
 const formatVersion = 1;
-/** The version of a checkpoint that omits records. Older releases reject it, where they would skip those records. */
-const reducedFormatVersion = 2;
+/**
+ * Replaces the source's name in a checkpoint that omits records, which an older release would skip. No topic can have
+ * this name, so the release fails before it writes, with the name in its error. A new format version would not stop
+ * it on a promoted cluster, where it ignores the checkpoints that it cannot read and starts over.
+ */
+const releaseBarrier = "(this replay's checkpoint needs a newer version of Varve)";
 const newline = 10;
 /**
  * From this many bytes of records on, a checkpoint is probably followed by another large one, for which
@@ -79,8 +85,17 @@ export async function stageCheckpoint(
     length: chunk.length,
     crc: step.checksums?.[at] ?? varve.raw.ports.compression.crc32c(chunk),
   }));
-  const version = step.needsSource ? reducedFormatVersion : formatVersion;
-  const header = JSON.stringify({ version, ...rest, target: step.state, chunks } satisfies Header);
+  const barrier = step.needsSource && {
+    range: { ...rest.range, topic: releaseBarrier },
+    reducedFrom: rest.range.topic,
+  };
+  const header = JSON.stringify({
+    version: formatVersion,
+    ...rest,
+    ...barrier,
+    target: step.state,
+    chunks,
+  } satisfies Header);
   const file = await openOrCreate(directory, temporaryName);
   try {
     let position = 0;
@@ -136,14 +151,15 @@ async function readCheckpoint(varve: Varve, directory: Directory, path: string):
   let position = bytes.indexOf(newline, bytes.indexOf(newline) + 1) + 1;
   const [hash, header = ""] = new TextDecoder().decode(bytes.subarray(0, position)).split("\n");
   if (hash !== String(new Hash().text(header).value)) throw unusable("is corrupt");
-  const { version, target, chunks: entries, ...rest } = JSON.parse(header) as Header;
-  const needsSource = version === reducedFormatVersion;
-  if (version !== formatVersion && !needsSource) throw unusable("was written by a newer version of Varve");
+  const { version, reducedFrom, target, chunks: entries, ...rest } = JSON.parse(header) as Header;
+  if (version !== formatVersion) throw unusable("was written by a newer version of Varve");
   const chunks = entries.map(({ length, crc }) => {
     const chunk = bytes.subarray(position, position + length);
     position += length;
     if (varve.raw.ports.compression.crc32c(chunk) !== crc) throw unusable("is corrupt");
     return chunk;
   });
-  return { ...rest, step: { state: target, chunks, needsSource } };
+  const step = { state: target, chunks };
+  if (reducedFrom === undefined) return { ...rest, step };
+  return { ...rest, range: { ...rest.range, topic: reducedFrom }, step: { ...step, needsSource: true } };
 }

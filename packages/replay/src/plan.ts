@@ -41,7 +41,7 @@ export interface Prepared {
   readonly plan: ReplayPlan;
   readonly range: TopicRange;
   readonly saved: Checkpoint | undefined;
-  /** Whether the stored checkpoint omits batches. `saved` then has those that the source could supply. */
+  /** Whether the stored checkpoint omits records. `saved` then has the batches that the source could supply. */
   readonly isRebuilt: boolean;
 }
 

@@ -1,22 +1,18 @@
-// Resumes a step whose omitted batches the source has since deleted or compacted.
+// Resumes a step with reduced batches whose records the source has since deleted or compacted.
 //
 // The killed run's request with such a batch may still arrive, so finding it absent from the target decides nothing.
-// The resumed run offers a substitute under the same sequence: the first record that the source still has. The leader
-// stores only one of the two. An omitted batch has several records, so the leader's next sequence tells which.
+// The resumed run sends the batch's first record, which the checkpoint has kept, under the same sequence. The leader
+// stores either that record or the whole batch, and its next sequence tells which.
 
-import type { ConsumerRecord } from "@varve/client";
 import { invariant } from "@varve/model";
-import { flowNodeOf, sequenceMinus, sequencePlus } from "@varve/record";
+import { baseSequenceOf, sequenceMinus, sequencePlus } from "@varve/record";
 import type { Checkpoint } from "./checkpoint.ts";
-import { copyOf } from "./merge-input.ts";
-import { type PartitionRange, withoutExpired } from "./range.ts";
-import { readRange } from "./reader.ts";
+import type { PartitionRange } from "./range.ts";
 import type { Replay } from "./replay.ts";
+import { isReduced, readFirstRecord } from "./targets/batch-origins.ts";
 import { expectedSequenceOf, findNextSequence } from "./targets/pending-batches.ts";
-import { readRetained } from "./targets/rebuild-step.ts";
 import type { Step, Target } from "./targets/target.ts";
-import type { BatchOrigin, Substitute, TopicState } from "./targets/topic-state.ts";
-import { splitFlowWarning } from "./warnings.ts";
+import type { BatchOrigin, TopicState } from "./targets/topic-state.ts";
 
 export interface TopicCheckpoint extends Checkpoint {
   readonly step: Step<TopicState>;
@@ -24,7 +20,7 @@ export interface TopicCheckpoint extends Checkpoint {
 
 interface Entry {
   readonly partition: number;
-  /** The batch. Empty if it is omitted. */
+  /** The batch, or only its first record if the source has removed some of its records. */
   readonly chunk: Uint8Array;
   readonly origin: BatchOrigin | null;
 }
@@ -36,124 +32,67 @@ interface Entry {
 export async function neededOffsets(replay: Replay, saved: TopicCheckpoint): Promise<PartitionRange[]> {
   const needed = [];
   for (const range of saved.remaining) {
-    const hasRemoved = entriesOf(saved, range.partition).some(isOmitted);
-    const first = hasRemoved ? (await unstoredEntries(replay, saved, range.partition)).find(isOmitted) : undefined;
-    needed.push(first === undefined ? range : { ...range, from: first.origin!.from });
+    const hasRemoved = entriesOf(saved, range.partition).some(isRemoved);
+    const first = hasRemoved ? (await unstoredEntries(replay, saved, range.partition)).find(isRemoved) : undefined;
+    needed.push(first === undefined ? range : { ...range, from: first.origin!.from + 1 });
   }
   return needed;
 }
 
 /**
  * Finds out which of a step's removed batches the target has, and moves the replay back to the first that it lacks.
- * @param save durably replaces the checkpoint.
- * @returns a checkpoint that omits no batch.
- * @throws {ReplayError} "expired" if the target lacks deleted records, and the replay may not skip them.
+ * It may be repeated after a crash.
+ * @returns a checkpoint with only whole batches.
  */
-export async function settleRemoved(
-  replay: Replay,
-  saved: TopicCheckpoint,
-  save: (checkpoint: Checkpoint) => Promise<void>,
-): Promise<TopicCheckpoint> {
+export async function settleRemoved(replay: Replay, saved: TopicCheckpoint): Promise<TopicCheckpoint> {
   let current = saved;
-  for (;;) {
-    if (current.step.state.substitute !== undefined) current = await offerSubstitute(replay, current);
-    const partition = entriesOf(current).find(isOmitted)?.partition;
-    if (partition === undefined) break;
-    const unstored = await unstoredEntries(replay, current, partition);
-    current = withEntries(current, partition, unstored);
-    const [first, ...rest] = unstored;
-    if (first === undefined) continue;
-    if (isOmitted(first)) {
-      current = await addSubstitute(replay, current, partition);
-      await save(current);
-    } else {
-      await send(replay, current, partition, [first.chunk]);
-      current = withEntries(current, partition, rest);
-    }
-  }
+  for (const partition of new Set(entriesOf(saved).flatMap((entry) => (isRemoved(entry) ? entry.partition : []))))
+    current = await settlePartition(replay, current, partition);
   const { origins: _, ...state } = current.step.state;
   return { ...current, step: { state, chunks: current.step.chunks } };
 }
 
-/** Adds to a checkpoint the substitute for a partition's first pending batch, or ends the partition if it has none. */
-async function addSubstitute(replay: Replay, saved: TopicCheckpoint, partition: number): Promise<TopicCheckpoint> {
-  const { from, sequence } = entriesOf(saved, partition)[0]!.origin!;
-  const { until } = saved.remaining.find((each) => each.partition === partition)!;
-  const rest = { ...saved.range, partitions: [{ partition, from, until }] };
-  const { expired, record } = await readRetained(replay, rest, async (retained) => {
-    const expired = retained.partitions[0]!.from - from;
-    if (expired > 0) await withoutExpired(replay, rest, replay.spec.skipExpired);
-    return { expired, record: await firstRecord(replay, retained) };
-  });
-  if (record === undefined) return rewind(saved, { partition, next: until, expired, written: 0, bytes: 0 });
-  const { state, chunks } = saved.step;
-  const partitions = state.partitions.map((each, at) => ({ ...each, ...(at === partition && { sequence }) }));
-  const sink = await targetOf(replay).open(saved.range, { state: { ...state, partitions, pending: [] }, chunks: [] });
-  await sink.add(record);
-  const built = sink.seal();
-  const bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0);
-  const substitute = { partition, next: record.offset + 1, expired, written: 1, bytes };
-  const warnings = [...(sink.warnings ?? []), ...(flowNodeOf(record) === undefined ? [] : [splitFlowWarning])];
-  return {
-    ...saved,
-    warnings: [...new Set([...(saved.warnings ?? []), ...warnings])],
-    step: {
-      state: { ...state, substitute, hasJobIds: built.state.hasJobIds },
-      chunks: [...chunks, built.chunks[0]!],
-      needsSource: true,
-    },
-  };
-}
-
-/** Sends a checkpoint's substitute, unless the target already has that or the batch which it replaces. */
-async function offerSubstitute(replay: Replay, saved: TopicCheckpoint): Promise<TopicCheckpoint> {
-  const { substitute, ...state } = saved.step.state;
-  const { partition } = substitute!;
-  const plain = { ...saved, step: { ...saved.step, state, chunks: saved.step.chunks.slice(0, -1) } };
-  const entries = entriesOf(plain, partition);
-  let unstored = await unstoredEntries(replay, plain, partition);
-  try {
-    if (unstored.length === entries.length) {
-      await send(replay, plain, partition, saved.step.chunks.slice(-1));
-      return rewind(plain, substitute!);
+/** Sends a partition's pending batches in order, until the target stores only the first record of one. */
+async function settlePartition(replay: Replay, saved: TopicCheckpoint, partition: number): Promise<TopicCheckpoint> {
+  let unstored = await unstoredEntries(replay, saved, partition);
+  while (unstored.length > 0) {
+    const first = unstored[0]!;
+    try {
+      await send(replay, saved, first);
+      if (isRemoved(first)) return rewind(replay, saved, unstored);
+      unstored = unstored.slice(1);
+    } catch (error) {
+      const expected = expectedSequenceOf(error);
+      unstored = expected === undefined ? unstored : entriesFrom(unstored, expected);
+      if (unstored[0] === first) throw error;
     }
-  } catch (error) {
-    const expected = expectedSequenceOf(error);
-    if (expected !== undefined) unstored = entriesFrom(entries, expected);
-    if (unstored.length === entries.length) throw error;
   }
-  return withEntries(plain, partition, unstored);
+  return withoutPending(saved, partition);
 }
 
-/** Replaces a partition's pending batches, which the target will never store, by what it got in their place. */
-function rewind(saved: TopicCheckpoint, { partition, next, expired, written, bytes }: Substitute): TopicCheckpoint {
-  const origins = entriesOf(saved, partition).map(({ origin }) => origin!);
-  invariant(next > origins[0]!.from, "a replay moves back to records that its target has");
+/** Takes back a partition's batches, of which the target has stored only the very first record. */
+function rewind(replay: Replay, saved: TopicCheckpoint, entries: readonly Entry[]): TopicCheckpoint {
+  const { partition, chunk, origin } = entries[0]!;
+  const { keyLength, valueLength } = readFirstRecord(replay, chunk);
   const counts = { ...saved.counts };
-  counts.expired += expired;
-  counts.written += written - origins.reduce((sum, origin) => sum + origin.count, 0);
-  counts.bytes += bytes - origins.reduce((sum, origin) => sum + origin.bytes, 0);
-  const remaining = saved.remaining.map((each) => (each.partition === partition ? { ...each, from: next } : each));
-  const { step } = withEntries(saved, partition, []);
-  const sequence = sequencePlus(origins[0]!.sequence, written);
+  counts.written += 1;
+  counts.bytes += Math.max(0, keyLength) + Math.max(0, valueLength);
+  for (const entry of entries) {
+    counts.written -= entry.origin!.count;
+    counts.bytes -= entry.origin!.bytes;
+  }
+  const from = origin!.from + 1;
+  const remaining = saved.remaining.map((each) => (each.partition === partition ? { ...each, from } : each));
+  const { step } = withoutPending(saved, partition);
+  const sequence = sequencePlus(baseSequenceOf(chunk, 0), 1);
   const partitions = step.state.partitions.map((each, at) => (at === partition ? { ...each, sequence } : each));
   return { ...saved, counts, remaining, step: { ...step, state: { ...step.state, partitions } } };
 }
 
-async function firstRecord(replay: Replay, range: Checkpoint["range"]): Promise<ConsumerRecord | undefined> {
-  for await (const { records, nextOffset } of readRange(replay, range, { partitionMaxBytes: 1 }))
-    for (const record of records) if (record.offset < nextOffset) return copyOf(record);
-  return undefined;
-}
-
-/** Writes batches as a resume does: only if the target lacks them, and in pieces if its size limit requires. */
-async function send(
-  replay: Replay,
-  { range, step }: TopicCheckpoint,
-  partition: number,
-  chunks: readonly Uint8Array[],
-): Promise<void> {
-  await targetOf(replay).open(range, { state: { ...step.state, pending: chunks.map(() => partition) }, chunks });
+/** Writes a batch as a resume does: only if the target lacks it, and in pieces if its size limit requires. */
+async function send(replay: Replay, { range, step }: TopicCheckpoint, { partition, chunk }: Entry): Promise<void> {
+  const target = replay.target as Target<TopicState>;
+  await target.open(range, { state: { ...step.state, pending: [partition] }, chunks: [chunk] });
 }
 
 /** Returns a partition's pending batches, without those that reading the target shows to be stored. */
@@ -166,8 +105,9 @@ async function unstoredEntries(replay: Replay, saved: TopicCheckpoint, partition
 
 /** Drops the batches of one partition that lie entirely below `sequence`, if that is within or just after them. */
 function entriesFrom(entries: readonly Entry[], sequence: number): readonly Entry[] {
-  const endOf = ({ origin }: Entry) => sequenceMinus(origin!.sequence, entries[0]!.origin!.sequence) + origin!.count;
-  const storedCount = sequenceMinus(sequence, entries[0]!.origin!.sequence);
+  const start = baseSequenceOf(entries[0]!.chunk, 0);
+  const endOf = ({ chunk, origin }: Entry) => sequenceMinus(baseSequenceOf(chunk, 0), start) + origin!.count;
+  const storedCount = sequenceMinus(sequence, start);
   return storedCount > endOf(entries.at(-1)!) ? entries : entries.filter((entry) => endOf(entry) > storedCount);
 }
 
@@ -177,18 +117,13 @@ function entriesOf({ step: { state, chunks } }: TopicCheckpoint, only?: number):
     .filter(({ partition }) => only === undefined || partition === only);
 }
 
-/** Replaces a partition's pending batches in a checkpoint that has no substitute. */
-function withEntries(saved: TopicCheckpoint, partition: number, own: readonly Entry[]): TopicCheckpoint {
-  const entries = [...entriesOf(saved).filter((entry) => entry.partition !== partition), ...own];
+function withoutPending(saved: TopicCheckpoint, partition: number): TopicCheckpoint {
+  const entries = entriesOf(saved).filter((entry) => entry.partition !== partition);
   const [pending, origins] = [entries.map((entry) => entry.partition), entries.map(({ origin }) => origin)];
   const chunks = entries.map(({ chunk }) => chunk);
   return { ...saved, step: { state: { ...saved.step.state, pending, origins }, chunks, needsSource: true } };
 }
 
-function isOmitted({ chunk }: Entry): boolean {
-  return chunk.length === 0;
-}
-
-function targetOf({ target }: Replay): Target<TopicState> {
-  return target as Target<TopicState>;
+function isRemoved({ chunk, origin }: Entry): boolean {
+  return isReduced(chunk, origin);
 }

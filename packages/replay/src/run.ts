@@ -94,14 +94,13 @@ export async function runReplay<T extends TopicRef>(
   return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning(), warnings };
 }
 
-/** Replaces a checkpoint that omits batches by one that holds every pending batch. */
+/** Replaces a checkpoint that omits records by one that holds every pending batch whole. */
 async function completeCheckpoint(replay: Replay, directory: Directory, rebuilt: TopicCheckpoint): Promise<Checkpoint> {
-  const save = (checkpoint: Checkpoint) => saveCheckpoint(replay.varve, directory, checkpoint);
   // A resume may send a batch in pieces, and only the batch's bytes let the next run continue in its middle.
-  await save(rebuilt);
+  await saveCheckpoint(replay.varve, directory, rebuilt);
   if (!rebuilt.step.needsSource) return rebuilt;
-  const settled = await settleRemoved(replay, rebuilt, save);
-  await save(settled);
+  const settled = await settleRemoved(replay, rebuilt);
+  await saveCheckpoint(replay.varve, directory, settled);
   return settled;
 }
 

@@ -1,4 +1,4 @@
-// A checkpoint omits the batches that a resume can build again, and the resume is exact whatever the source has become.
+// A checkpoint omits the records that a resume can build again, and the resume is exact whatever the source has become.
 
 import { ClusterError, type TopicSpec } from "@varve/client";
 import { expect, test } from "vitest";
@@ -6,12 +6,13 @@ import { planReplay, type ReplaySpec, runReplay, verifyReplay } from "../src/ind
 import { defaultSpec, onStage, orders, recordsOf, type Stage } from "./stage.ts";
 
 const dayMs = 86_400_000;
+const keptForever = { "retention.ms": -1 };
 /** With this limit a batch takes 11 orders, so a step is full after 45. */
 const smallBatches = { "max.message.bytes": 300 };
 const skipping = { skipExpired: true };
 
 async function createTopics({ create }: Stage, source: Partial<TopicSpec> = {}, records = orders(100)): Promise<void> {
-  await create("orders", records, { partitions: 1, ...source });
+  await create("orders", records, { partitions: 1, ...source, config: { ...keptForever, ...source.config } });
   await create("copy", [], { partitions: source.partitions ?? 1, config: smallBatches });
 }
 
@@ -38,7 +39,8 @@ async function kill({ cluster, ports }: Stage, storedCount: number, spec: Partia
 
 function checkpointOf({ ports }: Stage) {
   const text = [...ports.files].find(([path]) => path.endsWith("/checkpoint"))![1].bytes.toString("latin1");
-  return { ...JSON.parse(text.split("\n")[1]!), recordCount: text.split('{"total"').length - 1 };
+  const header = JSON.parse(text.split("\n")[1]!);
+  return { ...header, isReduced: "origins" in header.target, recordCount: text.split('{"total"').length - 1 };
 }
 
 async function totalsOf({ varve }: Stage, topic = "copy"): Promise<number[]> {
@@ -53,13 +55,12 @@ test.each([0, 2, 4, 6])("a replay that is killed after %i requests builds the sa
   onStage(async (stage) => {
     await createTopics(stage, { partitions: 2 }, orders(300));
     const deliver = await kill(stage, storedCount);
-    // Every release reads only version 1.
-    expect(checkpointOf(stage).version).toBe(2);
-    expect(checkpointOf(stage).recordCount).toBeLessThanOrEqual(2);
+    const { isReduced, recordCount, chunks } = checkpointOf(stage);
+    expect({ isReduced, recordCount }).toEqual({ isReduced: true, recordCount: chunks.length });
     expect(await stage.replay()).toMatchObject({ written: 300, plan: { guarantee: "exactly once" } });
     await deliver().catch((error) => expect(error.code).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER"));
     expect(await stage.read("copy")).toEqual(await stage.read("orders"));
-    expect(checkpointOf(stage).version).toBe(1);
+    expect(checkpointOf(stage).isReduced).toBe(false);
   }),
 );
 
@@ -68,7 +69,7 @@ test.each<[string, TopicSpec["config"], Partial<ReplaySpec>?]>([
   ["the source has a size limit", { "retention.bytes": 1e12 }],
   ["the source allows unclean elections", { "unclean.leader.election.enable": true }],
   ["the source acknowledges before an fsync", { durability: "replicated" }],
-  ["retention may delete them within a day", { "retention.ms": dayMs - 1 }],
+  ["retention may ever delete them", { "retention.ms": 365 * dayMs }],
   ["there is a filter", {}, { where: "offset >= 0" }],
   ["the batches are compressed", {}, { to: { topic: "copy", compression: "gzip" } }],
   ["they end the range", {}, { until: { offset: 20 } }],
@@ -76,7 +77,7 @@ test.each<[string, TopicSpec["config"], Partial<ReplaySpec>?]>([
   onStage(async (stage) => {
     await createTopics(stage, { config });
     await kill(stage, 0, spec);
-    expect(checkpointOf(stage).version).toBe(1);
+    expect(checkpointOf(stage).isReduced).toBe(false);
   }),
 );
 
@@ -88,9 +89,9 @@ test("a checkpoint holds its records if the user may not see the source's settin
     const describeConfigs = admin.describeConfigs.bind(admin);
     const denial = new ClusterError("TOPIC_AUTHORIZATION_FAILED", "denied");
     admin.describeConfigs = (topic) => (topic === "orders" ? Promise.reject(denial) : describeConfigs(topic));
-    const versions = new Set<number>();
-    await stage.replay({}, { onProgress: () => versions.add(checkpointOf(stage).version) });
-    expect([...versions]).toEqual([1]);
+    const forms = new Set<boolean>();
+    await stage.replay({}, { onProgress: () => forms.add(checkpointOf(stage).isReduced) });
+    expect([...forms]).toEqual([false]);
     expect(await totalsOf(stage)).toEqual(span(0, 100));
   }));
 
@@ -104,36 +105,30 @@ test("a replay that is aborted puts the omitted records into its checkpoint", ()
       return append(batches, signal);
     };
     await expect(stage.replay({}, { signal: stop.signal })).rejects.toThrow("interrupted");
-    expect(checkpointOf(stage).version).toBe(1);
+    expect(checkpointOf(stage).isReduced).toBe(false);
     await deleteBefore(stage, checkpointOf(stage).remaining[0].from);
     await stage.replay();
     expect(await totalsOf(stage)).toEqual(span(0, 100));
   }));
 
-test.each([
-  ["an hour more than a day", 3_600_000, 2],
-  ["an hour less than a day", -3_600_000, 1],
-])("a pause of a day loses nothing of a step whose retention ends in %s", (_, spareMs, version) =>
+test("a resume succeeds after retention has deleted the start of the step", () =>
   onStage(
     async (stage) => {
-      const timestamp = Math.floor(stage.varve.raw.ports.clock.wallMs()) - 6 * dayMs + spareMs;
+      const timestamp = Math.floor(stage.varve.raw.ports.clock.wallMs()) - 5 * dayMs;
       const records = orders(100).map((record, at) => (at < 20 ? { ...record, timestamp } : record));
-      await createTopics(stage, { config: { "segment.ms": 1_000 } }, records.slice(0, 20));
+      await createTopics(stage, { config: { "retention.ms": 7 * dayMs, "segment.ms": 1_000 } }, records.slice(0, 20));
       await stage.cluster.pass(2_000);
       await stage.varve.send("orders", records.slice(20));
       await kill(stage, 0);
-      expect(checkpointOf(stage).version).toBe(version);
-      // Retention that is a day shorter deletes what a pause of a day would.
-      await stage.varve.admin.alterConfigs("orders", { set: { "retention.ms": 6 * dayMs } });
+      // Retention that is three days shorter deletes what a pause of three days would.
+      await stage.varve.admin.alterConfigs("orders", { set: { "retention.ms": 4 * dayMs } });
       await stage.cluster.pass(3_000);
-      expect((await totalsOf(stage, "orders"))[0]).toBe(version === 1 ? 20 : 0);
-      await stage.varve.admin.alterConfigs("copy", { set: { "retention.ms": -1 } });
+      expect((await totalsOf(stage, "orders"))[0]).toBe(20);
       await stage.replay();
       expect(await totalsOf(stage)).toEqual(span(0, 100));
     },
     { config: { "log.retention.check.interval.ms": 1_000 } },
-  ),
-);
+  ));
 
 test.each(["read-committed", "read-uncommitted"] as const)("a %s step spans transactions", (isolation) =>
   onStage(async (stage) => {
@@ -147,7 +142,7 @@ test.each(["read-committed", "read-uncommitted"] as const)("a %s step spans tran
     }
     await stage.cluster.pass(500);
     await kill(stage, 1, { isolation });
-    expect(checkpointOf(stage).version).toBe(2);
+    expect(checkpointOf(stage).isReduced).toBe(true);
     await stage.replay({ isolation });
     const isRead = (total: number) => isolation === "read-uncommitted" || Math.floor(total / 5) % 3 !== 1;
     expect(await totalsOf(stage)).toEqual(span(0, 100).filter(isRead));
@@ -163,7 +158,7 @@ test("a resume does not need deleted records that the target has", () =>
     expect(await totalsOf(stage)).toEqual(span(0, 100));
   }));
 
-test.each([12, 30, 70, 100])(
+test.each([13, 30, 70, 100])(
   "a resume stops if offsets below %i are deleted, and skips only those on request",
   (start) =>
     onStage(async (stage) => {
@@ -171,19 +166,19 @@ test.each([12, 30, 70, 100])(
       const deliver = await kill(stage, 1);
       const stored = await totalsOf(stage);
       await deleteBefore(stage, start);
-      const message = expect.stringContaining(`offsets ${stored.length} to ${start - 1} of orders-0`);
+      const message = expect.stringContaining(`offsets ${stored.length + 1} to ${start - 1} of orders-0`);
       await expect(planReplay(stage.varve, defaultSpec, stage)).rejects.toMatchObject({ kind: "expired", message });
       await expect(stage.replay()).rejects.toMatchObject({ kind: "expired", message });
       const result = await stage.replay(skipping);
-      if (start < 100) await expect(deliver()).rejects.toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
-      expect(await totalsOf(stage)).toEqual([...stored, ...span(start, 100)]);
+      await expect(deliver()).rejects.toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
+      expect(await totalsOf(stage)).toEqual([...span(0, stored.length + 1), ...span(start, 100)]);
       const copies = await recordsOf(stage.varve, "copy");
       const bytes = copies.reduce((sum, { key, value }) => sum + key!.length + value!.length, 0);
-      expect(result).toMatchObject({ written: copies.length, bytes, expired: start - stored.length });
+      expect(result).toMatchObject({ written: copies.length, bytes, expired: 100 - copies.length });
     }),
 );
 
-test.each([12, 70])("a killed run's request that overtakes its substitute counts (log start %i)", (start) =>
+test.each([12, 70, 100])("a killed run's request that overtakes the resume's counts (log start %i)", (start) =>
   onStage(async (stage) => {
     await createTopics(stage);
     const deliver = await kill(stage, 1);
@@ -195,7 +190,8 @@ test.each([12, 70])("a killed run's request that overtakes its substitute counts
       await deliver();
       return append(batches);
     };
-    const expected = span(0, 100).filter((total) => total < until || total >= start);
+    // The checkpoint has the first record of the next batch.
+    const expected = span(0, 100).filter((total) => total <= until || total >= start);
     expect(await stage.replay(skipping)).toMatchObject({ written: expected.length, expired: 100 - expected.length });
     expect(await totalsOf(stage)).toEqual(expected);
   }),
@@ -223,7 +219,7 @@ test("a resume copies what is left of a source that has been compacted since", (
     await stage.cluster.pass(40_000);
     const left = await totalsOf(stage, "orders");
     expect(left).toHaveLength(67);
-    const expected = [...stored, ...left.filter((total) => total >= stored.length)];
+    const expected = [...span(0, stored.length + 1), ...left.filter((total) => total > stored.length)];
     expect(await stage.replay()).toMatchObject({ written: expected.length });
     expect(await totalsOf(stage)).toEqual(expected);
   }));
@@ -232,7 +228,7 @@ test("a resume stops if an unclean election has replaced the step's records, and
   onStage(
     async (stage) => {
       const { cluster, varve } = stage;
-      const config = { "min.insync.replicas": 1 };
+      const config = { ...keptForever, "min.insync.replicas": 1 };
       await stage.create("orders", [], { partitions: 1, replicationFactor: 2, config });
       await stage.create("copy", [], { partitions: 1, config: smallBatches });
       const { leader, replicas } = (await varve.admin.describeTopic("orders")).partitions[0]!;
@@ -279,13 +275,13 @@ test("a rebuilt step that is sent in pieces no longer needs its source", () =>
 test.each([
   ["a new replay", undefined],
   ["a resume", 0],
-  ["a resume past deleted records", 12],
+  ["a resume past deleted records", 14],
 ])("%s survives a power failure at every disk operation", (_, start) =>
   onStage(async (stage) => {
     const { varve, ports } = stage;
     for (let at = 0, isFinished = false; !isFinished; at += 1) {
       const spec = { topic: `orders${at}`, to: { topic: `copy${at}` }, stateDirectory: `state${at}/`, ...skipping };
-      await stage.create(spec.topic, orders(60), { partitions: 1 });
+      await stage.create(spec.topic, orders(60), { partitions: 1, config: keptForever });
       await stage.create(spec.to.topic, [], { partitions: 1, config: smallBatches });
       if (start !== undefined) await kill(stage, 1, spec);
       const stored = await totalsOf(stage, spec.to.topic);
@@ -295,7 +291,7 @@ test.each([
       isFinished = result !== undefined;
       ports.losePower(at % 2 === 0);
       ports.changesLeft = Number.POSITIVE_INFINITY;
-      const expected = [...stored, ...span(start || stored.length, 60)];
+      const expected = start ? [...span(0, stored.length + 1), ...span(start, 60)] : span(0, 60);
       expect(await stage.replay(spec)).toMatchObject({ written: expected.length, expired: 60 - expected.length });
       expect(await totalsOf(stage, spec.to.topic)).toEqual(expected);
       if (!start) expect(await verifyReplay(varve, spec, { ports })).toMatchObject({ equal: true });

@@ -1,14 +1,21 @@
-// Turns a checkpoint into one of version 0.3.
+// Turns a checkpoint into what an older release writes or reads.
 
 import { Hash } from "../src/hash.ts";
 import type { MemoryFiles } from "./memory-files.ts";
 
-/** Removes the fields that the release did not write from the only file, and corrects its checksum. */
-export function downgradeCheckpoint({ files }: MemoryFiles): void {
-  const [file] = files.values();
-  const [, header, ...chunks] = file!.bytes.toString("latin1").split("\n");
-  const old = JSON.stringify(JSON.parse(header!), (key, value) =>
-    ["specId", "eras", "history", "warnings", "withheld", "resolvedAtMs"].includes(key) ? undefined : value,
-  );
-  file!.bytes = Buffer.from([new Hash().text(old).value, old, ...chunks].join("\n"), "latin1");
+/** Removes the fields that version 0.3 did not write from the only checkpoint. */
+export function downgradeCheckpoint(ports: MemoryFiles): void {
+  removeFields(ports, ["specId", "eras", "history", "warnings", "withheld", "resolvedAtMs"]);
+}
+
+/** Removes the fields about omitted records from the only checkpoint, since no release reads them. */
+export function hideReduction(ports: MemoryFiles): void {
+  removeFields(ports, ["reducedFrom", "origins"]);
+}
+
+function removeFields({ files }: MemoryFiles, fields: readonly string[]): void {
+  const [, file] = [...files].find(([path]) => path.endsWith("/checkpoint"))!;
+  const [, header, ...chunks] = file.bytes.toString("latin1").split("\n");
+  const old = JSON.stringify(JSON.parse(header!), (key, value) => (fields.includes(key) ? undefined : value));
+  file.bytes = Buffer.from([new Hash().text(old).value, old, ...chunks].join("\n"), "latin1");
 }

@@ -4,7 +4,7 @@ import { runReplay, verifyReplay } from "@varve/replay";
 import { expect, test } from "vitest";
 import { twoSiteWorld, values } from "../../../packages/mirror/test/scenarios/world.ts";
 import { MemoryFiles } from "../../../packages/replay/test/memory-files.ts";
-import { downgradeCheckpoint } from "../../../packages/replay/test/released-checkpoint.ts";
+import { downgradeCheckpoint, hideReduction } from "../../../packages/replay/test/released-checkpoint.ts";
 
 const spec = { topic: "orders", to: { topic: "copy" }, stateDirectory: "state" };
 const stale = (text: string) => ({ kind: "stale", message: expect.stringContaining(text) });
@@ -47,8 +47,9 @@ async function sites(superUser = undefined) {
   };
 }
 
-test("a replay whose checkpoint omits its records continues after a promotion", async () => {
-  using s = await sites();
+/** Kills a replay on east while its checkpoint omits records, and promotes west. */
+async function killAndPromote(s: Awaited<ReturnType<typeof sites>>): Promise<void> {
+  await s.run(s.east.admin.alterConfigs("orders", { set: { "retention.ms": -1 } }));
   await s.run(s.east.varve.send("orders", values(200)));
   await s.run(s.east.admin.alterConfigs("copy", { set: { "max.message.bytes": 200 } }));
   const { raw } = s.east.varve;
@@ -61,10 +62,26 @@ test("a replay whose checkpoint omits its records continues after a promotion", 
   };
   await expect(s.replay(s.east)).rejects.toThrow(/killed|crashed/);
   s.ports.changesLeft = Number.POSITIVE_INFINITY;
-  expect(String([...s.ports.files.values()][0]!.bytes)).toContain('"version":2');
+  expect(String([...s.ports.files.values()][0]!.bytes)).toContain('"origins"');
   await s.promote();
+}
+
+test("a replay whose checkpoint omits its records continues after a promotion", async () => {
+  using s = await sites();
+  await killAndPromote(s);
   await s.replay(s.west);
   await s.expectCopied(s.west);
+});
+
+test("a release that does not know omitted records finds their checkpoint after a promotion, and stops", async () => {
+  using s = await sites();
+  await killAndPromote(s);
+  const before = await s.west.read("copy");
+  // After a promotion, releases overlook a checkpoint of any other version.
+  expect(String([...s.ports.files.values()][0]!.bytes)).toContain('"version":1');
+  hideReduction(s.ports);
+  await expect(s.replay(s.west, { skipExpired: true })).rejects.toThrow("needs a newer version of Varve");
+  expect(await s.west.read("copy")).toEqual(before);
 });
 
 test.each([

@@ -1,44 +1,44 @@
-// Decides which batches a checkpoint omits, because a resumed run can build them again from the source.
-// See docs/decisions/0017-replay.md.
+// Decides which batches a checkpoint reduces to their first record, because a resumed run can build them again from
+// the source. See docs/decisions/0017-replay.md.
 
 import { invariant } from "@varve/model";
-import { baseSequenceOf, baseTimestampOf, crcOf, type RecordReader, recordCountOf } from "@varve/record";
+import {
+  BatchBuilder,
+  baseSequenceOf,
+  crcOf,
+  encodedContentAt,
+  producerEpochOf,
+  producerIdOf,
+  RecordReader,
+  recordCountOf,
+} from "@varve/record";
+import type { Context } from "../context.ts";
 import type { Step } from "./target.ts";
 import type { BatchOrigin, TopicState } from "./topic-state.ts";
 
-/** A checkpoint omits a batch only if the source's retention keeps its records for at least this long. */
-const resumeMsMin = 86_400_000;
-export const omittedChunk: Uint8Array = new Uint8Array();
-
 /**
- * Returns how long after its timestamp a record stays unchanged in a topic with these settings. It is -Infinity if
- * compaction, a size limit, a mirror or a failover may remove the record at any time.
+ * Whether a topic with these settings keeps each record until a user deletes it or changes the settings. A killed
+ * replay may be resumed at any later time, so no finite `retention.ms` is long enough.
  */
-export function recordLifetimeMs(config: Readonly<Record<string, string>>): number {
-  const isStable =
+export function keepsRecords(config: Readonly<Record<string, string>>): boolean {
+  return (
     config["cleanup.policy"] === "delete" &&
+    config["retention.ms"] === "-1" &&
     config["retention.bytes"] === "-1" &&
     config["unclean.leader.election.enable"] === "false" &&
     config.durability === "fsync" &&
-    !config["mirror.name"];
-  if (!isStable) return Number.NEGATIVE_INFINITY;
-  return config["retention.ms"] === "-1" ? Number.POSITIVE_INFINITY : Number(config["retention.ms"]);
+    !config["mirror.name"]
+  );
 }
 
 /** Tracks where in the source the records of one partition's batches come from, for one checkpoint. */
 export class OriginTracker {
   /** The origin of each finished batch. Undefined once a batch cannot be built again from its offsets alone. */
   #origins: BatchOrigin[] | undefined = [];
-  readonly #timestampMin: number;
   #from = 0;
   #until = 0;
   #count = 0;
   #bytes = 0;
-
-  /** @param lifetimeMs the source's `recordLifetimeMs`. */
-  constructor(lifetimeMs: number, nowMs: number) {
-    this.#timestampMin = nowMs + resumeMsMin - lifetimeMs;
-  }
 
   get origins(): readonly BatchOrigin[] | undefined {
     return this.#origins;
@@ -54,32 +54,58 @@ export class OriginTracker {
 
   noteFinished(batch: Uint8Array): void {
     const [from, until, count, bytes] = [this.#from, this.#until, this.#count, this.#bytes];
-    // Retention deletes from the log's start, so the first record protects the others.
-    if (count !== recordCountOf(batch, 0) || baseTimestampOf(batch, 0) < this.#timestampMin) this.#origins = undefined;
-    this.#origins?.push({ from, until, count, bytes, sequence: baseSequenceOf(batch, 0), crc: crcOf(batch, 0) });
+    if (count !== recordCountOf(batch, 0)) this.#origins = undefined;
+    this.#origins?.push({ from, until, count, bytes, crc: crcOf(batch, 0) });
     this.#count = 0;
     this.#bytes = 0;
   }
 }
 
 /**
- * Returns the form of a step that has origins in place of batches, or undefined if it would omit none. A batch of
- * one record stays, since a leader could not tell it from its substitute (see ../removed-batches.ts).
+ * Returns the form of a step in which each batch with an origin has only its first record, or undefined if that
+ * would omit no record.
  * @param origins for each of the step's batches, the source offsets of its records, or null if the checkpoint must
- * keep the batch.
+ * keep the whole batch.
  */
 export function reduceStep(
+  context: Context,
   { state, chunks, checksums }: Step<TopicState>,
   origins: readonly (BatchOrigin | null)[],
 ): Step<TopicState> | undefined {
   invariant(origins.length === chunks.length, "a batch would be checkpointed with the origin of another");
-  const isOmitted = origins.map((origin) => origin !== null && origin.count > 1);
-  if (!isOmitted.includes(true)) return undefined;
+  const reduces = origins.map((origin) => origin !== null && origin.count > 1);
+  if (!reduces.includes(true)) return undefined;
+  const { compression } = context.varve.raw.ports;
+  const reduced = chunks.map((chunk, at) => (reduces[at] ? firstRecordOf(context, chunk) : chunk));
   return {
     state: { ...state, origins },
-    chunks: chunks.map((chunk, at) => (isOmitted[at] ? omittedChunk : chunk)),
-    // The CRC-32C of no bytes is 0.
-    checksums: checksums?.map((checksum, at) => (isOmitted[at] ? 0 : checksum)),
+    chunks: reduced,
+    checksums: checksums?.map((checksum, at) => (reduces[at] ? compression.crc32c(reduced[at]!) : checksum)),
     needsSource: true,
   };
+}
+
+/** Whether a checkpoint's chunk holds only the first record of its batch. */
+export function isReduced(chunk: Uint8Array, origin: BatchOrigin | null | undefined): origin is BatchOrigin {
+  return recordCountOf(chunk, 0) < (origin?.count ?? 0);
+}
+
+/** Returns a reader at the first record of a batch that the replay has built. */
+export function readFirstRecord({ varve }: Context, batch: Uint8Array): RecordReader {
+  const reader = new RecordReader(varve.raw.ports.compression);
+  reader.open(batch, 0, { verify: false });
+  const hasRecord = reader.next();
+  invariant(hasRecord, "a replay has built an empty batch");
+  return reader;
+}
+
+/** Builds a batch of only the first record of `batch`, with the same producer and base sequence. */
+function firstRecordOf(context: Context, batch: Uint8Array): Uint8Array {
+  const { timestamp, window, recordAt } = readFirstRecord(context, batch);
+  const limits = { bytesTarget: batch.length, bytesMax: Number.MAX_SAFE_INTEGER };
+  const builder = new BatchBuilder(limits, context.varve.raw.ports.compression);
+  builder.appendEncoded(timestamp, encodedContentAt(window, recordAt));
+  return builder.finish({
+    producer: { id: producerIdOf(batch, 0), epoch: producerEpochOf(batch, 0), baseSequence: baseSequenceOf(batch, 0) },
+  });
 }

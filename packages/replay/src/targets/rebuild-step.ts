@@ -1,27 +1,27 @@
-// Builds the batches that a checkpoint has omitted again from the source, and checks them against their checksums.
+// Builds the batches that a checkpoint has reduced again from the source, and checks them against their checksums.
 
 import { ClusterError } from "@varve/client";
-import { BatchBuilder, crcOf, encodedContentAt } from "@varve/record";
+import { BatchBuilder, baseSequenceOf, crcOf, encodedContentAt } from "@varve/record";
 import type { Context } from "../context.ts";
 import { EncodedRecords } from "../encoded-records.ts";
 import { ReplayError } from "../error.ts";
 import { offsetCount, type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
-import { omittedChunk } from "./batch-origins.ts";
+import { isReduced } from "./batch-origins.ts";
 import type { Step } from "./target.ts";
 import { isCompacted, readConfigIfAllowed } from "./topic.ts";
 import { batchBytes } from "./topic-sink.ts";
 import type { BatchOrigin, TopicState } from "./topic-state.ts";
 
-/** A batch that a checkpoint has omitted, with its position in the step. */
-interface OmittedBatch extends BatchOrigin {
+/** A batch that a checkpoint has reduced to its first record, with its position in the step. */
+interface ReducedBatch extends BatchOrigin {
   readonly at: number;
   readonly partition: number;
   builder: BatchBuilder;
 }
 
 /**
- * Fills in a step's omitted batches. Those whose records have been deleted or compacted stay omitted.
+ * Completes a step's reduced batches. Those whose records have been deleted or compacted stay reduced.
  * @throws {ReplayError} "stale" if the source has other records at a batch's offsets.
  */
 export async function rebuildStep(
@@ -33,36 +33,36 @@ export async function rebuildStep(
   const chunks = [...step.chunks];
   const limits = { bytesTarget: batchBytes, bytesMax: Number.MAX_SAFE_INTEGER };
   const newBuilder = () => new BatchBuilder(limits, context.varve.raw.ports.compression);
-  const omitted: OmittedBatch[] = origins.flatMap((origin, at) =>
-    origin && chunks[at]!.length === 0 ? { ...origin, at, partition: state.pending[at]!, builder: newBuilder() } : [],
+  const reduced: ReducedBatch[] = origins.flatMap((origin, at) =>
+    isReduced(chunks[at]!, origin) ? { ...origin, at, partition: state.pending[at]!, builder: newBuilder() } : [],
   );
-  const byPartition = Map.groupBy(omitted, ({ partition }) => partition);
+  const byPartition = Map.groupBy(reduced, ({ partition }) => partition);
   const partitions = Array.from(byPartition, ([partition, batches]) => ({
     partition,
     from: batches[0]!.from,
     until: batches.at(-1)!.until,
   }));
   const starts = await readRetained(context, { ...range, partitions }, async (retained) => {
-    for (const batch of omitted) batch.builder = newBuilder();
+    for (const batch of reduced) batch.builder = newBuilder();
     await readInto(context, retained, byPartition);
     return new Map(retained.partitions.map(({ partition, from }) => [partition, from]));
   });
   const isSourceCompacted =
-    omitted.some(({ builder, count }) => builder.recordCount < count) &&
+    reduced.some(({ builder, count }) => builder.recordCount < count) &&
     isCompacted(await readConfigIfAllowed(context, range.topic));
-  for (const { at, partition, builder, from, until, count, sequence, crc } of omitted) {
+  for (const { at, partition, builder, from, until, count, crc } of reduced) {
     const isShort = builder.recordCount < count;
     if (isShort && (isSourceCompacted || from < starts.get(partition)!)) continue;
-    const producer = { id: state.producerId, epoch: state.producerEpoch, baseSequence: sequence };
-    chunks[at] = isShort ? omittedChunk : builder.finish({ producer });
-    if (isShort || crcOf(chunks[at], 0) !== crc) throw changedSourceError(range.topic, { partition, from, until });
+    const producer = { id: state.producerId, epoch: state.producerEpoch, baseSequence: baseSequenceOf(chunks[at]!, 0) };
+    if (!isShort) chunks[at] = builder.finish({ producer });
+    if (isShort || crcOf(chunks[at]!, 0) !== crc) throw changedSourceError(range.topic, { partition, from, until });
   }
-  const isComplete = state.substitute === undefined && chunks.every((chunk) => chunk.length > 0);
+  const isComplete = !chunks.some((chunk, at) => isReduced(chunk, origins[at]));
   return isComplete ? { state, chunks } : { state: step.state, chunks, needsSource: true };
 }
 
 /** Calls `read` with the part of a range that the source retains, and again if retention overtakes it. */
-export async function readRetained<T>(
+async function readRetained<T>(
   context: Context,
   range: TopicRange,
   read: (retained: TopicRange) => Promise<T>,
@@ -83,7 +83,7 @@ export async function readRetained<T>(
 async function readInto(
   context: Context,
   range: TopicRange,
-  byPartition: ReadonlyMap<number, readonly OmittedBatch[]>,
+  byPartition: ReadonlyMap<number, readonly ReducedBatch[]>,
 ): Promise<void> {
   const next = new Map(range.partitions.map(({ partition, from }) => [partition, from]));
   for await (const { partition, records, nextOffset } of readRange(context, range)) {

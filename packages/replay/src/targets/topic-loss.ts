@@ -100,7 +100,7 @@ async function findBatches(
 ): Promise<Finding> {
   const { start, end, sequence } = state.partitions[partition]!;
   const first = state.pending.indexOf(partition);
-  const firstPending = first < 0 ? sequence : (state.origins?.[first]?.sequence ?? baseSequenceOf(chunks[first]!, 0));
+  const firstPending = first < 0 ? sequence : baseSequenceOf(chunks[first]!, 0);
   // A complete log may end at any record of the step, since a resumed run may split its batches.
   const isComplete = (next: number) => sequenceMinus(next, firstPending) <= sequenceMinus(sequence, firstPending);
   if (firstPending === 0 && end === start) return "present";

@@ -37,8 +37,8 @@ interface TopicSinkOptions {
   /** The topic setting that `batchBytesMax` comes from. */
   readonly limitKey: string;
   readonly needsKeys: boolean;
-  /** The source's `recordLifetimeMs`, or -Infinity if a checkpoint must hold every batch for another reason. */
-  readonly sourceLifetimeMs: number;
+  /** Whether a resumed run can build batches again from the source, so that a checkpoint need not hold them. */
+  readonly canRebuild: boolean;
 }
 
 /** What a target partition has received since the last checkpoint. */
@@ -196,7 +196,8 @@ export class TopicSink implements Sink<TopicState> {
       checksums: chunks.map((batch) => this.#checksumOf(batch)),
     };
     // Only a replay at full speed gains by omitting records.
-    return { ...step, reduced: this.#wasFull ? reduceStep(step, origins) : undefined };
+    const reduces = this.#wasFull && this.#options.canRebuild;
+    return { ...step, reduced: reduces ? reduceStep(this.#context, step, origins) : undefined };
   }
 
   async write(step: Step<TopicState>): Promise<void> {
@@ -245,8 +246,7 @@ export class TopicSink implements Sink<TopicState> {
 
   #begin(partition: number): OpenPartition {
     const bytesTarget = Math.min(batchBytes, this.#options.batchBytesMax);
-    const tracker = new OriginTracker(this.#options.sourceLifetimeMs, this.#context.varve.raw.ports.clock.wallMs());
-    const open = { builder: this.#newBuilder(bytesTarget), batches: [], tracker };
+    const open = { builder: this.#newBuilder(bytesTarget), batches: [], tracker: new OriginTracker() };
     // At full speed the batch will fill up, and growing to that size would copy it repeatedly.
     const willFill = this.#wasFull && this.#open.size <= stepBytes / batchBytes;
     open.builder.provide(this.#context.varve.raw.buffers.take(willFill ? bytesTarget : smallBatchBytes));

@@ -11,7 +11,7 @@ interface PartitionState {
   sequence: number;
 }
 
-/** The source records that make up a batch. With the producer's id, they determine its bytes. */
+/** The source records that make up a batch. With the producer's id and the sequence, they determine its bytes. */
 export interface BatchOrigin {
   /** The source offset of the batch's first record, in the partition with the same number. */
   readonly from: number;
@@ -21,23 +21,8 @@ export interface BatchOrigin {
   readonly count: number;
   /** The bytes of the records' keys and values. */
   readonly bytes: number;
-  /** The batch's base sequence. */
-  readonly sequence: number;
   /** The CRC-32C in the batch's header. */
   readonly crc: number;
-}
-
-/** How a partition continues if the target stores a substitute in place of the partition's pending batches. */
-export interface Substitute {
-  readonly partition: number;
-  /** The source offset at which the replay continues. */
-  readonly next: number;
-  /** The number of deleted offsets that the replay skips to get there. */
-  readonly expired: number;
-  /** The number of records in the substitute. */
-  readonly written: number;
-  /** The bytes of the substitute's key and value. */
-  readonly bytes: number;
 }
 
 export interface TopicState {
@@ -55,13 +40,8 @@ export interface TopicState {
   /** The target partition of each batch in the checkpoint. */
   readonly pending: readonly number[];
   /**
-   * The origin of each batch, if the checkpoint omits any. An omitted batch has an empty chunk. In one partition,
-   * either all batches have an origin or none has.
+   * The origin of each batch, if the checkpoint reduces any to its first record. In one partition, either all
+   * batches have an origin or none has.
    */
   readonly origins?: readonly (BatchOrigin | null)[];
-  /**
-   * Set while a resume offers the target one record in place of a batch that the source has removed. The record's
-   * batch is an extra chunk, after those of `pending`.
-   */
-  readonly substitute?: Substitute;
 }

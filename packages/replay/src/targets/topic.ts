@@ -5,7 +5,7 @@ import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { logBounds, type TopicRange } from "../range.ts";
 import type { TopicTarget } from "../spec.ts";
-import { recordLifetimeMs } from "./batch-origins.ts";
+import { keepsRecords } from "./batch-origins.ts";
 import { canReadPending } from "./pending-batches.ts";
 import type { Target } from "./target.ts";
 import { checkOutput, historyOf } from "./topic-loss.ts";
@@ -72,7 +72,7 @@ export function topicTarget(
         Number(config["segment.bytes"]) < Number(config["max.message.bytes"]) ? "segment.bytes" : "max.message.bytes";
       const keepsPartitions = state.partitions.length === source.partitionCount;
       // A codec's output may differ between versions, so a compressed batch cannot be built again.
-      const canRebuild = keepsPartitions && compression === "none";
+      const isPlain = keepsPartitions && compression === "none";
       const sink = new TopicSink(context, state, {
         topic,
         sourceId: source.topicId,
@@ -81,7 +81,7 @@ export function topicTarget(
         batchBytesMax: Number(config[limitKey]),
         limitKey,
         needsKeys: isCompacted(config),
-        sourceLifetimeMs: recordLifetimeMs(canRebuild ? await readConfigIfAllowed(context, source.topic) : {}),
+        canRebuild: isPlain && keepsRecords(await readConfigIfAllowed(context, source.topic)),
       });
       if (saved !== undefined) await sink.recover(saved);
       return sink;

@@ -12,7 +12,8 @@ import { inRounds, type Round, repeatIf, type Step } from "./rounds.ts";
 export const resumedReplay: Workload = {
   ...inRounds({
     name: "resumed-replay",
-    guarantee: "the copy has each record once and in order, and lacks only those that the source has deleted",
+    guarantee:
+      "the copy has each record once and in order, as many as the replay reports, and lacks only those that the source has deleted",
     stepsOf,
   }),
   config: () => ({ "log.retention.check.interval.ms": 1_000 }),
@@ -32,6 +33,7 @@ function stepsOf({ name, random, report }: Round): Step[] {
   const oldCount = random.integer(1, 40) * partitions;
   let source: ConsumerRecord[] = [];
   let writeCount = 0;
+  let reportedCount = 0;
   /** The killed run's last request, which the network has yet to deliver. */
   let late: Parameters<Client["varve"]["raw"]["append"]>[0] = [];
 
@@ -85,7 +87,8 @@ function stepsOf({ name, random, report }: Round): Step[] {
     const delivery = sleep(clock, random.below(200))
       .then(() => varve.raw.append(late))
       .catch(() => {});
-    await Promise.all([runReplay(varve, spec, { ports }), delivery]);
+    const [result] = await Promise.all([runReplay(varve, spec, { ports }), delivery]);
+    reportedCount = result.written;
   }
 
   function startProcess(): void {
@@ -102,12 +105,17 @@ function stepsOf({ name, random, report }: Round): Step[] {
     const misplaced = [...Map.groupBy(copies, (record) => record.keyText()).values()].flatMap((records) =>
       records.filter((record, at) => at > 0 && numberOf(record) <= numberOf(records[at - 1]!)).map(numberOf),
     );
-    report([...problem("records are missing", missing), ...problem("records repeat or are out of order", misplaced)]);
+    const miscounts = copies.length === reportedCount ? [] : [`${reportedCount} for ${copies.length}`];
+    report([
+      ...problem("records are missing", missing),
+      ...problem("records repeat or are out of order", misplaced),
+      ...problem("the replay reports a wrong count", miscounts),
+    ]);
   }
 
   return [
     async (client) => {
-      await createTopics(client, [from], { "segment.ms": 1_000 });
+      await createTopics(client, [from], { "retention.ms": -1, "segment.ms": 1_000 });
       await createTopics(client, [to], { "max.message.bytes": batchBytes });
       await write(client, oldCount);
       await sleep(client.ports.clock, 1_500, client.signal);
