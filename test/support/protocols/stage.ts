@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { type AclSpec, connect, type Varve } from "@varve/client";
 import { Gateway } from "@varve/gateway";
 import { featureLevels, type ProtocolName, protocols, type ServerConfig } from "@varve/model";
-import type { Hashing, HttpPost } from "@varve/runtime";
+import { type Hashing, type HttpPost, sleep } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { loadProtocolModules, type RunningServer, startServer } from "@varve/server";
 import { createWorld, noFaults, type World } from "@varve/sim";
@@ -48,6 +48,8 @@ export class Stage implements Time {
   derivationsBlocked: Promise<void> | undefined;
   /** Gets the nodes' HTTP requests. */
   post: HttpPost = async () => 404;
+  /** How long a starting node takes to load each of its lazy parts, among them the gateway. */
+  loadMs = 0;
   /** The memory budget of each node. A change takes effect within a second. */
   budgetBytes = 2 ** 31;
   /** The budgets that differ from `budgetBytes`, by node. */
@@ -129,7 +131,10 @@ export class Stage implements Time {
       post: ((request, signal) => this.post(request, signal)) satisfies HttpPost,
       protocols: this.#modules,
       objectStore: config["remote.storage.url"] === "" ? undefined : this.world.node(name).objectStore,
-      loadNetwork: async () => ports.network,
+      loadNetwork: async () => {
+        if (this.loadMs > 0) await sleep(ports.clock, this.loadMs, new AbortController().signal);
+        return ports.network;
+      },
     };
     const fatal = (_: unknown, error: Error) => void Promise.reject(error);
     const memoryCapacity = () => {

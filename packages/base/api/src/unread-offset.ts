@@ -3,7 +3,8 @@
 /**
  * The service by which a broker asks an MQTT node before retention deletes records. The request is an
  * `UnreadQuery` as JSON. The response is a JSON number: the first offset that the node has yet to read for a
- * persistent session, or `wanted` if there is none before it.
+ * persistent session, or `wanted` if there is none before it. A node that is configured for MQTT responds with 0
+ * while it starts or stops, and any other node does not serve the service.
  */
 export const unreadOffsetService = "mqtt.unread-offset";
 

@@ -1,7 +1,7 @@
 // Carries calls between gateways over the cluster listeners. It exists before the gateway loads, so
 // that a call for a service that nothing serves loads nothing.
 
-import { type LinkPeerApi, linkPayloadBytesMax } from "@varve/api";
+import { type LinkPeerApi, linkPayloadBytesMax, unreadOffsetService } from "@varve/api";
 import { attempt } from "@varve/broker";
 import type { LinkHandler, NodeLinks } from "@varve/gateway";
 import {
@@ -41,6 +41,11 @@ export class PeerLinks implements NodeLinks, LinkPeerApi {
   readonly #handlers = new Map<string, LinkHandler>();
   /** The large requests of pending calls, kept until the called nodes fetch them, by the ticket that announced each. */
   readonly #offered = new Map<string, Uint8Array>();
+  /**
+   * The handlers that respond while a configured gateway does not serve a service, since the node is starting or
+   * stopping.
+   */
+  readonly #fallbacks = new Map<string, LinkHandler>();
   #tickets = 0;
 
   constructor(config: ServerConfig, clock: Clock, sources: ConnectionSources) {
@@ -48,6 +53,8 @@ export class PeerLinks implements NodeLinks, LinkPeerApi {
     this.#clock = clock;
     this.#broker = sources.broker;
     this.#connections = new NodeConnections(config, sources);
+    // Retention must keep every record while this node cannot tell which ones its MQTT sessions need.
+    if (config["mqtt.listener"]) this.#fallbacks.set(unreadOffsetService, async () => bytesOfSubject("0"));
   }
 
   liveNodes(): readonly NodeId[] {
@@ -98,7 +105,7 @@ export class PeerLinks implements NodeLinks, LinkPeerApi {
   ): Promise<Uint8Array | undefined> {
     if (service === fetchService) return this.#offered.get(subjectOfBytes(request));
     if (service === indirectService) return this.#callIndirectly(from, request, signal);
-    const handler = this.#handlers.get(service);
+    const handler = this.#handlers.get(service) ?? this.#fallbacks.get(service);
     if (handler === undefined) return undefined;
     const response = await handler(from, request, signal);
     checkSize(response, "response", service);

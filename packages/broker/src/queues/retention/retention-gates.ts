@@ -103,10 +103,11 @@ export class RetentionGates {
   gateOf(id: PartitionId): ExpiryGate | undefined {
     const { partitions, metadata } = this.#broker;
     const partition = partitions.get(id);
-    // A partition exists before its image is published, and that image may hold the queue topic.
-    if (partition === undefined || !metadata.image.topics.has(id.topicId)) return async () => offsetZero;
+    const closed = Object.assign(async () => offsetZero, { limitsSize: true });
+    // A partition exists before its image is published, and that image may hold the queue topic or MQTT's.
+    if (partition === undefined || !metadata.image.topics.has(id.topicId)) return closed;
     // A mirror deletes only what its source has deleted.
-    if (partition.config["mirror.name"] !== "") return Object.assign(async () => offsetZero, { limitsSize: true });
+    if (partition.config["mirror.name"] !== "") return closed;
     if (
       (this.#mayHaveQueues(partition) || this.delays.mayExist) &&
       (this.protects(partition) || hasDefaultLimit(partition)) &&

@@ -10,6 +10,11 @@ import type { BrokerContext } from "../../context.ts";
 /** Every topic's retention waits for a query, so a node that does not respond must delay it only briefly. */
 const queryTimeoutMs = 2_000;
 const retryAfterMs = 10_000;
+/**
+ * How long retention waits for fenced nodes while no other node serves MQTT. They may be the only MQTT nodes, and
+ * about to start, or MQTT may be turned off for good.
+ */
+const fencedWaitMs = 600_000;
 
 /** The first offset that a partition must keep for MQTT sessions. */
 export type SessionLimit =
@@ -23,30 +28,48 @@ export class SessionQueries {
   readonly #signal: AbortSignal;
   /** The last query that failed. Its node is not asked again for a while. */
   #outage: { readonly nodeId: NodeId; readonly limit: SessionLimit; readonly untilMs: number } | undefined;
+  /** The monotonic time since which queries have found a fenced node, and no node that serves MQTT. */
+  #unservedSinceMs: number | undefined;
 
   constructor(broker: BrokerContext, signal: AbortSignal) {
     this.#broker = broker;
     this.#signal = signal;
   }
 
-  /** Returns the limits below `query.wanted` of the nodes that are not fenced. Never rejects. */
+  /** Returns the limits below `query.wanted` of this node and of those that are not fenced. Never rejects. */
   async limitsOf(query: UnreadQuery): Promise<SessionLimit[]> {
-    const { clock, metadata } = this.#broker;
-    const live = [...metadata.image.brokers].flatMap(([nodeId, { isFenced }]) => (isFenced ? [] : [nodeId]));
+    const { nodeId: ownId, clock, metadata } = this.#broker;
+    const { brokers } = metadata.image;
+    const others = [...brokers.keys()].filter((nodeId) => nodeId !== ownId);
+    const fenced = others.filter((nodeId) => brokers.get(nodeId)!.isFenced);
+    const asked = [ownId, ...others.filter((nodeId) => !fenced.includes(nodeId))];
     const outage = this.#outage;
-    if (outage !== undefined && live.includes(outage.nodeId) && clock.monotonicMs() < outage.untilMs)
+    if (outage !== undefined && asked.includes(outage.nodeId) && clock.monotonicMs() < outage.untilMs)
       return [outage.limit];
-    const limits = await Promise.all(live.map((nodeId) => this.#ask(nodeId, query)));
+    const responses = await Promise.all(asked.map((nodeId) => this.#ask(nodeId, query)));
+    const limits = responses.filter((limit) => limit !== undefined);
+    if (limits.length === 0 && fenced.length > 0) return this.#waitForFenced(fenced[0]!);
+    this.#unservedSinceMs = undefined;
     return limits.filter(({ offset }) => offset < query.wanted);
   }
 
-  async #ask(nodeId: NodeId, query: UnreadQuery): Promise<SessionLimit> {
+  #waitForFenced(nodeId: NodeId): SessionLimit[] {
+    const nowMs = this.#broker.clock.monotonicMs();
+    this.#unservedSinceMs ??= nowMs;
+    if (nowMs - this.#unservedSinceMs >= fencedWaitMs) return [];
+    const failure: Failure = { code: "BROKER_NOT_AVAILABLE", message: "no running node serves MQTT" };
+    return [{ offset: offsetZero, nodeId: undefined, source: `node ${nodeId}`, failure }];
+  }
+
+  /** @returns undefined if the node is not configured for MQTT. */
+  async #ask(nodeId: NodeId, query: UnreadQuery): Promise<SessionLimit | undefined> {
     const { clock, callGateway } = this.#broker;
     const request = new TextEncoder().encode(JSON.stringify(query));
     try {
       const call = async (signal: AbortSignal) => callGateway?.(nodeId, unreadOffsetService, request, signal);
       const response = await attempt(clock, queryTimeoutMs, this.#signal, call);
-      const offset = response === undefined ? query.wanted : Number(new TextDecoder().decode(response));
+      if (response === undefined) return undefined;
+      const offset = Number(new TextDecoder().decode(response));
       if (!Number.isSafeInteger(offset)) throw new ClusterError("INVALID_REQUEST", "the response is not an offset");
       return { offset: offset as Offset, nodeId };
     } catch (error) {

@@ -99,6 +99,8 @@ test("retention advances while a client is connected, and its session then survi
   const clientId = stage.name("device");
   const node = (await leaderOfLog()) === 3 ? 2 : 3;
   await stage.subscriber(mqtt, clientId, { clientId, isPersistent: true, node });
+  // The node's first round of upkeep for the session would otherwise store a cursor after the flood.
+  await world.runFor(5_000);
   const cursor = await offsetAt("latest");
   await flood(4, 0);
   for (let step = 0; step < 100 && (await offsetAt("earliest")) <= cursor; step += 1) await world.runFor(100);

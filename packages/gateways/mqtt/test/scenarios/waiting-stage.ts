@@ -1,4 +1,4 @@
-// Three MQTT nodes, with the steps by which tests leave a session without a reader and let retention run.
+// MQTT nodes, with the steps by which tests leave a session without a reader and let retention run.
 
 import type { ServerConfig } from "@varve/model";
 import { expect } from "vitest";
@@ -9,8 +9,8 @@ export const mqtt = drivers.find(({ protocol }) => protocol === "mqtt")!;
 export const mebibyte = 1_048_576;
 const noise = new Uint8Array(mebibyte / 4);
 
-export async function startWaitingStage(configOf: (node: string) => Partial<ServerConfig> = () => ({})) {
-  const stage = await Stage.start(3, (node) => ({ "log.retention.check.interval.ms": 1_000, ...configOf(node) }), [
+export async function startWaitingStage(configOf: (node: string) => Partial<ServerConfig> = () => ({}), nodes = 3) {
+  const stage = await Stage.start(nodes, (node) => ({ "log.retention.check.interval.ms": 1_000, ...configOf(node) }), [
     "mqtt",
   ]);
   const { world, varve } = stage;
