@@ -2,7 +2,6 @@
 // Signals and console output belong to packages/cli.
 
 import { isIPv6 } from "node:net";
-import { monitorEventLoopDelay } from "node:perf_hooks";
 import { CorruptionError, enabledProtocols, type ServerConfig } from "@varve/model";
 import type { MessageNetwork, ObjectStore } from "@varve/runtime";
 import {
@@ -44,8 +43,6 @@ export interface NodeServerOptions {
   readonly siblings?: Siblings | undefined;
 }
 
-/** How often the event loop's delay is sampled. */
-const loopDelaySampleMs = 100;
 /** How long an event loop stall counts against the node's readiness. */
 const readinessWindowMs = 5_000;
 
@@ -80,21 +77,13 @@ export async function startNodeServer(
     process.exit(exitCodes[reason].code);
   };
   onUncaughtError((error) => fatal(error instanceof CorruptionError ? "corrupt" : "failed", error));
-  const loopDelay = monitorEventLoopDelay({ resolution: loopDelaySampleMs });
-  loopDelay.enable();
-  // Samples measure the time between timers, so subtract the sampling interval.
-  const percentileMs = () => Math.max(0, loopDelay.percentile(99) / 1e6 - loopDelaySampleMs);
+  const loopDelay = new LoopDelay();
+  loopDelay.start();
   metrics.gauge(
     { name: "varve_loop_delay_seconds", help: "Event loop delay, 99th percentile since the last scrape." },
-    () => {
-      const seconds = percentileMs() / 1000;
-      loopDelay.reset();
-      return seconds;
-    },
+    () => loopDelay.takePercentileMs() / 1000,
   );
-  const stalls = new LoopDelay(loopDelaySampleMs, performance.now());
-  setInterval(() => stalls.sample(performance.now()), loopDelaySampleMs).unref();
-  const loopDelayMs = (windowMs = readinessWindowMs) => stalls.maxMs(performance.now(), windowMs);
+  const loopDelayMs = (windowMs = readinessWindowMs) => loopDelay.maxMs(performance.now(), windowMs);
   metrics.gauge(
     { name: "varve_loop_delay_max_seconds", help: "Longest event loop stall in the last minute." },
     () => loopDelayMs(loopDelayWindowMs) / 1000,

@@ -57,6 +57,15 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   });
 }
 
+/**
+ * Returns the delay until the next tick of a periodic timer. Ticks fall on multiples of their interval, so that the
+ * timers of a process share its wake-ups. The delay is within half an interval of `intervalMs`.
+ */
+export function untilTickMs(clock: Clock, intervalMs: number): number {
+  const nowMs = clock.monotonicMs();
+  return (Math.round(nowMs / intervalMs) + 1) * intervalMs - nowMs;
+}
+
 /** How long a long-running task may block the event loop before it yields. */
 export const stepBudgetMs = 2;
 

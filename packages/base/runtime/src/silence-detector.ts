@@ -1,7 +1,7 @@
 // Detects a peer that hangs with its connections open, by probing it while nothing else is heard
 // from it. See docs/decisions/0031-hung-nodes.md.
 
-import type { Clock, Timer } from "./clock.ts";
+import { type Clock, type Timer, untilTickMs } from "./clock.ts";
 
 const ticksPerTimeout = 10;
 /** A timer tick that comes after more than this many intervals shows that this process was stalled. */
@@ -26,10 +26,10 @@ export function tickWhileAwake(clock: Clock, timeoutMs: number, onTick: (awakeMs
     const nowMs = clock.monotonicMs();
     const elapsedMs = nowMs - lastMs;
     lastMs = nowMs;
-    timer = clock.setTimer(tickMs, tick);
+    timer = clock.setTimer(untilTickMs(clock, tickMs), tick);
     onTick(elapsedMs > stalledTicks * tickMs ? -elapsedMs : elapsedMs);
   };
-  let timer = clock.setTimer(tickMs, tick);
+  let timer = clock.setTimer(untilTickMs(clock, tickMs), tick);
   return { cancel: () => timer.cancel() };
 }
 

@@ -1,5 +1,6 @@
 // The platform's clock and entropy: what the ports promise, without a bound on how late a timer may be.
 
+import { untilTickMs } from "@varve/runtime";
 import { nodeClock, nodeEntropy } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 
@@ -7,7 +8,7 @@ test("a timer never fires early, whatever the fraction of its delay", async () =
   const early: number[] = [];
   await Promise.all(
     Array.from({ length: 200 }, (_, at) => {
-      const delayMs = at / 10;
+      const delayMs = at / 5;
       const startMs = nodeClock.monotonicMs();
       return new Promise<void>((resolve) =>
         nodeClock.setTimer(delayMs, () => {
@@ -19,6 +20,13 @@ test("a timer never fires early, whatever the fraction of its delay", async () =
     }),
   );
   expect(early).toEqual([]);
+});
+
+test("periodic timers meet on multiples of their intervals, and a late tick does not bring the next one close", () => {
+  const dueMs = (nowMs: number, intervalMs: number) =>
+    nowMs + untilTickMs({ ...nodeClock, monotonicMs: () => nowMs }, intervalMs);
+  expect([dueMs(451.5, 50), dueMs(402, 100), dueMs(250, 250)]).toEqual([500, 500, 500]);
+  expect([dueMs(474, 50), dueMs(499, 50)]).toEqual([500, 550]);
 });
 
 test("a cancelled timer never fires, also when it is due", async () => {

@@ -3,7 +3,7 @@
 
 import type { ConnectPeer } from "@varve/api";
 import type { NodeId } from "@varve/model";
-import type { Ports, Timer } from "@varve/runtime";
+import { type Ports, type Timer, untilTickMs } from "@varve/runtime";
 import type { LocalFinding } from "../health-sources.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { type Separation, type SurveyOptions, surveyPeers } from "./peer-survey.ts";
@@ -105,10 +105,10 @@ export class ViewMonitor {
     const { clock, connect, closeSignal } = this.#options;
     if (connect === undefined || closeSignal.aborted) return;
     const tick = () => {
-      this.#timer = clock.setTimer(viewTickMs, tick);
+      this.#timer = clock.setTimer(untilTickMs(clock, viewTickMs), tick);
       this.#tick(connect);
     };
-    this.#timer = clock.setTimer(viewTickMs, tick);
+    this.#timer = clock.setTimer(untilTickMs(clock, viewTickMs), tick);
   }
 
   /**

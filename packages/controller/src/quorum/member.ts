@@ -4,7 +4,7 @@
 import type { PeerIdentity, PeerStream, PeerStreamEvents, QuorumDescription } from "@varve/api";
 import { ClusterError, InvariantError, invariant, type NodeId, rethrowInvariantError } from "@varve/model";
 import type { Message, Raft, Ready } from "@varve/raft";
-import { type Timer, untilAborted } from "@varve/runtime";
+import { type Timer, untilAborted, untilTickMs } from "@varve/runtime";
 import type { LogSnapshot, MetadataLogListener, ProposalOutcome } from "../metadata-log.ts";
 import { Delivery } from "./delivery.ts";
 import { describeQuorum } from "./describe.ts";
@@ -246,7 +246,8 @@ export class QuorumMember implements Quorum {
   }
 
   private scheduleTick(): void {
-    this.ticking = this.ports.clock.setTimer(this.ports.tickMs, () => {
+    const { clock, tickMs } = this.ports;
+    this.ticking = clock.setTimer(untilTickMs(clock, tickMs), () => {
       this.scheduleTick();
       if (this.isWorking && this.ticksSinceReady >= ticksPerWriteMax) return;
       this.ticksSinceReady += 1;

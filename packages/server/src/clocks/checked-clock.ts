@@ -1,7 +1,7 @@
 // The clock that a server's components get. Its wall time is the machine's plus a correction, and it
 // ignores a leap of the machine's clock until `ClockWatch` has judged it. majority.ts explains origins.
 
-import type { Clock, Timer } from "@varve/runtime";
+import type { Clock } from "@varve/runtime";
 import { toleranceMs } from "./majority.ts";
 
 /**
@@ -21,6 +21,9 @@ export interface ClockListener {
 }
 
 export class CheckedClock implements Clock {
+  readonly monotonicMs: Clock["monotonicMs"];
+  readonly setTimer: Clock["setTimer"];
+  readonly defer: Clock["defer"];
   readonly #machine: Clock;
   readonly #listener: ClockListener;
   #checkedAtMs: number;
@@ -29,6 +32,9 @@ export class CheckedClock implements Clock {
   #hasPendingLeap = false;
 
   constructor(machine: Clock, listener: ClockListener) {
+    this.monotonicMs = machine.monotonicMs.bind(machine);
+    this.setTimer = machine.setTimer.bind(machine);
+    this.defer = machine.defer.bind(machine);
     this.#machine = machine;
     this.#listener = listener;
     this.#checkedAtMs = machine.wallMs();
@@ -70,18 +76,6 @@ export class CheckedClock implements Clock {
 
   deletionMs(): number {
     return Math.min(this.wallMs(), this.#listener.deletionLimitMs());
-  }
-
-  monotonicMs(): number {
-    return this.#machine.monotonicMs();
-  }
-
-  setTimer(delayMs: number, callback: () => void): Timer {
-    return this.#machine.setTimer(delayMs, callback);
-  }
-
-  defer(callback: () => void): void {
-    this.#machine.defer(callback);
   }
 
   /** Sets the correction to the machine's wall time, which also resolves a pending clock jump. */

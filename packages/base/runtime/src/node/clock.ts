@@ -4,6 +4,19 @@ import type { Clock, Timer } from "../clock.ts";
 
 /** The longest delay of `setTimeout`, which takes an int32. Longer delays chain several timers. */
 const timerMsMax = 2_147_483_647;
+/** The shortest delay for which a timer that is up to a millisecond later does no harm. */
+const coarseMsMin = 20;
+/** What to add to `performance.now()` so that its whole milliseconds are those by which Node runs timers. */
+const phaseMs = (process.hrtime()[1] / 1e6 - performance.now()) % 1;
+
+/**
+ * Returns the delay to pass to `setTimeout`, which counts whole milliseconds. Long timers that are due together
+ * then run in one event loop turn, and none runs early.
+ */
+export function timeoutMsOf(delayMs: number, nowMs: number): number {
+  if (delayMs < coarseMsMin) return Math.ceil(delayMs);
+  return Math.min(Math.ceil(nowMs + delayMs + phaseMs) - Math.floor(nowMs + phaseMs), timerMsMax);
+}
 
 class NodeTimer implements Timer {
   readonly #dueMs: number;
@@ -11,9 +24,10 @@ class NodeTimer implements Timer {
   #handle: NodeJS.Timeout | undefined;
 
   constructor(delayMs: number, callback: () => void) {
-    this.#dueMs = performance.now() + delayMs;
+    const nowMs = performance.now();
+    this.#dueMs = nowMs + delayMs;
     this.#callback = callback;
-    this.#arm(delayMs);
+    this.#arm(delayMs, nowMs);
   }
 
   cancel(): void {
@@ -21,15 +35,15 @@ class NodeTimer implements Timer {
     this.#handle = undefined;
   }
 
-  #arm(delayMs: number): void {
-    this.#handle = setTimeout(() => this.#fire(), Math.min(Math.ceil(delayMs), timerMsMax));
+  #arm(delayMs: number, nowMs: number): void {
+    this.#handle = setTimeout(() => this.#fire(), timeoutMsOf(delayMs, nowMs));
   }
 
   #fire(): void {
-    // Node rounds to milliseconds and may fire slightly early, which the port forbids.
-    const leftMs = this.#dueMs - performance.now();
-    if (leftMs > 0) {
-      this.#arm(leftMs);
+    // A short timer may fire slightly early, which the port forbids.
+    const nowMs = performance.now();
+    if (nowMs < this.#dueMs) {
+      this.#arm(this.#dueMs - nowMs, nowMs);
       return;
     }
     this.#handle = undefined;

@@ -2,7 +2,7 @@
 // while its server responds on a new connection, it is dead. If the server responds on neither, the
 // connection stays open, since a stalled server may resume.
 
-import type { Clock, MessageNetwork, Timer } from "@varve/runtime";
+import { type Clock, type MessageNetwork, type Timer, untilTickMs } from "@varve/runtime";
 import { ServerWatch } from "./server-watch.ts";
 import { tickMs, WatchedConnection } from "./watched-connection.ts";
 
@@ -26,7 +26,7 @@ export function watchedNetwork(network: MessageNetwork, clock: Clock, quietMs: n
   let timer: Timer | undefined;
 
   function scheduleTick(): void {
-    timer ??= clock.setTimer(tickMs, tick);
+    timer ??= clock.setTimer(untilTickMs(clock, tickMs), tick);
   }
 
   function tick(): void {
