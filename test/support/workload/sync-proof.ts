@@ -234,6 +234,18 @@ class WatchedFile implements DiskFile {
     ended();
   }
 
+  async writeAndSync(bytes: Uint8Array, position: number): Promise<void> {
+    if (this.#file.writeAndSync === undefined) {
+      this.writeSync(bytes, position);
+      return this.sync();
+    }
+    const synced = this.#file.writeAndSync(bytes, position);
+    this.#wrote(bytes);
+    const ended = this.#syncBegins();
+    await synced;
+    ended();
+  }
+
   close(): Promise<void> {
     return this.#file.close();
   }

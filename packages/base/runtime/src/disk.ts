@@ -104,6 +104,11 @@ export interface DiskFile {
    * @throws {DiskError} io. Never retry: a later success would not prove durability.
    */
   sync(): Promise<void>;
+  /**
+   * Has the effect of `writeSync` and then `sync`, with less work. `bytes` must not change until it resolves.
+   * @throws {DiskError} as those two do.
+   */
+  writeAndSync?(bytes: Uint8Array, position: number): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -43,6 +43,11 @@ int fdatasync(int file) {
   return REAL(fdatasync)(file);
 }
 
+ssize_t pwrite64(int file, const void *bytes, size_t length, off64_t position) {
+  if (fcntl(file, F_GETFL) & O_DSYNC) delay_sync();
+  return REAL(pwrite64)(file, bytes, length, position);
+}
+
 ssize_t pread64(int file, void *into, size_t length, off64_t position) {
   while (condition->reads_hang) usleep(10000);
   return REAL(pread64)(file, into, length, position);

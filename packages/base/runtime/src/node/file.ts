@@ -1,7 +1,18 @@
 // `DiskFile` over a file descriptor. libuv retries on EINTR; this file retries short reads and
 // writes.
 
-import { close, closeSync, fdatasync, fstatSync, ftruncate, read, write, writeSync } from "node:fs";
+import {
+  close,
+  closeSync,
+  constants,
+  fdatasync,
+  fstatSync,
+  ftruncate,
+  openSync,
+  read,
+  write,
+  writeSync,
+} from "node:fs";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
 import { type DiskError, type DiskFile, syncWriteBytesMax } from "../disk.ts";
@@ -28,9 +39,24 @@ function pieceAt(position: number, leftBytes: number): number {
   return leftBytes <= writePieceBytes ? leftBytes : writePieceBytes - (position % writePieceBytes);
 }
 
+/**
+ * Opens a file a second time, so that each write through the new descriptor is durable when it returns.
+ * @returns null if that fails, and outside Linux, where `O_DSYNC` may leave data in the drive's cache.
+ */
+function reopenForSyncedWrites(descriptor: number): number | null {
+  if (process.platform !== "linux") return null;
+  try {
+    return openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_DSYNC);
+  } catch {
+    return null;
+  }
+}
+
 export class NodeFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
+  /** The descriptor with `O_DSYNC`. Undefined until the first `writeAndSync`, and null if there can be none. */
+  #syncedDescriptor: number | null | undefined;
   readonly #dataPath: DataPath | undefined;
   #size: number;
   #hasUnsyncedWrites = false;
@@ -137,11 +163,41 @@ export class NodeFile implements DiskFile {
     return promise;
   }
 
+  /**
+   * Uses one write with `O_DSYNC` if the file has nothing else to sync, since that covers only its own bytes. The
+   * first call always syncs the whole file, which an earlier process may have left unsynced.
+   */
+  writeAndSync(bytes: Uint8Array, position: number): Promise<void> {
+    this.#requireOpen();
+    const descriptor = this.#syncedDescriptor;
+    if (descriptor === undefined) this.#syncedDescriptor = reopenForSyncedWrites(this.#descriptor);
+    const isClean = !this.#hasUnsyncedWrites && this.#running === 0 && this.#syncFailure === undefined;
+    const isSmallOverwrite = bytes.length <= writePieceBytes && position + bytes.length <= this.#size;
+    if (typeof descriptor !== "number" || !isClean || !isSmallOverwrite) {
+      this.writeSync(bytes, position);
+      return this.sync();
+    }
+    // The write counts as the running fsync, so later ones wait for it and share its failure.
+    this.#currentSync = Promise.withResolvers();
+    this.#running += 1;
+    const { promise } = this.#currentSync;
+    this.#writeSynced(descriptor, bytes, position, 0);
+    return promise;
+  }
+
+  #writeSynced(descriptor: number, bytes: Uint8Array, position: number, done: number): void {
+    write(descriptor, bytes, done, bytes.length - done, position + done, (error, written) => {
+      if (error !== null || done + written === bytes.length) this.#syncEnded(error);
+      else this.#writeSynced(descriptor, bytes, position, done + written);
+    });
+  }
+
   async close(): Promise<void> {
     this.#requireOpen();
     this.#state = "closed";
     if (this.#running > 0) await new Promise<void>((resolve) => (this.#whenIdle = resolve));
     try {
+      if (typeof this.#syncedDescriptor === "number") await closeDescriptor(this.#syncedDescriptor);
       if (this.#closesAtOnce()) closeSync(this.#descriptor);
       else await closeDescriptor(this.#descriptor);
     } catch (error) {

@@ -262,8 +262,9 @@ export class Committer {
   #startCommit(): void {
     const buffer = this.#collecting;
     if (!buffer.isDue) return;
-    const { ring, stallDetector, pacer } = this.#options;
-    stallDetector.commitStarted(this);
+    const { clock, ring, stallDetector, pacer } = this.#options;
+    this.#startedMs = clock.monotonicMs();
+    stallDetector.commitStarted(this, this.#startedMs);
     if (!pacer.allowsCommit) {
       this.#state = "paced";
       return;
@@ -290,12 +291,11 @@ export class Committer {
     this.#recoveryPointTimer?.cancel();
     this.#recoveryPointTimer = undefined;
     if (this.#pendingRecoveryPoints.size > 0) this.#startRecoveryPointTimer();
-    const { metrics, clock, generation, compression, onFailure } = this.#options;
+    const { metrics, generation, compression, onFailure } = this.#options;
     metrics.commits.add(1);
     metrics.framesPerCommit.observe(buffer.frames);
     metrics.bytesPerCommit.observe(buffer.length);
     const bytes = buffer.seal(generation, compression);
-    this.#startedMs = clock.monotonicMs();
     const written = slot === undefined ? Promise.resolve() : this.#write(bytes, slot, 0);
     this.#inFlight = written.then(this.#complete, onFailure);
   }
@@ -307,16 +307,17 @@ export class Committer {
   #write(bytes: Uint8Array, slot: RingSlot, from: number): Promise<void> {
     const { file } = slot.file;
     const { clock, metrics } = this.#options;
+    const isLarge = bytes.length > syncWriteBytesMax;
+    if (from === 0) metrics.syncs.add(1);
     try {
+      if (!isLarge && file.writeAndSync !== undefined) return file.writeAndSync(bytes, slot.position);
       // Writing whole pages to the page cache synchronously is cheaper than using the thread pool.
-      const isLarge = bytes.length > syncWriteBytesMax;
       const budgetEndsMs = isLarge ? clock.monotonicMs() + stepBudgetMs : 0;
       for (let at = from; at < bytes.length; at += syncWriteBytesMax) {
         if (at > from && clock.monotonicMs() >= budgetEndsMs) return this.#writeNextTurn(bytes, slot, at);
         const piece = isLarge ? bytes.subarray(at, at + syncWriteBytesMax) : bytes;
         file.writeSync(piece, slot.position + at);
       }
-      metrics.syncs.add(1);
       return file.sync();
     } catch (error) {
       return Promise.reject(error);
@@ -331,7 +332,8 @@ export class Committer {
   /** Finishes the running commit once it is durable: advances its partitions and notifies its waiters. */
   readonly #complete = (): void => {
     const { metrics, clock } = this.#options;
-    metrics.syncSeconds.observe((clock.monotonicMs() - this.#startedMs) / 1000);
+    const nowMs = clock.monotonicMs();
+    metrics.syncSeconds.observe((nowMs - this.#startedMs) / 1000);
     if (this.#state === "failed") return;
     const buffer = this.#spare;
     const { members, waiters, starts, recoveryPoints } = buffer;
@@ -339,7 +341,7 @@ export class Committer {
     // Must precede the callbacks, which could otherwise checkpoint stale log starts.
     if (starts.length + recoveryPoints.length > 0) buffer.applyPositions();
     buffer.clear();
-    this.#options.stallDetector.commitEnded(this);
+    this.#options.stallDetector.commitEnded(this, nowMs);
     this.#state = "idle";
     // The next commit waits for the end of the turn, so its write does not delay these acks.
     if (this.#collecting.isDue) this.#schedule(this.#collecting);

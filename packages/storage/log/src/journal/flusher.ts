@@ -129,6 +129,11 @@ export class Flusher {
     );
   }
 
+  /** Like `check`, for after a group commit. That changes only the journal's files, and the timer watches ages. */
+  checkRing(): void {
+    if (this.#state === "running" || this.#ringIsFull() || this.#hasRetired()) this.check();
+  }
+
   /** Syncs one partition's segments now, and queues its new recovery point for the next journal commit. */
   async sync(partition: JournalPartition, scope: SyncScope = "all"): Promise<void> {
     // While a partition writes frames, its recovery point must not pass its durable end. A pending

@@ -101,7 +101,7 @@ export class Journal {
       onCommit: () => {
         this.#noteLoad(commitAlignmentBytes);
         this.#eraser.noteCommit();
-        this.#flusher.check();
+        this.#flusher.checkRing();
       },
       onStarved: () => {
         if (this.#growthTimer !== undefined) this.#growNow();

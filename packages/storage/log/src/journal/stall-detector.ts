@@ -2,7 +2,7 @@
 // idle journal is not polled.
 
 import type { Failure } from "@varve/model";
-import type { Clock, Logger, Timer } from "@varve/runtime";
+import { type Clock, type Logger, type Timer, untilTickMs } from "@varve/runtime";
 import type { CommitTotals } from "../log-store.ts";
 
 /**
@@ -75,11 +75,11 @@ export class StallDetector {
   }
 
   /** Starts timing a commit. Call when it starts, or starts waiting for a journal file. */
-  commitStarted(owner: object): void {
+  commitStarted(owner: object, nowMs: number = this.#options.clock.monotonicMs()): void {
     const commit = this.#commits.get(owner) ?? { isRunning: false, startedMs: 0, pollsBefore: 0 };
     if (commit.isRunning) return;
     commit.isRunning = true;
-    commit.startedMs = this.#options.clock.monotonicMs();
+    commit.startedMs = nowMs;
     commit.pollsBefore = this.#polls;
     this.#commits.set(owner, commit);
     this.#schedulePoll();
@@ -91,13 +91,13 @@ export class StallDetector {
   }
 
   /** Stops timing a commit. Call when it is durable. */
-  commitEnded(owner: object): void {
+  commitEnded(owner: object, nowMs: number = this.#options.clock.monotonicMs()): void {
     const commit = this.#commits.get(owner);
     if (commit?.isRunning !== true) return;
     commit.isRunning = false;
     this.#totals.count += 1;
-    this.#lastEndedMs = this.#options.clock.monotonicMs();
-    this.#totals.durationMs += this.#lastEndedMs - commit.startedMs;
+    this.#lastEndedMs = nowMs;
+    this.#totals.durationMs += nowMs - commit.startedMs;
   }
 
   close(): void {
@@ -105,7 +105,8 @@ export class StallDetector {
   }
 
   #schedulePoll(): void {
-    this.#timer ??= this.#options.clock.setTimer(pollIntervalMs, () => {
+    const { clock } = this.#options;
+    this.#timer ??= clock.setTimer(untilTickMs(clock, pollIntervalMs), () => {
       this.#timer = undefined;
       this.#poll();
       if (this.#commits.size > 0 || this.#stall !== undefined) this.#schedulePoll();
