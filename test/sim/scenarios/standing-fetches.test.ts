@@ -43,6 +43,20 @@ test.each([
   }),
 );
 
+test("a partition that was idle during other pushes delivers its next record at once", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, varve } = cluster;
+    const { values } = await startReading(cluster);
+    // Each broker leads two of the partitions, and each of those has its turn after a few idle pushes.
+    for (const value of range(0, 60)) {
+      const partition = Math.floor(value / 3) % 6;
+      await world.run(varve.send("events", { value: String(value), partition }));
+      await world.runFor(10);
+      expect(values.at(-1)).toBe(value);
+    }
+    expect(values).toEqual(range(0, 60));
+  }));
+
 test("a pause and a seek during a standing fetch skip nothing, and deliver nothing out of place", () =>
   inHangCluster({}, async (cluster) => {
     const { consumer, values } = await startReading(cluster);

@@ -97,8 +97,11 @@ export class FetchAttempt {
     return this.#bytes >= Math.min(this.#request.minBytes, this.#bytesMax);
   }
 
-  /** Reads the fetch's partitions, and returns a result for each: synchronously if all are in memory. Call only once. */
-  run(): readonly FetchResult[] | Promise<readonly FetchResult[]> {
+  /**
+   * Reads the fetch's partitions, and returns a result for each: synchronously if all are in memory. Call only once.
+   * @param idleResults by entry, for the partitions that are known to have nothing new.
+   */
+  run(idleResults?: readonly (FetchResult | undefined)[]): readonly FetchResult[] | Promise<readonly FetchResult[]> {
     let requestedBytes = 0;
     for (const { maxBytes } of this.#entries) requestedBytes += maxBytes;
     this.#reservedBytes = Math.min(this.#bytesMax, requestedBytes);
@@ -107,6 +110,12 @@ export class FetchAttempt {
     if (reservation !== true) return this.#readInTurn(reservation);
     const results: FetchResult[] = [];
     for (const entry of this.#entries) {
+      const idle = idleResults?.[results.length];
+      if (idle !== undefined) {
+        this.#noteAtEnd(entry);
+        results.push(idle);
+        continue;
+      }
       const source = this.#sourceOf(entry);
       if (this.#needsDisk(entry, source)) return this.#readRest(results);
       const result = this.#read(entry, source);

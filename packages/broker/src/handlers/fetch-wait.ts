@@ -1,6 +1,6 @@
 // Holds a fetch between its read attempts, until one of its partitions may have enough new data.
 
-import type { FetchRequest, Isolation } from "@varve/api";
+import type { FetchRequest, FetchResult, Isolation } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Clock, Timer } from "@varve/runtime";
@@ -14,6 +14,8 @@ export class FetchWait {
    * subscription cannot know.
    */
   hasMissedChange = true;
+  /** The empty results of a standing fetch's last push, by entry, that no change has outdated. They need no read. */
+  idleResults: (FetchResult | undefined)[] = [];
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
   readonly #isolation: Isolation | undefined;
@@ -30,7 +32,7 @@ export class FetchWait {
     this.#signal = signal;
     this.#isolation = isolation;
     this.#partitions = entries.flatMap(({ id }) => partitions.get(id) ?? []);
-    this.#stops = this.#partitions.map((partition) => partition.onChange(this.#onChange));
+    this.#stops = this.#partitions.map((partition, at) => partition.onChange(() => this.#onChange(at)));
     signal.addEventListener("abort", this.wake, { once: true });
   }
 
@@ -50,6 +52,12 @@ export class FetchWait {
     });
   }
 
+  /** Remembers which partitions had nothing new in a push, until they change or the timer of a wait fires. */
+  notePush(results: readonly FetchResult[]): void {
+    const isCurrent = !this.hasMissedChange && results.length === this.#partitions.length;
+    this.idleResults = isCurrent ? results.map(ifEmpty) : [];
+  }
+
   /** Ends the current wait, if there is one. */
   readonly wake = (): void => {
     this.#resolve?.();
@@ -62,15 +70,21 @@ export class FetchWait {
     this.#signal.removeEventListener("abort", this.wake);
   }
 
-  readonly #onChange = (): void => {
+  #onChange(at: number): void {
+    if (at < this.idleResults.length) this.idleResults[at] = undefined;
     if (this.#resolve === undefined) this.hasMissedChange = true;
     else if (this.#mayHaveEnough?.() ?? true) this.wake();
-  };
+  }
 
   readonly #onTimer = (): void => {
+    this.idleResults = [];
     this.#timerMs = Number.POSITIVE_INFINITY;
     this.wake();
   };
+}
+
+function ifEmpty(result: FetchResult): FetchResult | undefined {
+  return result.kind === "batches" && result.byteLength === 0 ? result : undefined;
 }
 
 /**

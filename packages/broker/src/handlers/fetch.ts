@@ -34,7 +34,7 @@ export async function fetch(
     for (;;) {
       if (wait !== undefined) wait.hasMissedChange = false;
       const attempt = new FetchAttempt(context, request, entries, client, { untilMs, signal });
-      const reading = attempt.run();
+      const reading = attempt.run(wait?.idleResults);
       const results = reading instanceof Promise ? await reading : reading;
       const { awaitsRemote, bytes } = attempt;
       const nowMs = clock.monotonicMs();
@@ -47,6 +47,7 @@ export async function fetch(
         if (next === undefined || !push!(results, next))
           return finalResults(context, request, client, attempt, results);
         entries = next;
+        if (rack === undefined) wait?.notePush(results);
         untilMs = nowMs + maxWaitMs;
         wakeMs = untilMs;
         missingBytes = minBytes;

@@ -201,7 +201,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
 
   #flush(): void {
     this.#windowBytes = Math.min(replicationWindowBytes, Math.max(replicationWindowBytesMin, this.#memory.share));
-    while (!this.#isFull && !this.#isClosed) {
+    while (!this.#isFull && !this.#isClosed && (this.#outbox.length + this.#secured.size > 0 || this.#isGrantDue)) {
       const entries = this.#outbox.splice(0, replicationEntriesMax);
       for (const fetcher of this.#secured) {
         if (entries.length === replicationEntriesMax) break;

@@ -58,6 +58,12 @@ export class WireReader {
 
   /** Reads a varint, truncated to its low 32 bits as protobuf specifies. */
   uint32(): number {
+    const byte = this.#bytes[this.#position]!;
+    // Most are one byte: lengths, counts and small numbers.
+    if (byte < 128 && this.#position < this.#end) {
+      this.#position += 1;
+      return byte;
+    }
     this.#varint();
     return (this.#low | (this.#middle << 28)) >>> 0;
   }
@@ -170,12 +176,6 @@ export class WireReader {
     const end = this.#end;
     this.#middle = 0;
     this.#high = 0;
-    // Most varints are one byte: counts and small numbers.
-    if (begin < end && bytes[begin]! < 128) {
-      this.#low = bytes[begin]!;
-      this.#position = begin + 1;
-      return;
-    }
     let low = 0;
     for (let index = 0; index < varintBytesMax; index += 1) {
       const at = begin + index;
