@@ -21,6 +21,8 @@ export interface Sample {
   readonly floor?: number;
   /** The load generator was saturated and the server was not, so the value understates the server. */
   readonly isLoadLimited?: boolean;
+  /** Why the baseline's value is unfit for a ratio, if it is. */
+  readonly whyNoRatio?: string;
 }
 
 export interface Figure {
@@ -30,21 +32,24 @@ export interface Figure {
   readonly value: number;
   /** Median of the baseline; null without one. */
   readonly floor: number | null;
-  /** Median of the per-pair ratios, which cancels drift in the machine's speed. */
+  /** Median of the per-pair ratios, which cancels drift in the machine's speed. Null if most baselines were unfit. */
   readonly ratio: number | null;
-  /** Range of the ratio, or of the value if there is no baseline. */
+  /** Range of the ratio, or of the value if there is no ratio. */
   readonly min: number;
   readonly max: number;
   readonly reps: number;
   readonly goal: string;
-  /** Null if there is no target, or if it was missed because of the load generator. */
+  /** Null if there is no target, if it was missed because of the load generator, or if most baselines were unfit. */
   readonly holds: boolean | null;
   readonly note?: string;
 }
 
 /** @param samples at least one. */
 export function figureOf(name: string, { unit, goal }: Measure, samples: readonly Sample[]): Figure {
-  const ratios = samples.flatMap(({ value, floor }) => (floor === undefined ? [] : [value / floor]));
+  const fit = samples.filter(({ whyNoRatio }) => whyNoRatio === undefined);
+  const whyNoRatio = fit.length * 2 > samples.length ? undefined : samples.find((one) => one.whyNoRatio)?.whyNoRatio;
+  const compared = whyNoRatio === undefined ? fit : [];
+  const ratios = compared.flatMap(({ value, floor }) => (floor === undefined ? [] : [value / floor]));
   const floors = samples.flatMap(({ floor }) => (floor === undefined ? [] : [floor]));
   const values = samples.map(({ value }) => value);
   const ratio = ratios.length === 0 ? null : median(ratios);
@@ -65,6 +70,7 @@ export function figureOf(name: string, { unit, goal }: Measure, samples: readonl
       goal.kind === "shown" ? "shown" : `${goal.kind} ${"value" in goal ? goal.value : Number(goal.ratio.toFixed(2))}`,
     holds: isLoadLimited && holds === false ? null : holds,
     ...(isLoadLimited ? { note: "the load generator was the limit" } : {}),
+    ...(whyNoRatio === undefined ? {} : { holds: null, note: `no claim: ${whyNoRatio}` }),
   };
 }
 

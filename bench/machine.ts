@@ -47,7 +47,7 @@ export interface Noise {
 /** A pair is repeated if either fraction exceeds this. */
 export const noiseShareMax = 0.05;
 
-/** Starts measuring. Call the result after all processes of the pair have exited. */
+/** Starts measuring. Call the result at the end of the pair. */
 export function watchNoise(): () => Noise {
   const before = { ticks: machineTicks(), own: ownCpuSeconds(), kernel: kernelCpuSeconds() };
   return () => {

@@ -17,7 +17,8 @@ const pairsOf = ({ pairs = pairsPreset }: Row) => (isQuick ? 1 : (flags.pairs ??
 /** Extra pairs allowed to replace those disturbed by other work. */
 const noisyPairsMax = ({ longSeconds }: Row) => (isQuick || longSeconds !== undefined ? 0 : 2);
 const quietWaitMsMax = isQuick ? 0 : 1_000;
-const endMs = performance.now() + (flags.minutes ?? 15) * 60_000;
+/** No further pair starts after this. The time that rows take to start and warm their systems does not count. */
+let endMs = performance.now() + (flags.minutes ?? 15) * 60_000;
 const contextOf = ({ longSeconds }: Row): RunContext => ({
   directory,
   warmupSeconds: isQuick ? 0.3 : 3,
@@ -38,7 +39,9 @@ interface Pair {
 async function runPairs(row: Row): Promise<readonly Pair[]> {
   const pairsWanted = pairsOf(row);
   const pairsMax = pairsWanted + noisyPairsMax(row);
+  const openingMs = performance.now();
   const opened = await row.open(contextOf(row));
+  endMs += performance.now() - openingMs;
   const pairs: Pair[] = [];
   const quiet = () => pairs.filter((pair) => !pair.isNoisy).length;
   try {
@@ -93,6 +96,10 @@ async function runRows(): Promise<void> {
   process.stdout.write(`bench: ${held} of ${goals} goals hold, ${undecided} undecided\n`);
 }
 
+// kafkajs sets a negative timeout when its request queue is empty.
+process.removeAllListeners("warning").on("warning", ({ name, message }) => {
+  if (name !== "TimeoutNegativeWarning") process.stderr.write(`${name}: ${message}\n`);
+});
 // Exit handlers stop the brokers and remove their data.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(130));
 process.stdout.write(

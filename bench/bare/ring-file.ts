@@ -2,18 +2,21 @@
 // wrap-around so that every write extends it.
 
 import {
+  constants,
   fdatasync,
   fdatasyncSync,
   fsyncSync,
   ftruncateSync,
   openSync,
   unlinkSync,
+  write,
   writeSync,
   writevSync,
 } from "node:fs";
 import { join } from "node:path";
 import type { BareOptions } from "./protocol.ts";
 
+const { O_CREAT, O_DSYNC, O_RDWR, O_TRUNC } = constants;
 const zerosBytes = 1_048_576;
 
 export class RingFile {
@@ -22,10 +25,11 @@ export class RingFile {
   readonly #extend: boolean;
   #at = 0;
 
-  constructor({ directory, ringBytes, extend }: BareOptions) {
+  /** With `syncsWrites`, the file is opened with O_DSYNC, so that a write needs no sync after it. */
+  constructor({ directory, ringBytes, extend }: BareOptions, { syncsWrites = false } = {}) {
     // Several servers may share the directory.
     const path = join(directory, `ring-${process.pid}`);
-    this.#descriptor = openSync(path, "w+");
+    this.#descriptor = openSync(path, O_RDWR | O_CREAT | O_TRUNC | (syncsWrites ? O_DSYNC : 0));
     // The open descriptor keeps the file alive until the process exits.
     unlinkSync(path);
     this.#byteLength = ringBytes;
@@ -47,6 +51,16 @@ export class RingFile {
     this.#wrapIfFull(byteLength);
     writevSync(this.#descriptor, buffers, this.#at);
     this.#at += byteLength;
+  }
+
+  /** Writes on a thread of the pool. */
+  writeInPool(buffer: Uint8Array, done: () => void): void {
+    this.#wrapIfFull(buffer.length);
+    write(this.#descriptor, buffer, 0, buffer.length, this.#at, (error) => {
+      if (error) throw error;
+      done();
+    });
+    this.#at += buffer.length;
   }
 
   sync(done: () => void): void {

@@ -8,10 +8,17 @@ import type { JobData, OpenQueue } from "./job-loads.ts";
 const pullBatch = 1_000;
 const requestOptions = { timeout: 120_000 };
 
-async function request(connection: NatsConnection, subject: string, body: object | ""): Promise<void> {
-  const response = await connection.request(subject, body && JSON.stringify(body), requestOptions);
-  const { error } = response.json<{ error?: { description: string } }>();
-  if (error !== undefined) throw new Error(`${subject}: ${error.description}`);
+/** Sends a request or a message to JetStream. @throws if the response is an error. */
+export async function request<Response>(
+  connection: NatsConnection,
+  subject: string,
+  body: object | string,
+  timeout: number = requestOptions.timeout,
+): Promise<Response> {
+  const reply = await connection.request(subject, typeof body === "string" ? body : JSON.stringify(body), { timeout });
+  const response = reply.json<Response & { error?: { description: string } }>();
+  if (response.error !== undefined) throw new Error(`${subject}: ${response.error.description}`);
+  return response;
 }
 
 /** Needs nats-server 2.10 or newer. */

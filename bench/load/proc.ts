@@ -20,6 +20,10 @@ export function cpuSeconds(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
 
+export function totalCpuSeconds(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+}
+
 /** CPU time of the process's live threads whose name matches. */
 export function threadCpuSeconds(pid: number, name: RegExp): number {
   let ticks = 0;
@@ -41,27 +45,42 @@ export function ageSeconds(pid: number): number {
   return Number.parseFloat(readFileSync("/proc/uptime", "utf8")) - startTicks / ticksPerSecond;
 }
 
-/** CPU time of this process and its exited children. */
-export function ownCpuSeconds(): number {
-  const fields = statFields("self");
-  return [11, 12, 13, 14].reduce((sum, at) => sum + Number(fields[at]), 0) / ticksPerSecond;
+interface ProcessTimes {
+  readonly pid: number;
+  readonly parentPid: number;
+  readonly seconds: number;
+  readonly exitedChildrenSeconds: number;
 }
 
-const kernelParent = "2";
+function allProcesses(): readonly ProcessTimes[] {
+  return readdirSync("/proc").flatMap((name) => {
+    if (!/^[0-9]+$/.test(name)) return [];
+    try {
+      const fields = statFields(name).map(Number);
+      const seconds = (fields[11]! + fields[12]!) / ticksPerSecond;
+      const exitedChildrenSeconds = (fields[13]! + fields[14]!) / ticksPerSecond;
+      return { pid: Number(name), parentPid: fields[1]!, seconds, exitedChildrenSeconds };
+    } catch {
+      // The process exited after the listing.
+      return [];
+    }
+  });
+}
+
+/** CPU time of this process and its descendants, running or exited. */
+export function ownCpuSeconds(): number {
+  const processes = allProcesses();
+  const own = processes.filter(({ pid }) => pid === process.pid);
+  for (const { pid } of own) own.push(...processes.filter(({ parentPid }) => parentPid === pid));
+  return own.reduce((sum, { seconds, exitedChildrenSeconds }) => sum + seconds + exitedChildrenSeconds, 0);
+}
+
+const kernelParentPid = 2;
 
 /** CPU time of kernel threads, which includes page cache writeback. */
 export function kernelCpuSeconds(): number {
-  let ticks = 0;
-  for (const name of readdirSync("/proc")) {
-    if (!/^[0-9]+$/.test(name)) continue;
-    try {
-      const fields = statFields(Number(name));
-      if (fields[1] === kernelParent) ticks += Number(fields[11]) + Number(fields[12]);
-    } catch {
-      // The process exited after the listing.
-    }
-  }
-  return ticks / ticksPerSecond;
+  const threads = allProcesses().filter(({ parentPid }) => parentPid === kernelParentPid);
+  return threads.reduce((sum, { seconds }) => sum + seconds, 0);
 }
 
 /** VmRSS. @throws when there is no such process. */

@@ -43,6 +43,7 @@ import { scaleVersusKafka } from "./scale-kafka.ts";
 import { schedules, schedulesSpread } from "./schedules.ts";
 import { oneInFlight } from "./sdk.ts";
 import { secureAcls, secureProduce } from "./security.ts";
+import { smallWritesRows } from "./small-writes.ts";
 import { smallWritesCounts } from "./small-writes-counts.ts";
 import { sqsRows } from "./sqs.ts";
 import { stateRows } from "./state.ts";
@@ -71,6 +72,7 @@ export const rows: readonly Row[] = [
   replay,
   replicated,
   replicatedLatency,
+  ...smallWritesRows,
   smallWritesCounts,
   gapKill,
   gapStop,

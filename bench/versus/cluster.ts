@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { startKafkaBroker } from "../../test/peers/kafka/broker.ts";
-import type { Properties } from "../../test/peers/kafka/jvm.ts";
+import { fetchKafkaJars, type Properties } from "../../test/peers/kafka/jvm.ts";
 import { Subprocess } from "../../test/peers/subprocess.ts";
 import { varveProgram } from "../broker-process.ts";
 import { until } from "./polling.ts";
@@ -52,7 +52,7 @@ export interface ClusterOptions {
   readonly properties?: Properties;
   /** Applies retention every second. */
   readonly checksRetention?: boolean;
-  /** Makes clients use TLS. Only for a single node. */
+  /** Makes clients and replication use TLS. */
   readonly tls?: TlsFiles | undefined;
 }
 
@@ -82,6 +82,8 @@ export class Cluster implements AsyncDisposable {
     parentDirectory: string,
     options: ClusterOptions = {},
   ): Promise<Cluster> {
+    // Otherwise each node would run Maven, and those runs fail on each other's partial downloads.
+    if (system === "Kafka") await fetchKafkaJars();
     const nodes: Addresses[] = [];
     while (nodes.length < nodeCount)
       nodes.push({ kafka: await freeAddress(), grpc: await freeAddress(), controller: await freeAddress() });
@@ -120,7 +122,7 @@ export class Cluster implements AsyncDisposable {
         nodeId,
         controllers,
         listener: kafka,
-        properties: { ...this.#properties, ...(this.tls && kafkaTlsProperties(this.nodes[index]!, this.tls)) },
+        properties: { ...this.#properties, ...(this.tls && kafkaTlsProperties(this.nodes[index]!, this.tls, index)) },
         jvmOptions: kafkaJvmOptions,
       };
       this.#processes[index] = await startKafkaBroker(options);
@@ -138,7 +140,7 @@ export class Cluster implements AsyncDisposable {
       "http-listener": "",
       "log-level": "warn",
       ...(this.checksRetention && { "log-retention-check-interval-ms": retentionCheckMs }),
-      ...(this.tls && { "tls-cert-file": this.tls.cert, "tls-key-file": this.tls.key }),
+      ...(this.tls && varveTlsSettings(this.tls, index)),
     };
     const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
     const { args, environment } = varveProgram();
@@ -158,14 +160,18 @@ export class Cluster implements AsyncDisposable {
   }
 }
 
-function kafkaTlsProperties({ kafka, controller }: Addresses, { ca, keystore }: TlsFiles): Properties {
+function varveTlsSettings({ ca, nodes }: TlsFiles, index: number): Readonly<Record<string, string>> {
+  return { "tls-cert-file": nodes[index]!.cert, "tls-key-file": nodes[index]!.key, "tls-ca-file": ca };
+}
+
+function kafkaTlsProperties({ kafka, controller }: Addresses, { ca, nodes }: TlsFiles, index: number): Properties {
   return {
     listeners: `SSL://${kafka},CONTROLLER://${controller}`,
     "listener.security.protocol.map": "SSL:SSL,CONTROLLER:PLAINTEXT",
     "inter.broker.listener.name": "SSL",
     "ssl.cipher.suites": cipherSuite,
     "ssl.keystore.type": "PEM",
-    "ssl.keystore.location": keystore,
+    "ssl.keystore.location": nodes[index]!.keystore,
     "ssl.truststore.type": "PEM",
     "ssl.truststore.location": ca,
   };

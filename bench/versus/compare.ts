@@ -1,14 +1,11 @@
 // `npm run bench -- --vs kafka`: runs each row on Varve and Apache Kafka in turn.
 // See docs/reference/bench-kafka.md.
 
-import type { ChildProcess } from "node:child_process";
-import { subscribe } from "node:diagnostics_channel";
-import { mkdtempSync, rmSync } from "node:fs";
-import { join } from "node:path";
 import { inspect } from "node:util";
 import { whyNoKafka } from "../../test/peers/kafka/jvm.ts";
 import { type Flags, selectRows } from "../flags.ts";
 import { machine } from "../machine.ts";
+import { createRunDirectory } from "../run-directory.ts";
 import type { Contender } from "./contenders.ts";
 import { saveResult } from "./report/save.ts";
 import { varveFirst } from "./report/summary.ts";
@@ -28,16 +25,12 @@ export async function compare(flags: Flags): Promise<void> {
     ...flags,
     seconds: flags.seconds ?? (flags.isQuick ? 0.3 : 2),
   };
-  // kafkajs sets a negative timeout when its request queue is empty.
-  process.removeAllListeners("warning").on("warning", ({ name, message }) => {
-    if (name !== "TimeoutNegativeWarning") process.stderr.write(`${name}: ${message}\n`);
-  });
   const whyNot = whyNoKafka();
   if (whyNot !== undefined)
     process.stdout.write(`${whyNot}: running Varve alone, without the Java client. docs/ is not updated.\n\n`);
   const canRun = ({ system, client }: Contender) => whyNot === undefined || (system === "Varve" && client !== "Java");
-  const testbed = new Testbed(mkdtempSync(join(options.directory, "varve-versus-")));
-  cleanUpOnExit(testbed.directory);
+  using directory = createRunDirectory(options.directory);
+  const testbed = new Testbed(directory.path);
   const failed: string[] = [];
   for (const row of selected) {
     const contenders = row.contenders.filter(canRun);
@@ -86,14 +79,4 @@ async function runRow(
       series.samples.push(await run(pair));
   }
   return prepared.map(({ series }) => series);
-}
-
-/** Tracks this process's children from their creation, to include brokers that are still starting. */
-function cleanUpOnExit(directory: string): void {
-  const children: ChildProcess[] = [];
-  subscribe("child_process", (message) => children.push((message as { process: ChildProcess }).process));
-  process.once("exit", () => {
-    for (const child of children) if (child.pid !== undefined) child.kill("SIGKILL");
-    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
-  });
 }

@@ -1,18 +1,12 @@
 // Starts clusters and client processes on first use, and keeps them warm from row to row.
 
-import { execFileSync } from "node:child_process";
-import { setTimeout as sleep } from "node:timers/promises";
-import { cpuSeconds } from "../load/proc.ts";
 import type { Client, ClientName } from "./clients/client.ts";
 import { startJavaClient } from "./clients/java.ts";
 import { startNodeClient } from "./clients/node.ts";
 import { Cluster, type System } from "./cluster.ts";
 import { checkCipherSuite, type TlsFiles, writeTlsFiles } from "./tls.ts";
 
-const settleStepMs = 100;
-const settleMsMax = 2_000;
-/** CPU time has a resolution of 10 ms, so this allows one tick per step. */
-const settledCpuSecondsMax = 0.015;
+const nodeCountMax = 3;
 
 export interface ClusterShape {
   readonly nodeCount: number;
@@ -44,22 +38,9 @@ export class Testbed {
     return [...this.#clusters.values().flatMap(({ pids }) => pids), ...clients];
   }
 
-  /**
-   * Writes back dirty pages, and gives the processes a moment to finish compiling and collecting
-   * garbage, so that the next run does not pay for the previous one.
-   */
-  async settle(pids: readonly number[]): Promise<void> {
-    execFileSync("sync", ["--file-system", this.directory]);
-    for (const deadlineMs = performance.now() + settleMsMax; performance.now() < deadlineMs; ) {
-      const before = totalCpuSeconds(pids);
-      await sleep(settleStepMs);
-      if (totalCpuSeconds(pids) - before <= settledCpuSecondsMax) return;
-    }
-  }
-
   /** Stops any clusters of another shape. */
   async cluster(system: System, { nodeCount, hasTls, checksRetention = false }: ClusterShape): Promise<Cluster> {
-    if (hasTls) this.#tlsFiles ??= await writeTlsFiles(this.directory);
+    if (hasTls) this.#tlsFiles ??= await writeTlsFiles(this.directory, nodeCountMax);
     const tls = hasTls ? this.#tlsFiles : undefined;
     const fits = (one: Cluster) =>
       one.nodes.length === nodeCount && one.tls === tls && one.checksRetention === checksRetention;
@@ -87,8 +68,4 @@ export class Testbed {
     this.#clients.clear();
     await this.stopClusters();
   }
-}
-
-export function totalCpuSeconds(pids: readonly number[]): number {
-  return pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
 }

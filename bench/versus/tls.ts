@@ -1,4 +1,4 @@
-// The certificate and the cipher suite that both systems use in the rows over TLS.
+// The certificates and the cipher suite that both systems use in the rows over TLS.
 
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -15,27 +15,35 @@ const dayMs = 86_400_000;
 /** Paths of PEM files. */
 export interface TlsFiles {
   readonly ca: string;
+  /** In the order of the node ids. */
+  readonly nodes: readonly NodeTlsFiles[];
+}
+
+interface NodeTlsFiles {
   readonly cert: string;
   readonly key: string;
   /** The key and the certificate in one file, as Kafka reads them. */
   readonly keystore: string;
 }
 
-/** Writes a CA, and an ECDSA P-256 certificate for loopback. */
-export async function writeTlsFiles(directory: string): Promise<TlsFiles> {
+/** Writes a CA, and for each node an ECDSA P-256 certificate for loopback. */
+export async function writeTlsFiles(directory: string, nodeCount: number): Promise<TlsFiles> {
   const validity = { notBefore: new Date(Date.now() - dayMs), notAfter: new Date(Date.now() + dayMs) };
   const authority = await createAuthority("Benchmark CA", validity);
-  const { cert, key } = await issueCertificate(authority, { kind: "node", nodeId: 1, hosts: ["127.0.0.1"] }, validity);
   function write(name: string, text: string): string {
     writeFileSync(join(directory, name), text, { mode: 0o600 });
     return join(directory, name);
   }
-  return {
-    ca: write("ca.crt", authority.cert),
-    cert: write("node.crt", cert),
-    key: write("node.key", key),
-    keystore: write("keystore.pem", `${key}\n${cert}`),
-  };
+  const nodes: NodeTlsFiles[] = [];
+  for (let nodeId = 1; nodeId <= nodeCount; nodeId++) {
+    const { cert, key } = await issueCertificate(authority, { kind: "node", nodeId, hosts: ["127.0.0.1"] }, validity);
+    nodes.push({
+      cert: write(`node-${nodeId}.crt`, cert),
+      key: write(`node-${nodeId}.key`, key),
+      keystore: write(`keystore-${nodeId}.pem`, `${key}\n${cert}`),
+    });
+  }
+  return { ca: write("ca.crt", authority.cert), nodes };
 }
 
 /** Varve has no setting for the suite. @throws if a Node client negotiates another one at this address. */

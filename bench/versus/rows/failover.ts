@@ -3,6 +3,7 @@
 import { workload } from "../clients/client.ts";
 import type { System } from "../cluster.ts";
 import type { RowContext, Sample } from "../row.ts";
+import { settle } from "../settle.ts";
 import { createTopic, untilInSync, untilWritable } from "../topics.ts";
 
 /** Successive pairs kill the nodes in turn, so some runs include a controller election. */
@@ -11,7 +12,7 @@ export async function measureFailover(system: System, { testbed }: RowContext, p
   const victim = pair % cluster.nodes.length;
   // A new topic has leaders on every node.
   await using topic = await createTopic(cluster, workload.partitions, true);
-  await testbed.settle(testbed.pids);
+  await settle(testbed.directory, testbed.pids);
   const killedMs = performance.now();
   await cluster.killNode(victim);
   await untilWritable(cluster, topic);

@@ -1,12 +1,13 @@
 // Runs one job of a contender on a quiet machine, and measures the brokers meanwhile.
 
-import { residentBytes } from "../../load/proc.ts";
+import { residentBytes, totalCpuSeconds } from "../../load/proc.ts";
 import { type Client, type DefaultClients, type Job, workload } from "../clients/client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Contender } from "../contenders.ts";
 import { watchMemory } from "../memory.ts";
 import type { Sample } from "../row.ts";
-import { type ClusterShape, type Testbed, totalCpuSeconds } from "../testbed.ts";
+import { settle } from "../settle.ts";
+import type { ClusterShape, Testbed } from "../testbed.ts";
 import { createTopic, type Topic, untilEmpty } from "../topics.ts";
 
 export interface Load {
@@ -109,7 +110,7 @@ export class LoadRunner {
     const brokers = this.cluster.pids;
     const idle = this.#testbed.pids.filter((pid) => !this.pids.includes(pid));
     const readCpu = () => ({ brokers: totalCpuSeconds(brokers), idle: totalCpuSeconds(idle) });
-    await this.#testbed.settle(idle);
+    await settle(this.#testbed.directory, idle);
     let before = readCpu();
     const stopWatching = watchMemory(brokers);
     const running = this.#client.run({ ...job, ...this.#target }, () => {

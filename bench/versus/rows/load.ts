@@ -4,18 +4,20 @@ import type { Cluster } from "../cluster.ts";
 import { type Contender, javaOnKafka } from "../contenders.ts";
 import type { Row, RowContext } from "../row.ts";
 import type { ClusterShape } from "../testbed.ts";
-import { type WarmUpOptions, warmUp } from "../warm-up.ts";
+import { warmUp } from "../warm-up.ts";
 import { type Backlog, type Load, LoadRunner, type LoadSample } from "./load-runner.ts";
 
 /** The last just fits the default max.message.bytes. */
 const batchSizes = [131_072, 262_144, 983_040];
 const quickBacklogRecords = 50_000;
 
-/** Warm-up times, in multiples of a run's length. Kafka saves unused time for its later rows. */
-const kafkaWarmUp = { round: 2, oneNode: { start: 45, row: 45 }, replicatedOrTls: { start: 120, row: 45 } };
-const otherWarmUp = { round: 0.5, limit: 5, latencyLimit: 12 };
+/** Warm-up times, in multiples of a run's length. Kafka's limit only ends a warm-up that would never end. */
+const kafkaWarmUp = { round: 2, limit: 450, latencyLimit: 450, steadyRounds: 3 };
+const otherWarmUp = { round: 0.5, limit: 5, latencyLimit: 12, steadyRounds: 1 };
+/** HotSpot must also compile the code for replication or for TLS, which is very slow until then. */
+const kafkaPrimingLimits = { oneNode: 45, replicatedOrTls: 120 };
 
-const spareWarmUpSeconds = new WeakMap<Cluster, number>();
+const primedKafkas = new WeakSet<Cluster>();
 const primedContenders = new WeakMap<Cluster, Set<Contender>>();
 /** Written by a system's first contender, and read by all of them. */
 const backlogs = new WeakMap<Cluster, Backlog>();
@@ -36,13 +38,18 @@ export async function prepareLoad(
     backlog === undefined ? runner.write(load, runSeconds, batchBytes) : runner.read(backlog, runSeconds);
   if (isQuick) return { isWarm: false, run: () => run(seconds) };
 
-  const roundSeconds = (isKafkaBaseline ? kafkaWarmUp : otherWarmUp).round * seconds;
+  const plan = isKafkaBaseline ? kafkaWarmUp : otherWarmUp;
+  const roundSeconds = plan.round * seconds;
   const round = async () => speedOf(load, await run(roundSeconds));
   const isLatency = load.kind !== "produce" && load.kind !== "consume";
-  const options = { label: contender.label, round, pids: runner.pids, isLatency };
-  const isWarm = isKafkaBaseline
-    ? await warmUpKafka(runner, options, kafkaLimits(runner).row * seconds)
-    : await warmUp({ ...options, secondsMax: (isLatency ? otherWarmUp.latencyLimit : otherWarmUp.limit) * seconds });
+  const isWarm = await warmUp({
+    label: contender.label,
+    round,
+    pids: runner.pids,
+    isLatency,
+    steadyRounds: plan.steadyRounds,
+    secondsMax: (isLatency ? plan.latencyLimit : plan.limit) * seconds,
+  });
   if (load.kind !== "produce" || load.defaults !== undefined) return { isWarm, run: () => run(seconds) };
 
   // Kafka may still be getting faster. Trying the sizes in both directions cancels that trend.
@@ -73,11 +80,14 @@ function speedOf({ kind }: Load, { recordsPerSecond, cores }: LoadSample): numbe
  * which takes minutes with large batches, and a light load leaves CPU to the compilers.
  */
 async function primeKafka(runner: LoadRunner, seconds: number): Promise<void> {
-  if (spareWarmUpSeconds.has(runner.cluster)) return;
+  const { cluster, pids } = runner;
+  if (primedKafkas.has(cluster)) return;
+  primedKafkas.add(cluster);
   const load: Load = { kind: "paced", fsync: false };
   const round = async () => speedOf(load, await runner.write(load, 2 * kafkaWarmUp.round * seconds));
-  const options = { label: "Kafka with small requests", round, pids: runner.pids, isLatency: false };
-  await warmUpKafka(runner, options, kafkaLimits(runner).start * seconds);
+  const isPlain = cluster.nodes.length === 1 && cluster.tls === undefined;
+  const secondsMax = (isPlain ? kafkaPrimingLimits.oneNode : kafkaPrimingLimits.replicatedOrTls) * seconds;
+  await warmUp({ label: "Kafka with small requests", round, pids, isLatency: false, steadyRounds: 1, secondsMax });
 }
 
 /** V8 also counts calls. Each protocol has its own code, so each client does this once. */
@@ -86,23 +96,6 @@ async function primeVarve(runner: LoadRunner, contender: Contender, seconds: num
   if (primed.has(contender)) return;
   primedContenders.set(runner.cluster, primed.add(contender));
   await runner.write({ kind: "paced", fsync: false }, otherWarmUp.limit * seconds);
-}
-
-async function warmUpKafka(
-  { cluster }: LoadRunner,
-  options: Omit<WarmUpOptions, "secondsMax">,
-  seconds: number,
-): Promise<boolean> {
-  const secondsMax = seconds + (spareWarmUpSeconds.get(cluster) ?? 0);
-  const startMs = performance.now();
-  const isWarm = await warmUp({ ...options, secondsMax });
-  spareWarmUpSeconds.set(cluster, Math.max(0, secondsMax - (performance.now() - startMs) / 1_000));
-  return isWarm;
-}
-
-/** HotSpot must also compile its TLS code, which is very slow until then. */
-function kafkaLimits({ cluster }: LoadRunner): Record<"start" | "row", number> {
-  return cluster.nodes.length === 1 && cluster.tls === undefined ? kafkaWarmUp.oneNode : kafkaWarmUp.replicatedOrTls;
 }
 
 async function backlogOf(runner: LoadRunner, { isQuick, resources }: RowContext): Promise<Backlog> {

@@ -7,6 +7,7 @@ import { ageSeconds, residentBytes } from "../../load/proc.ts";
 import type { System } from "../cluster.ts";
 import { withTimeout } from "../polling.ts";
 import type { RowContext, Sample } from "../row.ts";
+import { settle } from "../settle.ts";
 import { createTopic } from "../topics.ts";
 
 const connections = 5_000;
@@ -18,7 +19,7 @@ const apiVersionsRequest = Uint8Array.of(0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0
 
 export async function measureStart(system: System, { testbed }: RowContext): Promise<Sample> {
   await testbed.stopClusters();
-  await testbed.settle(testbed.pids);
+  await settle(testbed.directory, testbed.pids);
   const cluster = await testbed.cluster(system, { nodeCount: 1 });
   const pid = cluster.pids[0]!;
   await createTopic(cluster, 1, true);
