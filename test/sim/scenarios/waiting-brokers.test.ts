@@ -33,7 +33,8 @@ test("every broker names an active controller that accepts no new connection, an
     const active = cluster.observer.activeController!;
     const clusterPort = splitAddress(active.config["cluster.listener"]).port;
     world.network.links.drop(({ to, port, bytes }) => to === active.name && port === clusterPort && bytes === synBytes);
-    await restart(cluster, 5_000);
+    // After five seconds of failed probes, the controller hands over by itself.
+    await restart(cluster, 3_000);
     for (const server of servers.filter((one) => one !== bystander)) {
       const health = await healthFrom(cluster, server);
       expect(health.findings).toMatchObject([
