@@ -83,6 +83,30 @@ test("a queue rejects the jobs of postponed keys once its unread ones would fill
     { controller: controllerWith(1, featureLevels.packedJobs) },
   ));
 
+test("a job runs behind an accepted backlog that turns into thousands of held keys, in a megabyte of memory", () =>
+  withQueues(
+    async (rig) => {
+      vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(0);
+      vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(1_000_000);
+      vi.spyOn(queueLimits, "indexedRetriesMax", "get").mockReturnValue(100);
+      vi.spyOn(queueLimits, "keyLineObjectsMax", "get").mockReturnValue(100);
+      await rig.configure({ "share.order": "key" });
+      const value = "x".repeat(400);
+      for (let batch = 0; batch < 10; batch += 1)
+        await rig.send(Array.from({ length: 1_000 }, (_, at) => ({ key: `${batch}-${at % 500}`, value })));
+      await rig.send([{ key: "fresh", value: "fresh" }]);
+      const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+      await rig.sleep(6_000);
+      for (let batch = 0; batch < 10; batch += 1) {
+        expect(await rig.values({ maxRecords: 500, maxWaitMs: 1_000 })).toHaveLength(500);
+        await rig.ack(1_000 * batch, "release", { lastOffset: 1_000 * batch + 499, cause: "", delayMs: 3_600_000 });
+      }
+      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));
+
 /** Leaves the ready job "second" in memory, and delayed jobs and the job "due" unread. */
 async function sendBacklog(rig) {
   vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(2);

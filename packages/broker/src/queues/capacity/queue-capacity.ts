@@ -193,7 +193,7 @@ export class QueueCapacity {
     const { packing } = this.jobs;
     packing.dueJobsMax = isFull ? dueJobsMaxWhenFull : overfullJobs();
     packing.blockedJobsMax = isFull ? 0 : queueLimits.blockedJobsMax;
-    packing.isOutOfMemory = this.#isOutOfMemory;
+    packing.setOutOfMemory(this.#isOutOfMemory);
   }
 
   get #now(): Instant {

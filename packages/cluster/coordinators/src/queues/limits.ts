@@ -56,6 +56,11 @@ export const queueLimits = {
    */
   keyLineMax: 8,
   /**
+   * The number of record keys with waiting jobs from which a partition keeps their short lines in a table. That
+   * saves memory, but each use of such a line has to sort it.
+   */
+  keyLineObjectsMax: 4_096,
+  /**
    * How many unread records a queue may have that were not searched for delayed jobs. From this number on, the
    * leader searches them, to estimate the memory that those jobs will need.
    */

@@ -125,7 +125,7 @@ test.each(["loaded", "unloaded"])("packed retries hold their keys once a %s queu
   expect(queue.acquire("a", 600)).toEqual(range(300));
 });
 
-test("turning on order by key unpacks retries in steps, and no job overtakes them meanwhile", () => {
+test("turning on order by key leaves retries packed, and no job overtakes them meanwhile", () => {
   packAllRetries();
   const count = 2 * stepJobs;
   const queue = new StoredQueue({}, { isPacked: true });
@@ -140,12 +140,11 @@ test("turning on order by key unpacks retries in steps, and no job overtakes the
   expect(queue.jobs.counts.indexed).toBe(2);
 
   queue.jobs.configure(settingsOf({ "share.order": "key" }));
-  expect(queue.jobs.counts.indexed).toBeLessThanOrEqual(stepJobs);
   expect(queue.jobs.next(queue.now)).toBeUndefined();
   expect(queue.jobs.idleMs(queue.now)).toBe(0);
   queue.nowMs += 1_000;
   expect(queue.acquire("a", 10)).toEqual([]);
-  expect(queue.jobs.counts.indexed).toBe(count + 2);
+  expect(queue.jobs.counts.indexed).toBe(2);
 
   queue.nowMs += 60_000;
   const delivered = [];
@@ -179,7 +178,8 @@ test("a job that is due at any time within a month is stored in about four bytes
 
 test("more due jobs than the index may hold stay packed, and run in the order of their key", () => {
   const queue = new StoredQueue({ "share.order": "key" }, { isPacked: true });
-  Object.assign(queue.jobs.packing, { dueJobsMax: 100, isOutOfMemory: true });
+  queue.jobs.packing.dueJobsMax = 100;
+  queue.jobs.packing.setOutOfMemory(true);
   queue.append(...range(1_000).map((at) => ({ keyHash: 1, delayMs: 2_000 - at })));
   queue.nowMs += 2_000;
   for (const offset of range(1_000)) {

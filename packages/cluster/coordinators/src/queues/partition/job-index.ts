@@ -12,6 +12,7 @@ import { KeyBacklogs, type Refill } from "./key-backlogs.ts";
 import { KeyGate } from "./key-gate.ts";
 import type { KeyWindow } from "./key-window.ts";
 import { acceptedLock, type Lock, Locks } from "./locks.ts";
+import type { PackedJobs } from "./packed-jobs.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { type RevokedJob, RevokedJobs } from "./revoked-jobs.ts";
 import { nextFollower, type Selection } from "./selection.ts";
@@ -71,15 +72,17 @@ export class JobIndex {
     return job?.state === "delayed" && job.dueMs === dueMs;
   });
   readonly #expiries = new SweptHeap((offset) => this.table.has(offset));
+  readonly #packed: PackedJobs;
   readonly #refill: Refill;
   #delayedCount = 0;
   #blockedCount = 0;
   /** The block of offsets at which `#rebuildKeys` continues, after the rules per key have changed. */
   #rebuildFrom: number | undefined;
 
-  constructor(keyWindow: KeyWindow, refill: Refill) {
+  constructor(packed: PackedJobs, keyWindow: KeyWindow, refill: Refill) {
+    this.#packed = packed;
     this.#refill = refill;
-    this.keys = new KeyGate(this.table, this.rules, keyWindow, (job) => this.#makeReady(job));
+    this.keys = new KeyGate(this.table, packed, this.rules, keyWindow, (job) => this.#makeReady(job));
   }
 
   get blockedCount(): number {
@@ -162,6 +165,19 @@ export class JobIndex {
     this.#place(job, failure);
     this.#watchExpiry(job);
     this.keys.adopt(job);
+  }
+
+  /** Adds a job that was packed. If it holds its key or waits in the key's line, it is registered there already. */
+  addUnpacked(job: Job): void {
+    this.#place(job);
+    this.#watchExpiry(job);
+  }
+
+  /** Removes a delayed job that the caller packs. The job keeps its place among the jobs of its key. */
+  removeToPack({ offset }: Job): void {
+    this.table.delete(offset);
+    this.#delayedCount -= 1;
+    this.rules.delete(offset);
   }
 
   /**
@@ -403,11 +419,13 @@ export class JobIndex {
   #rebuildKeys(): void {
     if (this.#rebuildFrom === undefined) return;
     const { table, keys } = this;
-    let block = table.nextBlock(this.#rebuildFrom);
-    for (let cost = 0; block < Infinity && (this.hasBlocked || keys.order); block = table.nextBlock(block + 1)) {
+    const nextBlock = (from: number) => Math.min(table.nextBlock(from), this.#packed.nextBlock(from));
+    let block = nextBlock(this.#rebuildFrom);
+    for (let cost = 0; block < Infinity && (this.hasBlocked || keys.order); block = nextBlock(block + 1)) {
       this.#rebuildFrom = block;
       if (cost >= stepJobs) return;
       const jobs = this.hasBlocked ? table.inBlock(block) : table.startedIn(block);
+      if (keys.order !== undefined) jobs.push(...this.#packed.placedIn(block));
       for (const job of jobs) {
         if (job.state === "blocked") this.#makeReady(job);
         keys.order?.place(job);

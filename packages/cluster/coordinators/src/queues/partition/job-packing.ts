@@ -15,6 +15,10 @@ import { isPackable, isPackableRetry, type PackedJob } from "./packed-block.ts";
  * in the job index.
  */
 const packedWaitMsMin = 5_000;
+/** The shortest wait between two searches for the due jobs that cannot become blocked. */
+const searchWaitMsMin = 1_000;
+/** The wait between those searches for each block of packed jobs. It is many times what searching a block takes. */
+const searchWaitMsPerBlock = 0.25;
 
 /**
  * Saves memory by keeping jobs that must wait long in a compact *packed* form, outside the job index from which
@@ -29,11 +33,6 @@ export class JobPacking {
    */
   dueJobsMax: number = queueLimits.trackedJobsMax;
   /**
-   * Whether the node is out of memory, so that the job index must not grow. Blocked jobs then count against
-   * `dueJobsMax` too.
-   */
-  isOutOfMemory = false;
-  /**
    * The number of blocked jobs in the job index from which a further job is stored in the compact (packed) form,
    * if many already wait for its record key.
    */
@@ -41,11 +40,10 @@ export class JobPacking {
   readonly #store: JobStore;
   readonly #observer: JobQueueObserver;
   #added: PackedJob[] = [];
-  /**
-   * The block (range of 256 offsets) at which the search for compactly stored retries with a record key continues,
-   * after order by key was turned on. Undefined if no search is running.
-   */
-  #keyedRetriesFrom: number | undefined;
+  /** How many blocked jobs in the job index do not count against `dueJobsMax`. */
+  #freeBlockedJobs = Number.POSITIVE_INFINITY;
+  /** The block (range of 256 offsets) at which `#unpackRunnable` continues, and the Unix time from which it may. */
+  #search = { block: 0, atMs: 0 };
 
   constructor(store: JobStore, observer: JobQueueObserver) {
     this.#store = store;
@@ -57,8 +55,18 @@ export class JobPacking {
    * Infinity if there is none, or the job index is full.
    */
   get nextDueMs(): number {
-    if (this.#keyedRetriesFrom !== undefined) return 0;
-    return this.#hasCapacity ? this.#store.packed.nextDueMs : Number.POSITIVE_INFINITY;
+    const { nextDueMs } = this.#store.packed;
+    if (this.#hasCapacity) return nextDueMs;
+    return this.#readyJobs < this.dueJobsMax ? Math.max(nextDueMs, this.#search.atMs) : Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Says whether the node is out of memory, so that the job index must not grow. Jobs that become blocked from then
+   * on count against `dueJobsMax` too.
+   */
+  setOutOfMemory(isOutOfMemory: boolean): void {
+    if (!isOutOfMemory) this.#freeBlockedJobs = Number.POSITIVE_INFINITY;
+    else if (this.#freeBlockedJobs === Number.POSITIVE_INFINITY) this.#freeBlockedJobs = this.#store.index.blockedCount;
   }
 
   /**
@@ -144,29 +152,21 @@ export class JobPacking {
       const retries: PackedJob[] = [];
       for (const job of index.table.delayedIn(block, nowMs + packedWaitMsMin)) {
         const rules = index.rules.get(job.offset);
-        const holdsKey = job.keyHash !== 0 && index.keys.order !== undefined;
         job.dueMs = Math.ceil(job.dueMs);
-        if (!holdsKey && isPackableRetry(job, rules)) retries.push({ job, rules, isUnregistered: false });
+        if (isPackableRetry(job, rules)) retries.push({ job, rules, isUnregistered: false });
       }
       if (retries.length < queueLimits.packedRetriesPerBlockMin && packed.bytesOf(block) === undefined) continue;
-      for (const { job } of retries) index.remove(job.offset, 1);
+      for (const { job } of retries) index.removeToPack(job);
       packed.add(retries);
     }
   }
 
-  /**
-   * Starts to move the retries that have a record key from the compact (packed) form to the job index, where they
-   * block the later jobs of their keys. Call when order by key is turned on. `unpackDue` continues the work, and
-   * `nextDueMs` is 0 until it is done, so no job overtakes a retry.
-   */
-  unpackKeyedRetries(): void {
-    this.#unpackKeyedRetriesFrom(0);
-  }
-
   /** Moves a bounded number of due jobs from the compact (packed) form to the job index, as ready jobs. */
   unpackDue(nowMs: number): void {
-    if (this.#keyedRetriesFrom !== undefined) return this.#unpackKeyedRetriesFrom(this.#keyedRetriesFrom);
+    // The wall clock may have stepped back.
+    this.#search.atMs = Math.min(this.#search.atMs, nowMs + this.#searchWaitMs);
     if (this.nextDueMs > nowMs) return;
+    if (!this.#hasCapacity) return this.#unpackRunnable(nowMs);
     for (const packed of this.#store.packed.takeDue(nowMs, Math.min(stepJobs, this.dueJobsMax))) {
       const { job, rules } = packed;
       const isBlocked = job.state === "delayed" && this.joinsBacklog(job, rules);
@@ -192,19 +192,40 @@ export class JobPacking {
   unpackToDrop(start: number, end: number, state?: "delayed" | "blocked"): void {
     const { packed, index } = this.#store;
     for (const { job, isUnregistered } of packed.takeRange(start, end, state))
-      index.add(isUnregistered ? { ...job, isTracked: false } : job);
+      index.addUnpacked(isUnregistered ? { ...job, isTracked: false } : job);
+  }
+
+  /** The number of ready, locked or failed jobs in the job index. */
+  get #readyJobs(): number {
+    const { table, delayedCount, blockedCount } = this.#store.index;
+    return table.size - delayedCount - blockedCount;
   }
 
   get #hasCapacity(): boolean {
-    const { table, delayedCount, blockedCount } = this.#store.index;
-    return table.size - delayedCount - (this.isOutOfMemory ? 0 : blockedCount) < this.dueJobsMax;
+    return this.#readyJobs + Math.max(0, this.#store.index.blockedCount - this.#freeBlockedJobs) < this.dueJobsMax;
   }
 
-  #unpackKeyedRetriesFrom(block: number): void {
+  get #searchWaitMs(): number {
+    return Math.max(searchWaitMsMin, this.#store.packed.blockCount * searchWaitMsPerBlock);
+  }
+
+  /**
+   * Continues a search for the due jobs that no other job can block: those without a key, and those that hold
+   * theirs. If blocked jobs that fill the job index kept a key's holder packed, they would wait for it forever.
+   */
+  #unpackRunnable(nowMs: number): void {
     const { index, packed } = this.#store;
-    const step = index.keys.order === undefined ? undefined : packed.takeKeyedRetries(block, stepJobs);
-    for (const retry of step?.jobs ?? []) this.#index(retry);
-    this.#keyedRetriesFrom = step?.nextBlock;
+    const { jobs, nextBlock } = packed.takeDueFrom(
+      this.#search.block,
+      nowMs,
+      Math.min(stepJobs, this.dueJobsMax),
+      (keyHash, offset) => keyHash === 0 || index.keys.order?.isHolder(keyHash, offset) === true,
+    );
+    for (const due of jobs) {
+      due.job.state = "ready";
+      this.#index(due);
+    }
+    this.#search = { block: nextBlock ?? 0, atMs: nextBlock === undefined ? nowMs + this.#searchWaitMs : 0 };
   }
 
   #index({ job, rules, isUnregistered }: PackedJob): void {
@@ -212,7 +233,7 @@ export class JobPacking {
     if (rules !== undefined) index.rules.add(job.offset, rules);
     // The index blocks the job again when it reaches the front, which puts it in its key's line.
     if (job.state === "blocked") job.state = "ready";
-    index.add(job);
+    index.addUnpacked(job);
     if (!isUnregistered) return;
     this.#observer.admitted(job.offset, { admission: "added", keepsResult: true, rootOffset: undefined });
     this.#store.touch(job.offset);

@@ -204,9 +204,7 @@ export class JobQueue {
 
   configure(settings: QueueSettings): void {
     this.#settings = settings;
-    const wasOrdered = this.#index.keys.order !== undefined;
     this.#index.configure(settings);
-    if (!wasOrdered) this.packing.unpackKeyedRetries();
     this.#store.finished.configure(settings["share.history.jobs"]);
   }
 
@@ -272,7 +270,8 @@ export class JobQueue {
     if (end <= this.head.readOffset) return;
     if (owner !== unknownOwner) this.#store.knownHolders.add(owner);
     const busyKeys = this.#settings["share.order"] === "key" ? this.#index.table.busyKeys() : undefined;
-    this.#admission.reserved = new ReservedJobs(end, reservedLock(this.#lockMs, now, owner), busyKeys);
+    const isHeld = (keyHash: number) => this.#index.firstOfKey(keyHash) !== undefined;
+    this.#admission.reserved = new ReservedJobs(end, reservedLock(this.#lockMs, now, owner), busyKeys, isHeld);
   }
 
   /** Forgets all jobs and continues at `offset`. */
@@ -326,7 +325,7 @@ export class JobQueue {
    * read the record and call again.
    */
   next(now: Instant, selection: Selection = anyJob): Job | undefined {
-    // A due job or a retry that is still packed may precede the ready jobs of its key.
+    // A due job that is still packed may precede the ready jobs of its key.
     if (this.#index.keys.order !== undefined && this.packing.nextDueMs <= now.wallMs) return undefined;
     return this.canLock && !this.#isDropping ? this.#index.next(now.wallMs, selection) : undefined;
   }

@@ -33,6 +33,14 @@ export interface Job {
   keepsKeyPlace: boolean;
 }
 
+/**
+ * Whether the undelivered jobs with the same key must wait for this job, if the queue is ordered by key. They must
+ * once it has been delivered, or if it is flagged with `keepsKeyPlace`.
+ */
+export function hasPlace(job: Job | undefined): boolean {
+  return job !== undefined && (job.deliveryCount > 0 || job.keepsKeyPlace);
+}
+
 export const blockOffsets = 256;
 
 export const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];

@@ -58,6 +58,11 @@ const noOffsets: readonly number[] = [];
  */
 const priorityFactor = 2 ** 43;
 
+/** The offset in a sort key for delivery. It is not the job's own if that has replaced another, or is 2^43 or more. */
+export function offsetInRank(rank: number): number {
+  return rank - Math.floor(rank / priorityFactor) * priorityFactor;
+}
+
 /**
  * Holds the optional settings of a partition's jobs: retry options, deduplication ids and parent-child
  * links. It also finds jobs by deduplication id and by original offset. A cancelled job stays listed

@@ -56,23 +56,30 @@ export const heapBytesOf = {
   block: 180,
   rules: 320,
   key: 450,
+  lineEntry: 16,
+  mapEntry: 50,
   packedBlock: 350,
   logEntry: 30,
   backlog: 560,
 } as const;
 
 export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Required<MemoryUse> {
+  const { order, limits } = index.keys;
+  const { lineObjects = 0, lineEntries = 0, mapEntries = 0, bufferBytes = 0 } = order?.usage ?? {};
   const heapBytes =
     heapBytesOf.queue +
     heapBytesOf.job * index.table.size +
     heapBytesOf.block * index.table.blockCount +
     heapBytesOf.rules * index.rules.size +
-    heapBytesOf.key * (index.keys.order?.waitingKeys ?? 0) +
+    heapBytesOf.key * (lineObjects + (limits?.heapCount ?? 0)) +
+    // The estimate of a blocked job includes its entry in a line, but that of a packed retry does not.
+    heapBytesOf.lineEntry * Math.max(0, lineEntries - index.blockedCount) +
+    heapBytesOf.mapEntry * (mapEntries + (limits?.mapEntries ?? 0)) +
     heapBytesOf.packedBlock * packed.blockCount +
     heapBytesOf.backlog * index.backlogs.size +
     index.backlogs.blockBytes +
     heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
-  return { heapBytes, bufferBytes: packed.bytes };
+  return { heapBytes, bufferBytes: packed.bytes + bufferBytes };
 }
 
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {

@@ -17,16 +17,6 @@ import { PackedJobs } from "./packed-jobs.ts";
 import { StoredForms } from "./stored-forms.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
-/** The lock and failure fields of a stored job that only waits, and so has neither. */
-const unlocked = {
-  owner: 0,
-  chosenLock: undefined,
-  cause: "",
-  target: undefined,
-  revocation: undefined,
-  isAccepted: false,
-  isHeld: false,
-};
 /** Scratch objects for the jobs of the block being encoded. They are reused to avoid an allocation per job. */
 const encodedJobs: Job[] = [];
 
@@ -88,7 +78,7 @@ export class JobStore {
 
   constructor(refill: Refill) {
     this.#refill = refill;
-    this.index = new JobIndex(this.keyWindow, refill);
+    this.index = new JobIndex(this.packed, this.keyWindow, refill);
   }
 
   get isStarted(): boolean {
@@ -152,7 +142,7 @@ export class JobStore {
     }
     const { packed, jobs } = decodeBlock(block);
     const packable: PackedJob[] = [];
-    let voided = packed === undefined ? 0 : this.#restorePacked(block, packed, jobs);
+    let voided = packed === undefined ? 0 : this.#restorePacked(block, packed);
     for (const stored of jobs) {
       const { job, cause, target, revocation, rules } = stored;
       if (this.#isVoid(job.offset)) {
@@ -202,7 +192,7 @@ export class JobStore {
     for (const block of this.packed.blockNumbers()) this.#dirtyBlocks.add(block);
     this.packed = new PackedJobs();
     const { views } = this.index;
-    this.index = new JobIndex(this.keyWindow, this.#refill);
+    this.index = new JobIndex(this.packed, this.keyWindow, this.#refill);
     this.finished.forgetDurations();
     for (const view of views) {
       view.restart();
@@ -264,26 +254,18 @@ export class JobStore {
   /**
    * Loads the waiting jobs that a stored block holds in compact (packed) form, and returns how many of them were
    * ignored as finished or unread.
-   * @param others the block's other jobs. If the queue has been ordered by key since the block was stored, retries
-   * with a record key are moved there, since they must block the later jobs of their keys now.
    */
-  #restorePacked({ index, bytes }: QueueStateBlock, packed: PackedBlock, others: StoredJob[]): number {
+  #restorePacked({ index, bytes }: QueueStateBlock, packed: PackedBlock): number {
     const { offsets, byteLength } = packed;
-    const isOrdered = this.index.keys.order !== undefined;
     const leftOut: number[] = [];
-    let voided = 0;
-    for (let row = 0; row < offsets.length; row += 1) {
-      if (this.#isVoid(offsets[row]!)) voided += 1;
-      else if (isOrdered && packed.isKeyedRetry(row)) others.push({ ...unlocked, ...packed.job(row) });
-      else continue;
-      leftOut.push(row);
-    }
-    if (leftOut.length > voided) others.sort((one, other) => one.job.offset - other.job.offset);
+    for (let row = 0; row < offsets.length; row += 1) if (this.#isVoid(offsets[row]!)) leftOut.push(row);
     if (leftOut.length > 0) this.touch(offsets[0]!);
     const isWhole = leftOut.length === 0 && byteLength === bytes.length;
     if (leftOut.length < offsets.length)
       this.packed.set(index - 1, isWhole ? keepable(bytes) : packed.without(leftOut));
-    return voided;
+    const { order } = this.index.keys;
+    if (order !== undefined) for (const job of this.packed.placedIn(index - 1)) order.place(job);
+    return leftOut.length;
   }
 
   #encode(block: number): QueueStateBlock {

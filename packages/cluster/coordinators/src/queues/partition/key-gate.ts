@@ -9,11 +9,13 @@ import { KeyLimits } from "./key-limits.ts";
 import { type KeyBatching, KeyOrder } from "./key-order.ts";
 import { KeyPauses } from "./key-pauses.ts";
 import type { KeyWindow } from "./key-window.ts";
+import type { PackedJobs } from "./packed-jobs.ts";
 
 export class KeyGate {
   order: KeyOrder | undefined;
   limits: KeyLimits | undefined;
   readonly #jobs: JobTable;
+  readonly #packed: PackedJobs;
   readonly #rules: RuleIndex;
   readonly #window: KeyWindow;
   readonly #unblock: (job: Job) => void;
@@ -25,8 +27,9 @@ export class KeyGate {
    * Creates the checks of order and limits per record key.
    * @param unblock makes a blocked job ready.
    */
-  constructor(jobs: JobTable, rules: RuleIndex, window: KeyWindow, unblock: (job: Job) => void) {
+  constructor(jobs: JobTable, packed: PackedJobs, rules: RuleIndex, window: KeyWindow, unblock: (job: Job) => void) {
     this.#jobs = jobs;
+    this.#packed = packed;
     this.#rules = rules;
     this.#window = window;
     this.#unblock = unblock;
@@ -77,7 +80,7 @@ export class KeyGate {
       deliveries === before.deliveries
     )
       return false;
-    this.order = isOrdered ? new KeyOrder(this.#jobs, this.#rules, this.#unblock) : undefined;
+    this.order = isOrdered ? new KeyOrder(this.#jobs, this.#packed, this.#rules, this.#unblock) : undefined;
     this.limits = isLimited
       ? new KeyLimits({ concurrency, deliveries }, this.#jobs, this.#rules, this.#window, this.#pauses, this.#unblock)
       : undefined;

@@ -22,6 +22,8 @@ export interface KeyBounds {
  */
 export class KeyLimits {
   readonly bounds: KeyBounds;
+  /** The number of keys whose blocked jobs are kept in a heap, for the estimate of memory. */
+  heapCount = 0;
   readonly #jobs: JobTable;
   readonly #rules: RuleIndex;
   readonly #window: KeyWindow;
@@ -65,6 +67,11 @@ export class KeyLimits {
 
   get hasWaiting(): boolean {
     return this.#lines.size > 0;
+  }
+
+  /** The total size of the maps per key and per job, for the estimate of memory. */
+  get mapEntries(): number {
+    return this.#lines.size + this.#running.size + this.#deliveries.size;
   }
 
   /** About how many jobs wait for the key's pause or limits. */
@@ -129,6 +136,7 @@ export class KeyLimits {
     let job = typeof line === "number" ? this.#jobs.get(line) : undefined;
     while (typeof line === "object" && line.size > 0 && job?.state !== "blocked") job = this.#jobs.get(line.pop()!);
     if (typeof line === "number" || line.size === 0) this.#lines.delete(keyHash);
+    if (typeof line === "object" && line.size === 0) this.heapCount -= 1;
     if (job?.state === "blocked") this.#unblock(job);
   }
 
@@ -136,6 +144,7 @@ export class KeyLimits {
     const job = this.#jobs.get(offset);
     if (job === undefined) return undefined;
     const heap = new OffsetHeap();
+    this.heapCount += 1;
     heap.push(offset, this.#rules.rankOf(job));
     return heap;
   }

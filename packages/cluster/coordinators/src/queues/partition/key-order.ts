@@ -1,10 +1,12 @@
 // Order per key: the jobs of one key run one after another, or as one batch at one worker.
 
 import { addCount } from "./counts.ts";
-import type { Job } from "./job-rows.ts";
+import { hasPlace, type Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { JobTable } from "./job-table.ts";
-import { KeyLine } from "./key-line.ts";
+import { KeyLines } from "./key-lines.ts";
+import { KeyTable } from "./key-table.ts";
+import type { PackedJobs } from "./packed-jobs.ts";
 
 /**
  * Allows an acquire request to lock up to `jobsPerKey` jobs with the same record key, in a queue that
@@ -29,12 +31,12 @@ interface OpenBatch {
   readonly endRank: number;
 }
 
-/**
- * Whether the undelivered jobs with the same key must wait for this job. They must once it has been
- * delivered, or if it is flagged with `keepsKeyPlace`.
- */
-function hasPlace(job: Job | undefined): boolean {
-  return job !== undefined && (job.deliveryCount > 0 || job.keepsKeyPlace);
+/** The sizes from which the memory of a `KeyOrder` is estimated. */
+export interface KeyOrderUsage {
+  readonly lineObjects: number;
+  readonly lineEntries: number;
+  readonly mapEntries: number;
+  readonly bufferBytes: number;
 }
 
 /**
@@ -43,12 +45,15 @@ function hasPlace(job: Job | undefined): boolean {
  * The holder keeps the key until it is finished, also during a retry backoff, or the next job would
  * overtake it. The key's other jobs are blocked when they reach the front of the queue, and are unblocked
  * one at a time, or as a batch for one worker.
+ *
+ * A delayed job stays registered here while it is packed, so packing and unpacking it change nothing.
  */
 export class KeyOrder {
   readonly #jobs: JobTable;
+  readonly #packed: PackedJobs;
   readonly #rules: RuleIndex;
   readonly #unblock: (job: Job) => void;
-  readonly #holders = new Map<number, number>();
+  readonly #holders = new KeyTable();
   /**
    * The number of locked jobs per key hash. It exceeds 1 only if one worker has acquired several jobs of
    * a key, or if the jobs were locked before ordering by key was enabled.
@@ -60,7 +65,7 @@ export class KeyOrder {
    * By key hash, the jobs behind the key's first job: blocked jobs, and later jobs that were already
    * delivered.
    */
-  readonly #waiting = new Map<number, KeyLine>();
+  readonly #waiting = new KeyLines();
   /**
    * By key hash, the progress of an acquire request that is locking several jobs of that key in a row.
    * Any other change to the key's jobs deletes the key from this map, or the request could skip a job and
@@ -72,8 +77,9 @@ export class KeyOrder {
    * Creates the tracker that keeps the jobs of each record key in order.
    * @param unblock makes a blocked job ready.
    */
-  constructor(jobs: JobTable, rules: RuleIndex, unblock: (job: Job) => void) {
+  constructor(jobs: JobTable, packed: PackedJobs, rules: RuleIndex, unblock: (job: Job) => void) {
     this.#jobs = jobs;
+    this.#packed = packed;
     this.#rules = rules;
     this.#unblock = unblock;
   }
@@ -83,15 +89,29 @@ export class KeyOrder {
     return this.#waiting.size;
   }
 
+  get usage(): KeyOrderUsage {
+    return {
+      lineObjects: this.#waiting.objectCount,
+      lineEntries: this.#waiting.objectEntries,
+      mapEntries: this.#lockCounts.size + this.#revokedCounts.size + this.#openBatches.size,
+      bufferBytes: this.#holders.bytes + this.#waiting.bufferBytes,
+    };
+  }
+
   /** About how many jobs wait behind the key's first job. */
   lineLength(keyHash: number): number {
-    return this.#waiting.get(keyHash)?.size ?? 0;
+    return this.#waiting.lengthOf(keyHash);
   }
 
   /** The first unfinished job of the key, if it has been delivered. */
   holderOf(keyHash: number): Job | undefined {
     const offset = this.#holders.get(keyHash);
-    return offset === undefined ? undefined : this.#jobs.get(offset);
+    return offset === undefined ? undefined : this.#find(offset);
+  }
+
+  /** Whether the job at `offset` is the first unfinished job of its key, and has been delivered. */
+  isHolder(keyHash: number, offset: number): boolean {
+    return this.#holders.get(keyHash) === offset;
   }
 
   /** Registers a job that was added or loaded, with its lock. */
@@ -166,16 +186,17 @@ export class KeyOrder {
    * @param isOwn whether that worker has the job's lock.
    */
   follower(keyHash: number, owner: number, isOwn: (job: Job) => boolean): Job | undefined {
-    const waiting = this.#waiting.get(keyHash);
     let job = this.#revokedCounts.has(keyHash) ? undefined : this.holderOf(keyHash);
     if (job !== undefined && isOwn(job)) {
-      const offset = waiting?.firstOther(owner, (offset) => {
-        const next = this.#jobs.get(offset);
+      const waiting = this.#waiting.open(keyHash);
+      if (waiting === undefined) return undefined;
+      const offset = waiting.firstOther(owner, (offset) => {
+        const next = this.#find(offset);
         if (next?.state !== "blocked" && !hasPlace(next)) return "stale";
         return isOwn(next!) ? "own" : "other";
       });
+      this.#waiting.close(keyHash, waiting);
       job = offset === undefined ? undefined : this.#jobs.get(offset);
-      if (waiting?.size === 0) this.#waiting.delete(keyHash);
     }
     return job?.state === "blocked" ? job : undefined;
   }
@@ -213,13 +234,10 @@ export class KeyOrder {
     this.#openBatches.delete(keyHash);
     const job = this.#jobs.get(offset);
     if (wasLocked) addCount(this.#lockCounts, keyHash, -1);
-    const waiting = this.#waiting.get(keyHash);
-    if (job === undefined) waiting?.finished(offset);
-    else waiting?.unlocked(offset, this.#rules.rankOf(job));
-    if (waiting?.size === 0) this.#waiting.delete(keyHash);
+    this.#waiting.changed(keyHash, offset, job && this.#rules.rankOf(job));
     if (this.#holders.get(keyHash) === offset && !hasPlace(job)) this.#holders.delete(keyHash);
     const holder = this.#holders.get(keyHash);
-    const next = holder === undefined ? this.#nextWaiting(keyHash) : this.#jobs.get(holder);
+    const next = holder === undefined ? this.#nextWaiting(keyHash) : this.#find(holder);
     if (next === undefined) return;
     if (hasPlace(next)) this.#holders.set(keyHash, next.offset);
     if (next.state !== "blocked") return;
@@ -233,10 +251,10 @@ export class KeyOrder {
    * waiting to be dead-lettered, since no later job may overtake that one.
    */
   #openBatch({ keyHash, offset }: Job, keyBatching: KeyBatching): void {
-    const waiting = this.#waiting.get(keyHash);
+    const waiting = this.#waiting.open(keyHash);
     const placed = new Map<number, Job>();
     for (let left = keyBatching.jobsPerKey - 1; left > 0 && waiting?.size; waiting.pop()) {
-      const job = this.#jobs.get(waiting.first!);
+      const job = this.#find(waiting.first!);
       if (job?.state === "delayed" || job?.state === "dead") break;
       if (job?.state === "locked" && job.offset !== offset) break;
       if (hasPlace(job)) placed.set(job!.offset, job!);
@@ -244,26 +262,26 @@ export class KeyOrder {
       this.#unblock(job);
       left -= 1;
     }
-    if (waiting?.size === 0) this.#waiting.delete(keyHash);
     const endRank = waiting?.firstRank ?? Number.POSITIVE_INFINITY;
+    if (waiting !== undefined) this.#waiting.close(keyHash, waiting);
     this.#openBatches.set(keyHash, { keyBatching, left: keyBatching.jobsPerKey - 1, endRank });
     // The batch may end before it reaches these jobs.
     for (const job of placed.values()) this.#wait(job);
   }
 
   #nextWaiting(keyHash: number): Job | undefined {
-    const waiting = this.#waiting.get(keyHash);
-    while (waiting?.size) {
-      const job = this.#jobs.get(waiting.pop()!);
-      if (waiting.size === 0) this.#waiting.delete(keyHash);
-      if (job !== undefined && (job.state === "blocked" || hasPlace(job))) return job;
+    for (let offset = this.#waiting.pop(keyHash); offset !== undefined; offset = this.#waiting.pop(keyHash)) {
+      const job = this.#find(offset);
+      if (job?.state === "blocked" || hasPlace(job)) return job;
     }
     return undefined;
   }
 
   #wait(job: Job): void {
-    const waiting = this.#waiting.get(job.keyHash) ?? new KeyLine();
-    waiting.push(job.offset, this.#rules.rankOf(job));
-    this.#waiting.set(job.keyHash, waiting);
+    this.#waiting.push(job.keyHash, job.offset, this.#rules.rankOf(job));
+  }
+
+  #find(offset: number): Job | undefined {
+    return this.#jobs.get(offset) ?? this.#packed.placedAt(offset);
   }
 }

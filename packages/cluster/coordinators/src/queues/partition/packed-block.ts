@@ -2,7 +2,7 @@
 // and in the stored state. Each job is a row, which holds each field as its distance from the block's lowest value,
 // in as few bytes as the block needs. Layout: docs/formats/queue-state.md.
 
-import { blockOffsets, type Job } from "./job-rows.ts";
+import { blockOffsets, hasPlace, type Job } from "./job-rows.ts";
 import type { JobRules, RetryRules } from "./job-rules.ts";
 
 export interface PackedJob {
@@ -38,6 +38,8 @@ const blockedFlag = 4;
  * one field with the flags in the lower bits.
  */
 const deliveryFactor = 8;
+/** The bit in the compact (packed) encoding of a job that stands for `keepsKeyPlace`. It lies above any delivery count. */
+const keyPlaceFlag = 2 ** 18;
 
 /**
  * The functions that compute each field of a job in the compact (packed) encoding, in their stored order. Each
@@ -51,7 +53,8 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
   ({ job, isUnregistered }) =>
     (isUnregistered ? tracking.unregistered : Number(job.isTracked)) +
     (job.state === "blocked" ? blockedFlag : 0) +
-    job.deliveryCount * deliveryFactor,
+    job.deliveryCount * deliveryFactor +
+    (job.keepsKeyPlace ? keyPlaceFlag : 0),
   ({ rules }) => (rules?.attempts ?? -optionBias) + optionBias,
   ({ rules }) => (rules?.backoffMs ?? -optionBias) + optionBias,
   ({ rules }) => (rules?.backoffMsMax ?? -optionBias) + optionBias,
@@ -62,16 +65,15 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
  * it is due, and no other job depends on it.
  */
 export function isPackable(job: Job, rules: JobRules | undefined): boolean {
-  return job.deliveryCount === 0 && isPackableRetry(job, rules);
+  return !hasPlace(job) && isPackableRetry(job, rules);
 }
 
 /**
  * Whether a waiting job may be stored in the compact (packed) form, as for `isPackable`, but even if it has been
- * delivered. A job whose lock has expired is excluded, because its worker may still acknowledge it. The caller
- * must not pack a job for which the later jobs of its record key wait.
+ * delivered or postponed. A job whose lock has expired is excluded, because its worker may still acknowledge it.
  */
 export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean {
-  if (job.excused > 0 || job.keepsKeyPlace) return false;
+  if (job.excused > 0) return false;
   if (job.dueMs < 0 || !Number.isSafeInteger(job.dueMs) || !Number.isSafeInteger(job.expiresMs)) return false;
   if (job.expiresMs > 0 && job.expiresMs <= job.dueMs) return false;
   return (rules?.deduplicationKey ?? rules?.origin ?? rules?.parent ?? rules?.children) === undefined;
@@ -172,9 +174,10 @@ export class PackedBlock {
     return count;
   }
 
-  get hasRetries(): boolean {
+  /** Whether `hasPlace` is true for any of the jobs. */
+  get hasPlaced(): boolean {
     const { base, width } = this.#columns[4]!;
-    return base >= deliveryFactor || (width > 0 && this.offsets.some((_, row) => this.deliveryCount(row) > 0));
+    return base >= deliveryFactor || (width > 0 && this.offsets.some((_, row) => this.hasPlace(row)));
   }
 
   /**
@@ -190,15 +193,12 @@ export class PackedBlock {
   }
 
   deliveryCount(row: number): number {
-    return Math.floor(this.#field(row, 4) / deliveryFactor);
+    return Math.floor((this.#field(row, 4) % keyPlaceFlag) / deliveryFactor);
   }
 
-  /**
-   * Whether the job in this row is a retry with a record key, which that key's later jobs would have to wait for
-   * if the queue were ordered by key.
-   */
-  isKeyedRetry(row: number): boolean {
-    return this.deliveryCount(row) > 0 && this.keyHash(row) !== 0;
+  /** Whether the job in this row has been delivered, or is flagged with `keepsKeyPlace`. */
+  hasPlace(row: number): boolean {
+    return this.#field(row, 4) >= deliveryFactor;
   }
 
   keyHash(row: number): number {
@@ -227,7 +227,7 @@ export class PackedBlock {
         priority: this.priority(row),
         expiresMs: lifetimeMs && dueMs + lifetimeMs,
         isTracked: tracked !== tracking.none,
-        keepsKeyPlace: false,
+        keepsKeyPlace: this.#field(row, 4) >= keyPlaceFlag,
       },
       rules: (attempts ?? backoffMs ?? backoffMsMax) === undefined ? undefined : { attempts, backoffMs, backoffMsMax },
       isUnregistered: tracked === tracking.unregistered,

@@ -2,7 +2,7 @@
 // form. Each takes a few bytes, and only their blocks (ranges of 256 offsets) are indexed.
 
 import { BlockMap } from "./block-map.ts";
-import { blockOf, blockOffsets } from "./job-rows.ts";
+import { blockOf, blockOffsets, type Job } from "./job-rows.ts";
 import { hasPackedJob, PackedBlock, type PackedJob, packJobs } from "./packed-block.ts";
 import { SweptHeap } from "./swept-heap.ts";
 
@@ -15,7 +15,7 @@ interface Block {
   readonly size: number;
   readonly blockedCount: number;
   readonly firstUnpackMs: number;
-  readonly hasRetries: boolean;
+  readonly hasPlaced: boolean;
 }
 
 const stepBlocks = 4_096;
@@ -81,6 +81,25 @@ export class PackedJobs {
     return bytes === undefined ? [] : new PackedBlock(block, bytes).jobs();
   }
 
+  /** A copy of the job at `offset`, if it is packed and `hasPlace` is true for it. */
+  placedAt(offset: number): Job | undefined {
+    if (!this.has(offset)) return undefined;
+    const packed = new PackedBlock(blockOf(offset), this.bytesOf(blockOf(offset))!);
+    const row = packed.offsets.indexOf(offset);
+    return packed.hasPlace(row) ? packed.job(row).job : undefined;
+  }
+
+  /** Copies of the jobs in one block (range of 256 offsets) that have a key, and for which `hasPlace` is true. */
+  placedIn(block: number): Job[] {
+    const { bytes, hasPlaced } = this.#blocks.get(block) ?? {};
+    if (!hasPlaced) return [];
+    const packed = new PackedBlock(block, bytes!);
+    const jobs: Job[] = [];
+    for (let row = 0; row < packed.offsets.length; row += 1)
+      if (packed.hasPlace(row) && packed.keyHash(row) !== 0) jobs.push(packed.job(row).job);
+    return jobs;
+  }
+
   /** Stores waiting jobs in the compact (packed) form. They must be in offset order and pass `isPackableRetry`. */
   add(jobs: readonly PackedJob[]): void {
     for (let start = 0, end = 0; start < jobs.length; start = end) {
@@ -104,8 +123,8 @@ export class PackedJobs {
     this.bytes -= before?.bytes.length ?? 0;
     if (bytes === undefined) this.#blocks.delete(block);
     else {
-      const { offsets, blockedCount, firstUnpackMs, hasRetries } = new PackedBlock(block, bytes);
-      this.#blocks.set(block, { bytes, size: offsets.length, blockedCount, firstUnpackMs, hasRetries });
+      const { offsets, blockedCount, firstUnpackMs, hasPlaced } = new PackedBlock(block, bytes);
+      this.#blocks.set(block, { bytes, size: offsets.length, blockedCount, firstUnpackMs, hasPlaced });
       this.size += offsets.length;
       this.blockedCount += blockedCount;
       this.bytes += bytes.length;
@@ -147,28 +166,30 @@ export class PackedJobs {
    */
   takeDue(nowMs: number, limit: number): PackedJob[] {
     const jobs: PackedJob[] = [];
-    for (let step = 0; this.#waiting.firstRank <= nowMs; step += 1) {
-      if (step === stepBlocks) return jobs;
-      const block = this.#waiting.pop()!;
-      if ((this.#blocks.get(block)?.firstUnpackMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
-    }
+    if (!this.#findDue(nowMs)) return jobs;
     for (let step = 0; this.#due.size > 0 && jobs.length + rewriteCostJobs * step < limit; step += 1)
       this.#take(this.#due.ceiling(0), (packed, row) => packed.unpackMs(row) <= nowMs, jobs);
     return jobs;
   }
 
   /**
-   * Removes up to about `limit` waiting retries that have a record key, from `firstBlock` (a range of 256 offsets)
-   * on.
+   * Removes up to about `limit` due jobs that `accepts` selects, from `firstBlock` (a range of 256 offsets) on.
    * @returns the jobs in ascending order, and the block at which to continue, or undefined after the last.
    */
-  takeKeyedRetries(firstBlock: number, limit: number): { jobs: PackedJob[]; nextBlock: number | undefined } {
+  takeDueFrom(
+    firstBlock: number,
+    nowMs: number,
+    limit: number,
+    accepts: (keyHash: number, offset: number) => boolean,
+  ): { jobs: PackedJob[]; nextBlock: number | undefined } {
     const jobs: PackedJob[] = [];
-    let block = this.nextBlock(firstBlock);
-    for (let cost = 0; block < Infinity && jobs.length + cost < limit; block = this.nextBlock(block + 1)) {
-      const { hasRetries } = this.#blocks.get(block)!;
-      if (hasRetries) this.#take(block, (packed, row) => packed.isKeyedRetry(row), jobs);
-      cost += hasRetries ? rewriteCostJobs : 1;
+    if (!this.#findDue(nowMs)) return { jobs, nextBlock: firstBlock };
+    const isTaken = (packed: PackedBlock, row: number) =>
+      packed.unpackMs(row) <= nowMs && accepts(packed.keyHash(row), packed.offsets[row]!);
+    let block = this.#due.ceiling(firstBlock);
+    for (let step = 0; block < Infinity && jobs.length + rewriteCostJobs * step < limit; step += 1) {
+      this.#take(block, isTaken, jobs);
+      block = this.#due.ceiling(block + 1);
     }
     return { jobs, nextBlock: block < Infinity ? block : undefined };
   }
@@ -178,7 +199,7 @@ export class PackedJobs {
    * @returns the number of jobs that it has encoded again.
    */
   hastenRetries(block: number, byMs: number): number {
-    if (!this.#blocks.get(block)?.hasRetries) return 0;
+    if (!this.#blocks.get(block)?.hasPlaced) return 0;
     const jobs = this.inBlock(block);
     for (const { job } of jobs) if (job.deliveryCount > 0) job.dueMs = Math.max(0, job.dueMs - Math.floor(byMs));
     this.set(block, packJobs(jobs));
@@ -188,6 +209,16 @@ export class PackedJobs {
   /** Frees a bounded number of obsolete entries in the heap that orders blocks of jobs by due time. */
   trim(): void {
     this.#waiting.trim(this.#blocks.size);
+  }
+
+  /** Adds a bounded number of blocks to `#due`, and returns whether it then has all blocks with a due job. */
+  #findDue(nowMs: number): boolean {
+    for (let step = 0; this.#waiting.firstRank <= nowMs; step += 1) {
+      if (step === stepBlocks) return false;
+      const block = this.#waiting.pop()!;
+      if ((this.#blocks.get(block)?.firstUnpackMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
+    }
+    return true;
   }
 
   #take(block: number, isTaken: (packed: PackedBlock, row: number) => boolean, into: PackedJob[]): void {

@@ -17,8 +17,11 @@ export class ReservedJobs {
    * queue is ordered by key.
    */
   readonly #busyKeys: Set<number> | undefined;
+  /** Whether a delivered job holds the key. `#busyKeys` starts without the keys whose holders are packed. */
+  readonly #isHeld: (keyHash: number) => boolean;
 
-  constructor(end: number, lock: Lock, busyKeys: Set<number> | undefined) {
+  constructor(end: number, lock: Lock, busyKeys: Set<number> | undefined, isHeld: (keyHash: number) => boolean) {
+    this.#isHeld = isHeld;
     this.#end = end;
     this.#lock = lock;
     this.#busyKeys = busyKeys;
@@ -34,7 +37,9 @@ export class ReservedJobs {
    */
   lockOf(job: NewJob, offset: number): Lock | undefined {
     const { keyHash, isDelayed, isTimed, priority = 0, cause, ending } = job;
-    if (offset >= this.#end || (keyHash !== 0 && this.#busyKeys?.has(keyHash))) return undefined;
+    if (offset >= this.#end) return undefined;
+    if (this.#isHeld(keyHash)) this.#busyKeys?.add(keyHash);
+    if (keyHash !== 0 && this.#busyKeys?.has(keyHash)) return undefined;
     if (!isDelayed && !isTimed && priority >= 0 && (cause ?? ending) === undefined) this.#busyKeys?.add(keyHash);
     return isReservable(job) ? this.#lock : undefined;
   }
