@@ -33,6 +33,8 @@ interface TrackedReplica {
   readonly history: CompactedHistory | undefined;
   /** The replica's cleaned offset when it was last compared with `history`; -1 if that is due. */
   checkedAt: number;
+  /** The last read for `history`. It falls short while appends are deferred, and a repeat would find nothing more. */
+  lastRead?: { readonly end: number; readonly version: number };
 }
 
 export class Invariants {
@@ -162,7 +164,11 @@ export class Invariants {
 
   #trackCompaction({ highWatermark, log }: PartitionView, known: TrackedReplica, history: CompactedHistory): void {
     const end = Math.min(highWatermark, log.logEnd);
-    if (end > history.end) history.append(readRange(known.stored, history.end, end));
+    const { stored, lastRead } = known;
+    if (end > history.end && (lastRead?.end !== end || lastRead.version !== stored.version)) {
+      history.append(readRange(stored, history.end, end));
+      known.lastRead = { end, version: stored.version };
+    }
     history.compactedEnd = Math.max(history.compactedEnd, log.cleaning.targetOffset);
     if (known.state.logEnd < Math.min(log.logEnd, history.compactedEnd)) {
       this.#observer.count("compaction.copied");

@@ -12,7 +12,7 @@ export interface StoredBatch {
   readonly sizeBytes: number;
 }
 
-/** The batch at which a seek to `offset` ended. */
+/** The last batch that a seek to `offset` passed. The next one may be deferred, and so not in the file yet. */
 interface Shortcut {
   readonly offset: number;
   readonly segment: string;
@@ -39,6 +39,11 @@ export class StoredBatches {
     this.#directory = directory;
   }
 
+  /** A number that changes whenever a file may have. */
+  get version(): number {
+    return this.#disk.sequence;
+  }
+
   /** Moves to the batch that holds `offset`. Needed after compaction, which replaces files. */
   seek(offset: number): void {
     const names = this.#findDirectory()?.names() ?? [];
@@ -47,9 +52,12 @@ export class StoredBatches {
     // A compaction or a truncation may have moved the batch.
     const isValid = known !== undefined && this.#readHeader(known.position) && known.header.equals(this.#header);
     this.#position = isValid ? known.position : 0;
-    while (this.next(offset) !== undefined);
-    if (!this.#readHeader(this.#position)) return;
-    const shortcut = { offset, segment: this.#segment, position: this.#position, header: Buffer.from(this.#header) };
+    let last: StoredBatch | undefined;
+    for (let batch = this.next(offset); batch !== undefined; batch = this.next(offset)) last = batch;
+    const position = this.#position - (last?.sizeBytes ?? 0);
+    if (this.#position === 0 || last === undefined || (isValid && position === known.position)) return;
+    this.#readHeader(position);
+    const shortcut = { offset, segment: this.#segment, position, header: Buffer.from(this.#header) };
     if (this.#shortcuts.push(shortcut) > shortcutsMax) this.#shortcuts.shift();
   }
 

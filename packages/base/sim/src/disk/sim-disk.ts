@@ -114,6 +114,11 @@ export class SimDisk {
     this.#die = options.die ?? (() => {});
   }
 
+  /** The number of the latest change to any file or directory. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
   nextSequence(): number {
     return ++this.#sequence;
   }
