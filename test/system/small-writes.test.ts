@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { countEvents } from "../../bench/small-writes/counts.ts";
 
 /** The measured counts, with a margin for a machine that runs other tests meanwhile. */
-const limits = { calls: 3_700, bytes: 40_000, promises: 23, timers: 1.2, turns: 10 };
+const limits = { calls: 3_400, bytes: 34_000, promises: 19, timers: 0.8, turns: 9 };
 
 test("three brokers do no more work for a small event than is recorded", { timeout: 300_000 }, async () => {
   const { perEvent } = await countEvents({ directory: "", events: 2_000, idleSeconds: 5, countsSystemCalls: false });
