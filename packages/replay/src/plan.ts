@@ -21,7 +21,10 @@ export interface ReplayPlan {
   readonly source: string;
   readonly target: string;
   readonly guarantee: Guarantee;
-  /** Each partition's offset range, and in `next` the offset at which the replay continues. */
+  /**
+   * Each partition's offset range, and in `next` the offset at which the replay continues. It needs no source record
+   * below that.
+   */
   readonly partitions: readonly (PartitionRange & { readonly next: number })[];
   /**
    * The number of offsets in the replay's range. A filter, compaction or transactions leave fewer
@@ -74,9 +77,9 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   let resumed = checked ? { ...saved, step: { ...saved.step, state: checked.state } } : saved;
   let remaining = saved?.remaining ?? range.partitions;
   if (resumed?.step.needsSource) {
-    const rebuilt = { ...resumed, step: await rebuildStep(replay, range, (resumed as TopicCheckpoint).step) };
-    if (rebuilt.step.needsSource) remaining = await neededOffsets(replay, rebuilt);
-    resumed = rebuilt;
+    const reduced = resumed as TopicCheckpoint;
+    resumed = { ...reduced, step: await rebuildStep(replay, range, reduced.step) };
+    remaining = await neededOffsets(replay, reduced);
   }
   const readable = await withoutExpired(replay, { ...range, partitions: remaining }, spec.skipExpired);
   const expired = offsetCount(remaining) - offsetCount(readable.partitions);

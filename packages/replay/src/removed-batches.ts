@@ -26,7 +26,7 @@ interface Entry {
 }
 
 /**
- * Returns the offsets that a resume reads from the source: those after the step, and those of the step's removed
+ * Returns the offsets that a resume needs from the source: those after the step, and those of the step's reduced
  * batches that the target is not known to have.
  */
 export async function neededOffsets(replay: Replay, saved: TopicCheckpoint): Promise<PartitionRange[]> {

@@ -6,13 +6,12 @@ import { planReplay, type ReplaySpec, runReplay, verifyReplay } from "../src/ind
 import { defaultSpec, onStage, orders, recordsOf, type Stage } from "./stage.ts";
 
 const dayMs = 86_400_000;
-const keptForever = { "retention.ms": -1 };
 /** With this limit a batch takes 11 orders, so a step is full after 45. */
 const smallBatches = { "max.message.bytes": 300 };
 const skipping = { skipExpired: true };
 
 async function createTopics({ create }: Stage, source: Partial<TopicSpec> = {}, records = orders(100)): Promise<void> {
-  await create("orders", records, { partitions: 1, ...source, config: { ...keptForever, ...source.config } });
+  await create("orders", records, { partitions: 1, ...source });
   await create("copy", [], { partitions: source.partitions ?? 1, config: smallBatches });
 }
 
@@ -69,7 +68,7 @@ test.each<[string, TopicSpec["config"], Partial<ReplaySpec>?]>([
   ["the source has a size limit", { "retention.bytes": 1e12 }],
   ["the source allows unclean elections", { "unclean.leader.election.enable": true }],
   ["the source acknowledges before an fsync", { durability: "replicated" }],
-  ["retention may ever delete them", { "retention.ms": 365 * dayMs }],
+  ["retention deletes them within three days", { "retention.ms": 3 * dayMs }],
   ["there is a filter", {}, { where: "offset >= 0" }],
   ["the batches are compressed", {}, { to: { topic: "copy", compression: "gzip" } }],
   ["they end the range", {}, { until: { offset: 20 } }],
@@ -111,7 +110,34 @@ test("a replay that is aborted puts the omitted records into its checkpoint", ()
     expect(await totalsOf(stage)).toEqual(span(0, 100));
   }));
 
-test("a resume succeeds after retention has deleted the start of the step", () =>
+test.each([
+  { ageDays: 3, retentionMs: 7 * dayMs, isReduced: true },
+  { ageDays: 5, retentionMs: 7 * dayMs, isReduced: false },
+  { ageDays: 400, retentionMs: -1, isReduced: true },
+])("records of $ageDays days, with retention.ms=$retentionMs, are omitted: $isReduced", (row) =>
+  onStage(async (stage) => {
+    const timestamp = Math.floor(stage.varve.raw.ports.clock.wallMs()) - row.ageDays * dayMs;
+    const records = orders(100).map((record) => ({ ...record, timestamp }));
+    await createTopics(stage, { config: { "retention.ms": row.retentionMs } }, records);
+    await kill(stage, 0);
+    expect(checkpointOf(stage).isReduced).toBe(row.isReduced);
+  }),
+);
+
+test.each([0, 1, 3, 5])("after a kill at request %i, the source may be trimmed to the plan's next offset", (count) =>
+  onStage(async (stage) => {
+    await createTopics(stage);
+    await kill(stage, count);
+    expect(checkpointOf(stage).isReduced).toBe(true);
+    const { next } = (await planReplay(stage.varve, defaultSpec, stage)).partitions[0]!;
+    expect(next).toBeGreaterThanOrEqual((await totalsOf(stage)).length);
+    await deleteBefore(stage, next);
+    expect(await stage.replay()).toMatchObject({ written: 100, expired: 0 });
+    expect(await totalsOf(stage)).toEqual(span(0, 100));
+  }),
+);
+
+test("a resume succeeds after retention has deleted the start of a step that was about to expire", () =>
   onStage(
     async (stage) => {
       const timestamp = Math.floor(stage.varve.raw.ports.clock.wallMs()) - 5 * dayMs;
@@ -228,7 +254,7 @@ test("a resume stops if an unclean election has replaced the step's records, and
   onStage(
     async (stage) => {
       const { cluster, varve } = stage;
-      const config = { ...keptForever, "min.insync.replicas": 1 };
+      const config = { "min.insync.replicas": 1 };
       await stage.create("orders", [], { partitions: 1, replicationFactor: 2, config });
       await stage.create("copy", [], { partitions: 1, config: smallBatches });
       const { leader, replicas } = (await varve.admin.describeTopic("orders")).partitions[0]!;
@@ -281,7 +307,7 @@ test.each([
     const { varve, ports } = stage;
     for (let at = 0, isFinished = false; !isFinished; at += 1) {
       const spec = { topic: `orders${at}`, to: { topic: `copy${at}` }, stateDirectory: `state${at}/`, ...skipping };
-      await stage.create(spec.topic, orders(60), { partitions: 1, config: keptForever });
+      await stage.create(spec.topic, orders(60), { partitions: 1 });
       await stage.create(spec.to.topic, [], { partitions: 1, config: smallBatches });
       if (start !== undefined) await kill(stage, 1, spec);
       const stored = await totalsOf(stage, spec.to.topic);

@@ -49,7 +49,6 @@ async function sites(superUser = undefined) {
 
 /** Kills a replay on east while its checkpoint omits records, and promotes west. */
 async function killAndPromote(s: Awaited<ReturnType<typeof sites>>): Promise<void> {
-  await s.run(s.east.admin.alterConfigs("orders", { set: { "retention.ms": -1 } }));
   await s.run(s.east.varve.send("orders", values(200)));
   await s.run(s.east.admin.alterConfigs("copy", { set: { "max.message.bytes": 200 } }));
   const { raw } = s.east.varve;

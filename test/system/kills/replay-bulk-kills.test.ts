@@ -22,8 +22,8 @@ const noise = randomBytes(65_536 + valueBytes);
 const contentOf = (number: number) => noise.subarray(number % 65_536, (number % 65_536) + valueBytes);
 const args = ["replay", "run", "orders", "--to-topic", "copy", "--state-dir", directory, "--yes", "--format", "json"];
 
-/** Starts the replay, and kills it once the target has `count` records. @returns the version of its checkpoint. */
-async function killAt(varve: Varve, count: number): Promise<number> {
+/** Starts the replay, and kills it once the target has `count` records. @returns whether its checkpoint omits records. */
+async function killAt(varve: Varve, count: number): Promise<boolean> {
   const argv = [program, ...args, "--quiet", "--bootstrap", server.address];
   const child = spawn(process.execPath, argv, { env: bareEnvironment(), stdio: ["ignore", "ignore", "inherit"] });
   const closed = once(child, "close");
@@ -38,7 +38,7 @@ async function killAt(varve: Varve, count: number): Promise<number> {
   // On a busy machine, the replay may finish first.
   expect([null, 0]).toContain(exitCode);
   const [path] = globSync(join(directory, "*", "checkpoint"));
-  return JSON.parse(readFileSync(path!, "latin1").split("\n", 2)[1]!).version;
+  return "reducedFrom" in JSON.parse(readFileSync(path!, "latin1").split("\n", 2)[1]!);
 }
 
 test(`a replay of ${megabytes} MB writes each record once through ${kills} kills`, {
@@ -52,9 +52,9 @@ test(`a replay of ${megabytes} MB writes each record once through ${kills} kills
       await producer.ready();
   await producer.close();
 
-  const versions: number[] = [];
-  for (let kill = 1; kill <= kills; kill += 1) versions.push(await killAt(varve, (records * kill) / (kills + 2)));
-  expect(versions).toContain(2);
+  const omissions: boolean[] = [];
+  for (let kill = 1; kill <= kills; kill += 1) omissions.push(await killAt(varve, (records * kill) / (kills + 2)));
+  expect(omissions).toContain(true);
   expect(JSON.parse((await run(args)).out)).toMatchObject({ written: records });
 
   const counts = new Array(partitions).fill(0);

@@ -16,36 +16,45 @@ import type { Context } from "../context.ts";
 import type { Step } from "./target.ts";
 import type { BatchOrigin, TopicState } from "./topic-state.ts";
 
+/** How long the source must still keep the records that a checkpoint omits, so that a resume can wait for a weekend. */
+const resumeWindowMs = 3 * 86_400_000;
+
 /**
- * Whether a topic with these settings keeps each record until a user deletes it or changes the settings. A killed
- * replay may be resumed at any later time, so no finite `retention.ms` is long enough.
+ * Returns the age up to which a checkpoint may omit the records of a source with these settings, or undefined if the
+ * source may change or delete a record at any age.
  */
-export function keepsRecords(config: Readonly<Record<string, string>>): boolean {
-  return (
+export function omittedAgeMsMaxOf(config: Readonly<Record<string, string>>): number | undefined {
+  const deletesOnlyByAge =
     config["cleanup.policy"] === "delete" &&
-    config["retention.ms"] === "-1" &&
     config["retention.bytes"] === "-1" &&
     config["unclean.leader.election.enable"] === "false" &&
     config.durability === "fsync" &&
-    !config["mirror.name"]
-  );
+    !config["mirror.name"];
+  if (!deletesOnlyByAge) return undefined;
+  const retentionMs = Number(config["retention.ms"]);
+  if (retentionMs === -1) return Number.POSITIVE_INFINITY;
+  return retentionMs > resumeWindowMs ? retentionMs - resumeWindowMs : undefined;
 }
 
 /** Tracks where in the source the records of one partition's batches come from, for one checkpoint. */
 export class OriginTracker {
   /** The origin of each finished batch. Undefined once a batch cannot be built again from its offsets alone. */
   #origins: BatchOrigin[] | undefined = [];
+  /** The timestamp of the first record. Retention deletes no later offset before it deletes that one. */
+  #firstTimestamp: number | undefined;
   #from = 0;
   #until = 0;
   #count = 0;
   #bytes = 0;
 
-  get origins(): readonly BatchOrigin[] | undefined {
-    return this.#origins;
+  /** Returns the origin of each finished batch, unless the first record is older than `timestampMin`. */
+  originsSince(timestampMin: number): readonly BatchOrigin[] | undefined {
+    return (this.#firstTimestamp ?? timestampMin) < timestampMin ? undefined : this.#origins;
   }
 
   /** Notes a record that the open batch has taken unchanged. */
-  noteRecord({ offset, keyLength, valueLength }: RecordReader): void {
+  noteRecord({ offset, timestamp, keyLength, valueLength }: RecordReader): void {
+    this.#firstTimestamp ??= timestamp;
     if (this.#count === 0) this.#from = offset;
     this.#until = offset + 1;
     this.#count += 1;

@@ -37,8 +37,11 @@ interface TopicSinkOptions {
   /** The topic setting that `batchBytesMax` comes from. */
   readonly limitKey: string;
   readonly needsKeys: boolean;
-  /** Whether a resumed run can build batches again from the source, so that a checkpoint need not hold them. */
-  readonly canRebuild: boolean;
+  /**
+   * The age up to which a checkpoint may omit records, since a resumed run can read them from the source again.
+   * Undefined if it must hold all.
+   */
+  readonly omittedAgeMsMax: number | undefined;
 }
 
 /** What a target partition has received since the last checkpoint. */
@@ -175,6 +178,8 @@ export class TopicSink implements Sink<TopicState> {
   seal(remaining: readonly PartitionRange[] = []): Step<TopicState> {
     // The last records of a partition stay in the checkpoint, so that a replay which has read its range needs no source.
     const unfinished = new Set(remaining.filter(({ from, until }) => from < until).map(({ partition }) => partition));
+    const { omittedAgeMsMax } = this.#options;
+    const timestampMin = this.#context.varve.raw.ports.clock.wallMs() - (omittedAgeMsMax ?? 0);
     const origins: (BatchOrigin | null)[] = [];
     const pending: number[] = [];
     const chunks: Uint8Array[] = [];
@@ -183,7 +188,7 @@ export class TopicSink implements Sink<TopicState> {
       builder.releaseBuffer();
       pending.push(...batches.map(() => partition));
       chunks.push(...batches);
-      origins.push(...((unfinished.has(partition) && tracker.origins) || batches.map(() => null)));
+      origins.push(...((unfinished.has(partition) && tracker.originsSince(timestampMin)) || batches.map(() => null)));
     }
     this.#open.clear();
     this.#bytes = 0;
@@ -196,7 +201,7 @@ export class TopicSink implements Sink<TopicState> {
       checksums: chunks.map((batch) => this.#checksumOf(batch)),
     };
     // Only a replay at full speed gains by omitting records.
-    const reduces = this.#wasFull && this.#options.canRebuild;
+    const reduces = this.#wasFull && omittedAgeMsMax !== undefined;
     return { ...step, reduced: reduces ? reduceStep(this.#context, step, origins) : undefined };
   }
 

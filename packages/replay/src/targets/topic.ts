@@ -5,7 +5,7 @@ import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { logBounds, type TopicRange } from "../range.ts";
 import type { TopicTarget } from "../spec.ts";
-import { keepsRecords } from "./batch-origins.ts";
+import { omittedAgeMsMaxOf } from "./batch-origins.ts";
 import { canReadPending } from "./pending-batches.ts";
 import type { Target } from "./target.ts";
 import { checkOutput, historyOf } from "./topic-loss.ts";
@@ -81,7 +81,7 @@ export function topicTarget(
         batchBytesMax: Number(config[limitKey]),
         limitKey,
         needsKeys: isCompacted(config),
-        canRebuild: isPlain && keepsRecords(await readConfigIfAllowed(context, source.topic)),
+        omittedAgeMsMax: isPlain ? omittedAgeMsMaxOf(await readConfigIfAllowed(context, source.topic)) : undefined,
       });
       if (saved !== undefined) await sink.recover(saved);
       return sink;

@@ -115,7 +115,7 @@ function stepsOf({ name, random, report }: Round): Step[] {
 
   return [
     async (client) => {
-      await createTopics(client, [from], { "retention.ms": -1, "segment.ms": 1_000 });
+      await createTopics(client, [from], { "segment.ms": 1_000 });
       await createTopics(client, [to], { "max.message.bytes": batchBytes });
       await write(client, oldCount);
       await sleep(client.ports.clock, 1_500, client.signal);
