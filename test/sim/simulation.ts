@@ -96,6 +96,8 @@ export class Simulation implements WorkloadHost {
     );
     const pageCaches = world.random.stream("page caches");
     for (const { node } of this.servers) node.disk.pageCache = pageCaches.pick(pageCacheChoices);
+    const syncedWrites = world.random.stream("synced writes");
+    for (const { node } of this.servers) node.disk.offersWriteAndSync = syncedWrites.chance(0.5);
     this.#serversByName = new Map(this.servers.map((server) => [server.name, server]));
     this.observer = new ClusterObserver(this.servers, (path) => world.trace.count(path));
     this.invariants = new Invariants(this.observer, this.#losses, (id) => this.isCorrupt(id));

@@ -191,12 +191,22 @@ function bound(events: StreamEvents): StreamEvents {
 
 class WatchedFile implements DiskFile {
   readonly pages?: CachedPages;
+  readonly writeAndSync?: (bytes: Uint8Array, position: number) => Promise<void>;
   readonly #file: DiskFile;
   readonly #wrote: (bytes: Uint8Array) => void;
   readonly #syncBegins: () => () => void;
 
   constructor(file: DiskFile, wrote: (bytes: Uint8Array) => void, syncBegins: () => () => void) {
     if (file.pages !== undefined) this.pages = file.pages;
+    if (file.writeAndSync !== undefined) {
+      this.writeAndSync = async (bytes, position) => {
+        const synced = file.writeAndSync!(bytes, position);
+        wrote(bytes);
+        const ended = syncBegins();
+        await synced;
+        ended();
+      };
+    }
     this.#file = file;
     this.#wrote = wrote;
     this.#syncBegins = syncBegins;
@@ -231,18 +241,6 @@ class WatchedFile implements DiskFile {
   async sync(): Promise<void> {
     const ended = this.#syncBegins();
     await this.#file.sync();
-    ended();
-  }
-
-  async writeAndSync(bytes: Uint8Array, position: number): Promise<void> {
-    if (this.#file.writeAndSync === undefined) {
-      this.writeSync(bytes, position);
-      return this.sync();
-    }
-    const synced = this.#file.writeAndSync(bytes, position);
-    this.#wrote(bytes);
-    const ended = this.#syncBegins();
-    await synced;
     ended();
   }
 

@@ -1,7 +1,15 @@
 // Injection, counting and effects of each disk fault.
 
 import type { Disk, DiskFile } from "@varve/runtime";
-import { diskOnly, drawDiskFaults, healthyDisk, Random, sectorBytes, unsyncedChangesMax } from "@varve/sim";
+import {
+  diskOnly,
+  drawDiskFaults,
+  healthyDisk,
+  Random,
+  type SimDisk,
+  sectorBytes,
+  unsyncedChangesMax,
+} from "@varve/sim";
 import { describe, expect, test } from "vitest";
 import { turn } from "./platform.ts";
 
@@ -17,6 +25,45 @@ async function durableFile(disk: Disk, path: string, content: string): Promise<D
   await disk.syncDirectory("");
   return file;
 }
+
+describe("writeAndSync", () => {
+  /** Runs `work` on a durable file that holds "old.", and cuts the power. Returns what the file then holds. */
+  async function afterPowerLoss(work: (file: DiskFile, disk: SimDisk) => Promise<void>): Promise<string> {
+    const machine = diskOnly({ seed: 1, turn });
+    machine.disk.offersWriteAndSync = true;
+    await machine.run(async ({ disk }) => work(await durableFile(disk, "a", "old."), machine.disk));
+    machine.kill("power", "drop");
+    return text(machine.disk.contents("a"));
+  }
+
+  test("is durable once it resolves", async () => {
+    expect(await afterPowerLoss((file) => file.writeAndSync!(bytes("new!"), 0))).toBe("new!");
+  });
+
+  test("has a crash point between its write and its sync", async () => {
+    const stored = await afterPowerLoss((file, disk) => {
+      disk.dieAt(disk.effects + 2, "before", "process");
+      return file.writeAndSync!(bytes("new!"), 0);
+    });
+    expect(stored).toBe("old.");
+  });
+
+  test("fails with its sync", async () => {
+    await afterPowerLoss(async (file, disk) => {
+      disk.failNextSync("a");
+      await expect(file.writeAndSync!(bytes("new!"), 0)).rejects.toMatchObject({ name: "DiskError", kind: "io" });
+    });
+  });
+
+  test("reports a caller that changes the bytes too early", async () => {
+    await afterPowerLoss(async (file) => {
+      const reused = bytes("new!");
+      const written = file.writeAndSync!(reused, 0);
+      reused.fill(0);
+      await expect(written).rejects.toThrow("changed before it resolved");
+    });
+  });
+});
 
 describe("a failed sync", () => {
   test("throws once and keeps the bytes cached, but a power loss drops them despite later syncs", async () => {

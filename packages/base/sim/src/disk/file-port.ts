@@ -21,6 +21,7 @@ export interface FileOwner {
 export class FilePort implements DiskFile {
   readonly path: string;
   readonly pages?: CachedPages;
+  readonly writeAndSync?: (bytes: Uint8Array, position: number) => Promise<void>;
   readonly #content: FileContent;
   readonly #isWritable: boolean;
   readonly #owner: FileOwner;
@@ -36,6 +37,7 @@ export class FilePort implements DiskFile {
     this.#owner = owner;
     this.#size = content.size;
     if (!isWritable && owner.pages !== undefined) this.pages = owner.pages.of(content);
+    if (owner.disk.offersWriteAndSync) this.writeAndSync = (bytes, position) => this.#writeAndSync(bytes, position);
   }
 
   get size(): number {
@@ -127,6 +129,15 @@ export class FilePort implements DiskFile {
     }
     closed();
     await disk.query(incarnation, 0, "", () => {});
+  }
+
+  /** A real disk may read `bytes` until the call resolves, so a caller that changes them sooner has a bug. */
+  #writeAndSync(bytes: Uint8Array, position: number): Promise<void> {
+    const hash = hashBytes(bytes);
+    this.writeSync(bytes, position);
+    return this.sync().then(() =>
+      invariant(hashBytes(bytes) === hash, `${this.path}: the bytes of a synced write changed before it resolved`),
+    );
   }
 
   #change(meanMs: number, effect: Effect<void>): Promise<void> {

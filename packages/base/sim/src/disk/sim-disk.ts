@@ -1,18 +1,17 @@
-// One machine's disk: the file tree, a numbered sequence of effects (mutations), and fault
-// injection. A process crash keeps the page cache; a power loss discards it.
+// One machine's disk: runs a numbered sequence of effects (mutations), with their latencies, faults and
+// crashes. A process crash keeps the page cache; a power loss discards it.
 
 import { DiskError, type DiskErrorKind } from "@varve/runtime";
 import type { Death, Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
 import { quiet, type Scheduler } from "../scheduler.ts";
-import type { FileContent, PowerCut } from "./content.ts";
+import type { PowerCut } from "./content.ts";
 import { type DeviceOperation, DiskDegradation } from "./degradation.ts";
-import { Directory } from "./directory.ts";
 import { type DiskFaults, healthyDisk } from "./faults.ts";
 import type { FileSystem } from "./file-system.ts";
 import { HeldFiles } from "./held-files.ts";
 import { MetadataJournal } from "./metadata-journal.ts";
-import { type ResolvedPath, resolvePath } from "./paths.ts";
+import { StoredFiles } from "./stored-files.ts";
 
 /** When a crash hits a disk mutation: before it, halfway, or after it but before the caller is notified. */
 export type Moment = "before" | "torn" | "after";
@@ -57,11 +56,9 @@ const tebibyte = 1_099_511_627_776;
 export const entryBytes = 64;
 
 /** A simulated disk. It outlives the processes that use it through port.ts. */
-export class SimDisk {
+export class SimDisk extends StoredFiles {
   readonly random: Random;
-  readonly scheduler: Scheduler;
   readonly name: string;
-  readonly fileSystem: FileSystem;
   /** Tracks which programs hold which files open. Undefined unless the disk simulates Windows. */
   readonly heldFiles: HeldFiles | undefined;
   /**
@@ -76,9 +73,8 @@ export class SimDisk {
   openFilesMax: number;
   /** If set, processes that boot afterwards can map files. A cache lookup misses with probability `evictions`. */
   pageCache: { readonly evictions: number } | undefined;
-  readonly root: Directory = new Directory();
-  /** The space in use on the disk, excluding unlinked files. */
-  usedBytes = 0;
+  /** Whether the files that are opened afterwards have `writeAndSync`, which is optional in the port. */
+  offersWriteAndSync = false;
   /** The number of files that the process holds open. */
   openFiles = 0;
   /** The number of disk mutations so far. They are numbered from 1. */
@@ -99,12 +95,11 @@ export class SimDisk {
   #lockedBy: Incarnation | undefined;
 
   constructor(options: SimDiskOptions) {
+    super(options.scheduler, options.fileSystem ?? "posix");
     this.random = options.random.stream("cut");
     this.#latencies = options.random.stream("latency");
     this.#faultDraws = options.random.stream("faults");
-    this.scheduler = options.scheduler;
     this.name = options.name ?? "";
-    this.fileSystem = options.fileSystem ?? "posix";
     if (this.fileSystem.startsWith("windows"))
       this.heldFiles = new HeldFiles(options.random.stream("held"), this.scheduler);
     if (this.fileSystem === "windows-no-flush") this.metadataJournal = new MetadataJournal();
@@ -203,73 +198,6 @@ export class SimDisk {
     this.root.sync(this.#sequence);
     this.#hasStopped = false;
     this.usedBytes = 0;
-  }
-
-  /** Whole content of a file: as processes see it, or as it is on the disk. @throws {DiskError} not-found. */
-  contents(path: string, image: "cached" | "durable" = "cached"): Uint8Array {
-    return this.file(path).image(image);
-  }
-
-  /**
-   * Flips one bit, in the cache and on disk.
-   * @param bit 0 (lowest) to 7.
-   */
-  flipBit(path: string, position: number, bit = 0): void {
-    const byte = this.file(path).image("cached")[position] ?? this.file(path).image("durable")[position];
-    if (byte === undefined) throw new DiskError("io", path, `no byte ${position} to corrupt`);
-    this.overwrite(path, position, Uint8Array.of(byte ^ (1 << bit)), "disk.fault.bit-flip");
-  }
-
-  /** Makes the sector that holds this byte unreadable until it is fully overwritten. */
-  markBadSector(path: string, position: number): void {
-    this.count("disk.fault.bad-sector");
-    this.file(path).markBadSector(position);
-  }
-
-  /** Corrupts a file in the cache and on disk, like a lost or misdirected write. Keeps its length. */
-  overwrite(path: string, position: number, bytes: Uint8Array, fault = "disk.fault.overwrite"): void {
-    this.count(fault);
-    this.file(path).overwrite(position, bytes);
-  }
-
-  /** Truncates or extends a file, in the cache and on disk. */
-  overwriteLength(path: string, length: number): void {
-    this.count("disk.fault.length");
-    const file = this.file(path);
-    this.usedBytes += length - file.size;
-    file.overwriteLength(length);
-  }
-
-  /**
-   * Looks up a file's content.
-   * @throws {DiskError} not-found.
-   */
-  file(path: string): FileContent {
-    const { directory, name } = this.resolve(path);
-    const entry = directory.get(name);
-    if (entry === undefined) throw new DiskError("not-found", path, "no such file");
-    if (entry instanceof Directory) throw new DiskError("io", path, "is a directory");
-    return entry;
-  }
-
-  /**
-   * Looks up a directory; "" is the root.
-   * @throws {DiskError} not-found.
-   */
-  directory(path: string): Directory {
-    if (path === "") return this.root;
-    const { directory, name } = this.resolve(path);
-    const entry = directory.get(name);
-    if (!(entry instanceof Directory)) throw new DiskError("not-found", path, "no such directory");
-    return entry;
-  }
-
-  /**
-   * Splits a path into parent and base name.
-   * @throws {DiskError} not-found if the parent is missing.
-   */
-  resolve(path: string): ResolvedPath {
-    return resolvePath(this.root, path, this.fileSystem);
   }
 
   /**
@@ -380,10 +308,6 @@ export class SimDisk {
    */
   maybeFail(kind: "no-space" | "too-many-files", path: string): void {
     if (this.injectsError(kind)) throw new DiskError(kind, path, "injected fault");
-  }
-
-  count(fault: string): void {
-    this.scheduler.trace.count(fault);
   }
 
   #apply<Value>(effect: Effect<Value>): Value {

@@ -124,6 +124,7 @@ export async function crash(plan: Crashing): Promise<Crashed> {
   const usual = plan.mapsFiles === true ? "posix" : fileSystem;
   const machine = diskOnly({ seed: plan.seed, turn, eventsMax, fileSystem: plan.fileSystem ?? usual });
   if (plan.mapsFiles === true) machine.disk.pageCache = { evictions: 0 };
+  machine.disk.offersWriteAndSync = plan.seed % 2 === 1;
   const state = new DriverState(plan.partitions, plan.segmentBytes ?? 2_000);
   const effects: number[] = [];
   const counts = new Map<string, number>();
