@@ -66,6 +66,19 @@ export function untilTickMs(clock: Clock, intervalMs: number): number {
   return (Math.round(nowMs / intervalMs) + 1) * intervalMs - nowMs;
 }
 
+/** The interval of the wake-ups that a server has in any case, for Raft's ticks. */
+const wakeUpMs = 50;
+
+/**
+ * Shortens the delay of a background check by less than 50 ms, so that it shares a wake-up with other timers. Unlike
+ * with `untilTickMs`, the check is never later, and many checks with one interval stay spread over it. A delay that
+ * is short or no multiple of 50 ms is returned unchanged.
+ */
+export function alignedDelayMs(clock: Clock, delayMs: number): number {
+  if (delayMs <= wakeUpMs || delayMs % wakeUpMs !== 0) return delayMs;
+  return delayMs - (clock.monotonicMs() % wakeUpMs);
+}
+
 /** How long a long-running task may block the event loop before it yields. */
 export const stepBudgetMs = 2;
 

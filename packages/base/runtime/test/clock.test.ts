@@ -1,8 +1,8 @@
 // The platform's clock and entropy: what the ports promise, without a bound on how late a timer may be.
 
-import { untilTickMs } from "@varve/runtime";
-import { nodeClock, nodeEntropy } from "@varve/runtime/node";
-import { expect, test } from "vitest";
+import { alignedDelayMs, untilTickMs } from "@varve/runtime";
+import { nodeClock, nodeEntropy, repeatInBackground } from "@varve/runtime/node";
+import { expect, onTestFinished, test, vi } from "vitest";
 
 test("a timer never fires early, whatever the fraction of its delay", async () => {
   const early: number[] = [];
@@ -27,6 +27,39 @@ test("periodic timers meet on multiples of their intervals, and a late tick does
     nowMs + untilTickMs({ ...nodeClock, monotonicMs: () => nowMs }, intervalMs);
   expect([dueMs(451.5, 50), dueMs(402, 100), dueMs(250, 250)]).toEqual([500, 500, 500]);
   expect([dueMs(474, 50), dueMs(499, 50)]).toEqual([500, 550]);
+});
+
+test("background checks meet on multiples of 50 ms, and are never later than asked", () => {
+  const dueMs = (nowMs: number, delayMs: number) =>
+    nowMs + alignedDelayMs({ ...nodeClock, monotonicMs: () => nowMs }, delayMs);
+  expect([dueMs(400, 600), dueMs(449.5, 600), dueMs(910, 100)]).toEqual([1_000, 1_000, 1_000]);
+  expect([dueMs(449, 50), dueMs(449, 125)]).toEqual([499, 574]);
+});
+
+test("a background check repeats until it cancels itself", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let checks = 0;
+  const timer = repeatInBackground(600, () => ++checks === 3 && timer.cancel());
+  vi.advanceTimersByTime(1_500);
+  expect(checks).toBe(2);
+  vi.advanceTimersByTime(6_000);
+  expect(checks).toBe(3);
+});
+
+test("timeouts end on Node's next millisecond after the deadline, also if the first clock reading was slow", async () => {
+  // Node's milliseconds begin 0.75 ms before those of `performance.now()`.
+  let nowMs = 10;
+  vi.spyOn(process.hrtime, "bigint").mockImplementation(() => {
+    const nanos = BigInt((nowMs + 0.75) * 1e6);
+    nowMs = 10.5;
+    return nanos;
+  });
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.resetModules();
+  const { timeoutMsOf } = await import("../src/node/clock.ts");
+  expect(timeoutMsOf(49.5, 100)).toBe(51);
 });
 
 test("a cancelled timer never fires, also when it is due", async () => {

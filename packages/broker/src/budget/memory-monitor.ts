@@ -5,6 +5,7 @@ import type { ControllerApi, MemoryReport } from "@varve/api";
 import { hasNode } from "@varve/metadata";
 import { failureOf, featureLevels, type NodeId } from "@varve/model";
 import {
+  alignedDelayMs,
   anySignal,
   type Clock,
   type Logger,
@@ -150,7 +151,7 @@ export class MemoryMonitor {
     const { role, clock, closeSignal } = this.#options;
     const warnings = new ThrottledLogger(this.#options, { intervalMs: warningIntervalMs });
     for (;;) {
-      await sleep(clock, assessmentIntervalMs, closeSignal);
+      await sleep(clock, alignedDelayMs(clock, assessmentIntervalMs), closeSignal);
       const assessment = this.budget.assess();
       const { own } = assessment;
       const ratio = fillRatio(own);

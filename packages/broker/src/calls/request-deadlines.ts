@@ -2,7 +2,7 @@
 // request would be wasteful.
 
 import { type Failure, renewedSet } from "@varve/model";
-import type { Clock, Timer } from "@varve/runtime";
+import { alignedDelayMs, type Clock, type Timer } from "@varve/runtime";
 
 export interface PendingRequest {
   readonly startedMs: number;
@@ -32,7 +32,7 @@ export class RequestDeadlines {
 
   add(request: PendingRequest): void {
     this.#pending.add(request);
-    this.#timer ??= this.#clock.setTimer(sweepIntervalMs, () => this.#sweep());
+    if (this.#timer === undefined) this.#scheduleSweep();
   }
 
   remove(request: PendingRequest): void {
@@ -55,6 +55,10 @@ export class RequestDeadlines {
     this.#pending.clear();
   }
 
+  #scheduleSweep(): void {
+    this.#timer = this.#clock.setTimer(alignedDelayMs(this.#clock, sweepIntervalMs), () => this.#sweep());
+  }
+
   #sweep(): void {
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
@@ -64,6 +68,6 @@ export class RequestDeadlines {
         request.expire();
       } else if (nowMs - request.startedMs >= lateMs) request.onLate?.();
     }
-    if (this.#pending.size > 0) this.#timer = this.#clock.setTimer(sweepIntervalMs, () => this.#sweep());
+    if (this.#pending.size > 0) this.#scheduleSweep();
   }
 }

@@ -5,7 +5,7 @@ import type { LogStore } from "@varve/log";
 import type { PartitionImage } from "@varve/metadata";
 import { type Failure, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import type { Clock, Logger, Timer } from "@varve/runtime";
+import { alignedDelayMs, type Clock, type Logger, type Timer } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
 import { StallDetector } from "./stall-detector.ts";
 
@@ -78,7 +78,8 @@ export class StallMonitor {
   }
 
   start(): void {
-    this.#timer = this.#options.clock.setTimer(checkIntervalMs, () => {
+    const { clock } = this.#options;
+    this.#timer = clock.setTimer(alignedDelayMs(clock, checkIntervalMs), () => {
       this.#check();
       this.start();
     });

@@ -1,13 +1,19 @@
 // The clock port over `Date`, `performance` and Node's timers.
 
-import type { Clock, Timer } from "../clock.ts";
+import { alignedDelayMs, type Clock, type Timer } from "../clock.ts";
 
 /** The longest delay of `setTimeout`, which takes an int32. Longer delays chain several timers. */
 const timerMsMax = 2_147_483_647;
 /** The shortest delay for which a timer that is up to a millisecond later does no harm. */
 const coarseMsMin = 20;
 /** What to add to `performance.now()` so that its whole milliseconds are those by which Node runs timers. */
-const phaseMs = (process.hrtime()[1] / 1e6 - performance.now()) % 1;
+const phaseMs = measurePhaseMs();
+
+function measurePhaseMs(): number {
+  // A delay between the two readings lowers the result, and the first use of `performance` loads a module.
+  const readings = [1, 2, 3].map(() => Number(process.hrtime.bigint()) / 1e6 - performance.now());
+  return Math.max(...readings) % 1;
+}
 
 /**
  * Returns the delay to pass to `setTimeout`, which counts whole milliseconds. Long timers that are due together
@@ -57,3 +63,19 @@ export const nodeClock: Clock = {
   setTimer: (delayMs, callback) => new NodeTimer(delayMs, callback),
   defer: (callback) => void setImmediate(callback),
 };
+
+/** Returns the delay to pass to `setTimeout` for a background check; see `alignedDelayMs`. */
+export function alignedTimeoutMs(delayMs: number): number {
+  return timeoutMsOf(alignedDelayMs(nodeClock, delayMs), performance.now());
+}
+
+/** Like `setInterval`, but shares wake-ups with other timers and does not keep the process alive. */
+export function repeatInBackground(intervalMs: number, callback: () => void): Timer {
+  const schedule = () => setTimeout(run, alignedTimeoutMs(intervalMs)).unref();
+  function run(): void {
+    handle = schedule();
+    callback();
+  }
+  let handle: NodeJS.Timeout = schedule();
+  return { cancel: () => clearTimeout(handle) };
+}

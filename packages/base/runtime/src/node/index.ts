@@ -1,7 +1,7 @@
 // The Node implementations of the ports. Optional libraries load on first use.
 
 export { nodeAsyncScope } from "./async-scope.ts";
-export { nodeClock } from "./clock.ts";
+export { nodeClock, repeatInBackground } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";
 export { terminalDevicePath, usableFileName, userConfigDirectory, usualShell } from "./conventions.ts";
 export { DataPath } from "./data-path.ts";

@@ -23,7 +23,7 @@ import {
   type PartitionId,
   partitionKey,
 } from "@varve/model";
-import { type Allowance, type Clock, DiskError, releaseAll, type Timer } from "@varve/runtime";
+import { type Allowance, alignedDelayMs, type Clock, DiskError, releaseAll, type Timer } from "@varve/runtime";
 import { comparePosition } from "../divergence.ts";
 import type { FollowerEnds } from "../follower-report.ts";
 import type { Partition } from "../partition.ts";
@@ -277,8 +277,9 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   }
 
   #setStaleTimer(): void {
+    const { clock } = this.#options;
     this.#isBusy = false;
-    this.#staleTimer = this.#options.clock.setTimer(watermarkDelayMs, () => this.#checkStale());
+    this.#staleTimer = clock.setTimer(alignedDelayMs(clock, watermarkDelayMs), () => this.#checkStale());
   }
 
   /**

@@ -2,7 +2,7 @@
 // keepalive pings queue behind the data on a slow link.
 
 import type { Socket } from "node:net";
-import { tcpSocketOf, writeQueueBytes } from "@varve/runtime/node";
+import { repeatInBackground, tcpSocketOf, writeQueueBytes } from "@varve/runtime/node";
 
 /**
  * The number of checks without input after which a peer counts as dead. Silence is counted in checks, not in time,
@@ -22,9 +22,9 @@ export interface Watched {
 
 export function watchLiveness(watched: Watched, silenceMsMax: number): void {
   let [read, queued, quietChecks, checks] = [0, 0, 0, 0];
-  const timer = setInterval(() => {
+  const timer = repeatInBackground(silenceMsMax / quietChecksMax, () => {
     const watchedSocket = watched.socket();
-    if (watchedSocket === undefined) return clearInterval(timer);
+    if (watchedSocket === undefined) return timer.cancel();
     // A TLS socket's counters move only by whole records and whole writes.
     const socket = tcpSocketOf(watchedSocket);
     // A ping waits behind a blocked write, and node:http2 then reads nothing.
@@ -36,6 +36,5 @@ export function watchLiveness(watched: Watched, silenceMsMax: number): void {
     checks += 1;
     if (quietChecks === quietChecksMax) watched.drop();
     else if (checks % (quietChecksMax / 2) === 0 && watched.isPinged()) watched.ping?.();
-  }, silenceMsMax / quietChecksMax);
-  timer.unref();
+  });
 }

@@ -3,6 +3,7 @@
 // would mark the whole heap after every 64 MB. Paths that use slabs leave it nothing to collect.
 
 import { Buffer } from "node:buffer";
+import { alignedTimeoutMs } from "../clock.ts";
 import { maySetFlags, setFlag } from "./v8-flags.ts";
 
 /** Buffer growth that triggers a young collection, which takes about half a millisecond. */
@@ -68,6 +69,6 @@ export function startBufferCollector(): void {
       gc({ type: "minor" });
     },
   });
-  const poll = (): void => void setTimeout(poll, collector.poll()).unref();
+  const poll = (): void => void setTimeout(poll, alignedTimeoutMs(collector.poll())).unref();
   poll();
 }

@@ -5,6 +5,7 @@
 // - It enlarges the young generation whenever enough has survived, however long that took, so every
 //   broker ends up with up to 64 MB of it. Here it grows only while young collections are frequent.
 
+import { repeatInBackground } from "../clock.ts";
 import { maySetFlags, setFlag } from "./v8-flags.ts";
 
 /**
@@ -45,11 +46,11 @@ function limitYoungGrowth(v8: typeof import("node:v8")): void {
   // Older versions of Node do not count allocation.
   if (before === undefined) return;
   let mayGrow = true;
-  setInterval(() => {
+  repeatInBackground(pollMs, () => {
     const now = allocatedBytes()!;
     const young = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")!;
     const should = mayGrowYoung(young.space_used_size + young.space_available_size, ((now - before!) * 1_000) / pollMs);
     if (should !== mayGrow) setFlag(should ? "growYoungGeneration" : "freezeYoungGeneration");
     [before, mayGrow] = [now, should];
-  }, pollMs).unref();
+  });
 }
