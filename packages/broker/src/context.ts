@@ -65,7 +65,7 @@ export interface BrokerContext {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly compression: Compression;
-  readonly disk: Pick<Disk, "space">;
+  readonly disk: Pick<Disk, "space" | "openScratch">;
   readonly settings: ServerConfig;
   readonly logs: LogStore;
   readonly partitions: Partitions;

@@ -1,5 +1,6 @@
 // The memory budget in a product seed: its size, its reports, and the check of its estimates.
 
+import { queueLimits } from "@varve/coordinators";
 import { type MemoryOwner, memoryOwners, memoryReporting } from "@varve/runtime";
 import { scaled } from "../scaled-limits.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
@@ -10,6 +11,11 @@ export const usualBudgetBytes = 67_108_864;
 /** Makes a broker report to its successors whenever it leads any state, until the result is disposed. */
 export function reportAllState(): Disposable {
   return scaled(memoryReporting, { ledBytesMin: 1 });
+}
+
+/** Makes queues and their coordinators spill all their state to disk, until the result is disposed. */
+export function spillAllQueues(): Disposable {
+  return scaled(queueLimits, { residentBytesMax: 0, cachedScratchPagesMax: 1 });
 }
 
 /** The sum of one owner's estimates on the servers that are up. */

@@ -112,6 +112,19 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+/**
+ * A file without a name, for state that ends with the process. It is never synced. Its calls block the event loop,
+ * usually only for a copy to or from the page cache.
+ */
+export interface ScratchFile {
+  /** Fills the buffer from a range that was written. @throws {DiskError} */
+  readSync(into: Uint8Array, position: number): void;
+  /** @throws {DiskError} after which the range's content is unknown. */
+  writeSync(bytes: Uint8Array, position: number): void;
+  /** Frees the file's space. */
+  close(): void;
+}
+
 export interface DiskSpace {
   readonly totalBytes: number;
   readonly freeBytes: number;
@@ -136,6 +149,8 @@ export interface Disk {
    * @throws {DiskError} not-found, exists, too-many-files, no-space, io.
    */
   open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile>;
+  /** Creates an empty scratch file on the data directory's file system. @throws {DiskError} */
+  openScratch?(): ScratchFile;
   /** Renames a file or directory, replacing `to` if it exists. Durable once both directories are synced. */
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;

@@ -1,6 +1,6 @@
 // The components that the parts of a broker's queue service share.
 
-import type { Instant } from "@varve/coordinators";
+import type { Instant, SpillPorts } from "@varve/coordinators";
 import type { Leadership, Partition } from "@varve/partition";
 import type { Clock, Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
@@ -20,6 +20,7 @@ export interface QueueContext {
   readonly retention: RetentionGates;
   readonly writes: StateWrites;
   readonly capacity: LeaderCapacity;
+  readonly spill: SpillPorts;
   readonly cacheBudget: RecordCacheBudget;
   readonly taggedReads: TaggedReads;
   /** Whether the broker has begun to shut down. From then on, every lock is stored before its job is delivered. */

@@ -15,8 +15,9 @@ import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { monitorLedgers } from "./api/job-api.ts";
 import { queueApi } from "./api/queue-api.ts";
 import { queuePeerApi } from "./api/queue-peer-api.ts";
-import { reportCoordinators } from "./capacity/coordinator-capacity.ts";
+import { loadCounter, reportCoordinators } from "./capacity/coordinator-capacity.ts";
 import { LeaderCapacity } from "./capacity/leader-capacity.ts";
+import { spillPorts } from "./capacity/spill-ports.ts";
 import { boundsAtLeaders } from "./jobs/ask-leaders.ts";
 import { recordCacheBytesMax, recordCacheBytesMin, taggedReadBytesMax } from "./limits.ts";
 import { QueueRegistry } from "./loaded/queue-registry.ts";
@@ -63,6 +64,8 @@ export function createQueues(
   const { clock, compression, settings } = broker;
   const lifetime = new AbortController();
   const { signal } = lifetime;
+  const spill = spillPorts(broker);
+  const countLoad = loadCounter(broker);
   const host = new ShardHost<QueueShard>(broker, logger, {
     topic: {
       name: queueTopicName,
@@ -80,6 +83,8 @@ export function createQueues(
         compression,
         image: () => broker.metadata.image,
         memory: broker.memory.gate("queues"),
+        spill,
+        countLoad,
         logBounds: (ids) => boundsAtLeaders(broker, ids, signal),
       }),
   });
@@ -94,6 +99,7 @@ export function createQueues(
     retention: new RetentionGates(broker, router, catalog, signal),
     writes,
     capacity: new LeaderCapacity(broker),
+    spill,
     cacheBudget: new RecordCacheBudget(Math.max(recordCacheBytesMin, broker.memory.cacheBytes(recordCacheBytesMax))),
     taggedReads: new TaggedReads(broker, broker.memory.cacheBytes(taggedReadBytesMax), signal),
     isDraining: false,
@@ -124,6 +130,10 @@ export function createQueues(
       metrics.gauge(
         { name: "varve_queue_next_deadline_timestamp_seconds", help },
         () => (registry.nextDeadlineMs ?? 0) / 1_000,
+      );
+      metrics.gauge(
+        { name: "varve_queue_spilled_bytes", help: "Queue state that is in scratch files, because memory was short." },
+        () => host.shards().reduce((sum, shard) => sum + shard.spilledBytes, context.capacity.spilledBytes),
       );
       monitorLedgers(context, host, metrics);
       host.start(metadata);

@@ -4,7 +4,7 @@ import { queueLimits } from "@varve/coordinators";
 import { featureLevels, queueHeaders } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { orders, signal } from "../broker-rig.ts";
-import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
+import { controllerWith, newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -135,22 +135,49 @@ test("a queue reads its accepted jobs with the budget's reserve, and rejects new
     { controller: controllerWith(1, featureLevels.packedJobs) },
   ));
 
-test.each(["more memory", "a purge"])(
-  "a queue that has no memory for its jobs says so, and reads on after %s",
+test("a queue that has no memory for its jobs spills them, and a new leader runs them when they are due", () =>
+  withQueues(
+    async (rig) => {
+      await sendBacklog(rig);
+      const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+      await rig.sleep(6_000);
+      expect(await rig.values()).toEqual(["second", "due"]);
+      expect(rig.metrics.value("varve_queue_spilled_bytes")).toBeGreaterThan(0);
+      await expect(rig.send(["late"])).rejects.toThrow("rejects all new jobs");
+      await rig.ack(0, "accept", { lastOffset: 1 });
+      await rig.ack(4_002, "accept");
+      await rig.commit(newEpoch(orders, 1));
+      await rig.commit(newEpoch(stateTopic, 1));
+      await rig.sleep(3_600_000);
+      for (let first = 2; first < 4_002; first += 100) {
+        expect(await rig.values({ maxWaitMs: 1_000 })).toHaveLength(100);
+        await rig.ack(first, "accept", { lastOffset: first + 99 });
+      }
+      expect(await rig.status()).toMatchObject({ depth: 0 });
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));
+
+test.each(["more memory", "free disk space", "a purge"])(
+  "a queue that has neither memory nor disk for its jobs says so, and reads on after %s",
   (remedy) =>
     withQueues(
       async (rig) => {
         await sendBacklog(rig);
+        const noSpace = vi.spyOn(rig.logs, "writeRejection", "get");
+        noSpace.mockReturnValue({ code: "KAFKA_STORAGE_ERROR", message: "the disk is nearly full" });
         let heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
         rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
         await rig.sleep(6_000);
         expect(await rig.values()).toEqual(["second"]);
         expect(await rig.values()).toEqual([]);
-        await expect(rig.send(["late"])).rejects.toThrow(
-          /reads no more jobs.*more memory.*varve queue purge g --state delayed/,
-        );
-        expect(await rig.status()).toMatchObject({ problems: [{ kind: "out-of-memory" }] });
+        const what = expect.stringMatching(/reads no more jobs.*cannot spill.*the disk is nearly full/);
+        const next = expect.stringMatching(/more memory or disk space.*varve queue purge g --state delayed/);
+        expect(await rig.status()).toMatchObject({ problems: [{ kind: "out-of-memory", what, next }] });
+        await expect(rig.send(["late"])).rejects.toThrow();
         if (remedy === "more memory") heapBytes = 0;
+        else if (remedy === "free disk space") noSpace.mockRestore();
         else
           await rig.api.purgeJobs({ groupId: "g", id: { topicId: orders, partition: 0 }, states: ["delayed"] }, signal);
         expect(await rig.values({ maxWaitMs: 6_000 })).toEqual(["due"]);

@@ -1,9 +1,10 @@
 // A failed assertion ends the node, so no client may be able to reach one. These seeded histories mix valid and
 // absurd queue calls, overlap them, and reload the queue. Each call must succeed or throw a `ClusterError`.
 
+import { queueLimits } from "@varve/coordinators";
 import { ClusterError, featureLevels, queueHeaders } from "@varve/model";
 import { Random } from "@varve/sim";
-import { expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { orders, ordersPartition, topicId } from "../broker-rig.ts";
 import { controllerWith, newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
 
@@ -186,10 +187,14 @@ function randomCalls(rig, random: Random) {
   };
 }
 
+afterEach(() => vi.restoreAllMocks());
+
 test.each([1, 2, 3, 4, 5, 6])("no valid or absurd queue call reaches an assertion (seed %i)", (seed) =>
   withQueues(
     async (rig) => {
       const random = new Random(seed);
+      // These seeds spill all state to disk.
+      if (seed % 2 === 0) vi.spyOn(queueLimits, "residentBytesMax", "get").mockReturnValue(0);
       const calls = randomCalls(rig, random);
       const frequent = ["send", "send", "acquire", "acquire", "acquire", "acknowledge", "acknowledge", "acknowledge"];
       const effective = new Set<string>();

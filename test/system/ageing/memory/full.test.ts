@@ -9,7 +9,7 @@ import { fill, type Kind, type State } from "./kind.ts";
 import { acls, partitions, schedules, topicSettings, users } from "./metadata-kinds.ts";
 import { retainedMessages, subscriptions } from "./mqtt-kinds.ts";
 import { jobs, queues } from "./queue-kinds.ts";
-import { mebibyte, patiently, type SmallCluster, startSmallCluster } from "./small-cluster.ts";
+import { mebibyte, patiently, restart, type SmallCluster, startSmallCluster } from "./small-cluster.ts";
 
 const heapMebibytes = Number(process.env.VARVE_TEST_HEAP_MIB ?? 256);
 const kills = Number(process.env.VARVE_TEST_KILLS ?? 3);
@@ -135,17 +135,6 @@ function sampleOf(names: readonly string[]): string[] {
 async function warnings({ varve, retry }: SmallCluster) {
   const { findings = [] } = await retry(() => varve.admin.describeHealth());
   return findings.filter(({ kind }) => ["memory-budget", "deferred-load", "limit"].includes(kind));
-}
-
-/** Resolves once the node is in every ISR again, so that the next one may fail. */
-async function restart(cluster: SmallCluster, nodeId: number): Promise<void> {
-  await cluster.supervisor.stop([nodeId], patiently.timeout);
-  cluster.supervisor.start([nodeId]);
-  await cluster.supervisor.whenServing(AbortSignal.timeout(patiently.timeout), [nodeId]);
-  await cluster.retry(async () => {
-    for (const other of cluster.nodeIds)
-      expect(await cluster.metric(other, "varve_under_replicated_partitions")).toBe(0);
-  });
 }
 
 /** Prints each running node's memory beside its estimate. */

@@ -8,6 +8,7 @@ import type { ProtocolName } from "@varve/model";
 import { nodeClock, nodeEntropy, nodeHashing } from "@varve/runtime/node";
 import { environmentName } from "@varve/server";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
+import { expect } from "vitest";
 import { startProtocolCluster } from "../../../support/processes/protocol-cluster.ts";
 
 export const mebibyte = 1_048_576;
@@ -131,4 +132,15 @@ export async function startSmallCluster({
     },
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
+}
+
+/** Resolves once the node is in every ISR again, so that the next one may fail. */
+export async function restart(cluster: SmallCluster, nodeId: number): Promise<void> {
+  await cluster.supervisor.stop([nodeId], patiently.timeout);
+  cluster.supervisor.start([nodeId]);
+  await cluster.supervisor.whenServing(AbortSignal.timeout(patiently.timeout), [nodeId]);
+  await cluster.retry(async () => {
+    for (const other of cluster.nodeIds)
+      expect(await cluster.metric(other, "varve_under_replicated_partitions")).toBe(0);
+  });
 }

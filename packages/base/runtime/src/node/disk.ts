@@ -6,7 +6,7 @@ import { mkdir, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/pro
 import { dirname, join, resolve, sep } from "node:path";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
-import type { Disk, DiskFile, DiskLock, DiskSpace } from "../disk.ts";
+import type { Disk, DiskFile, DiskLock, DiskSpace, ScratchFile } from "../disk.ts";
 import type { DataPath } from "./data-path.ts";
 import { descriptorLimit } from "./descriptors.ts";
 import { diskError } from "./disk-error.ts";
@@ -14,6 +14,7 @@ import { NodeFile } from "./file.ts";
 import { retryWhileHeld } from "./held-files.ts";
 import { lockDirectory, lockFileName } from "./lock.ts";
 import { MappableFile } from "./mappable-file.ts";
+import { openScratchFile, scratchFilePrefix } from "./scratch-file.ts";
 import { flushFilePrefix, syncDirectory, syncDirectorySync } from "./sync-directory.ts";
 
 const openDescriptor = promisify(open);
@@ -68,6 +69,10 @@ class NodeDisk implements Disk {
     });
   }
 
+  openScratch(): ScratchFile {
+    return openScratchFile(this.#root, fileMode);
+  }
+
   rename(from: string, to: string): Promise<void> {
     return withDiskErrors(from, `rename to ${to}`, () => rename(this.#resolve(from), this.#resolve(to)));
   }
@@ -80,7 +85,8 @@ class NodeDisk implements Disk {
     const names = await withDiskErrors(directory, "list the directory", () =>
       readdir(this.#resolveDirectory(directory)),
     );
-    const isListed = (name: string) => name !== lockFileName && !name.startsWith(flushFilePrefix);
+    const isListed = (name: string) =>
+      name !== lockFileName && !name.startsWith(flushFilePrefix) && !name.startsWith(scratchFilePrefix);
     return (directory === "" ? names.filter(isListed) : names).sort();
   }
 

@@ -1,6 +1,6 @@
 // The simulated `Disk` port. After a crash, calls have no effect and never settle.
 
-import { type Disk, DiskError, type DiskFile, type DiskLock } from "@varve/runtime";
+import { type Disk, DiskError, type DiskFile, type DiskLock, type ScratchFile } from "@varve/runtime";
 import { type Incarnation, never } from "../incarnation.ts";
 import { FileContent } from "./content.ts";
 import { Directory } from "./directory.ts";
@@ -35,6 +35,23 @@ export class DiskPort implements Disk {
    */
   readBuffer(length: number): Uint8Array {
     return new Uint8Array(length).fill(0xa5);
+  }
+
+  /** The file takes no space, but cannot grow on a full disk. Each range must be read as it was written. */
+  openScratch(): ScratchFile {
+    const disk = this.#disk;
+    const ranges = new Map<number, Uint8Array>();
+    disk.maybeFail("too-many-files", "scratch");
+    disk.count("disk.scratch");
+    return {
+      readSync: (into, position) => into.set(ranges.get(position)!),
+      writeSync(bytes, position) {
+        if (!ranges.delete(position)) disk.requireSpace("scratch", bytes.length);
+        disk.maybeFail("no-space", "scratch");
+        ranges.set(position, bytes.slice());
+      },
+      close: () => ranges.clear(),
+    };
   }
 
   async open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile> {

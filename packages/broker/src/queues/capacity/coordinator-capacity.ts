@@ -8,11 +8,22 @@ import {
   queuePartitionsPerShardMax,
   queuesPerShardMax,
 } from "@varve/coordinators";
-import type { Holder, StateLimitName } from "@varve/runtime";
+import { type Holder, type MemoryUse, type StateLimitName, totalUse } from "@varve/runtime";
+import type { BrokerContext } from "../../context.ts";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
 
 export function queueHolder(groupId: string, amount: number): Holder {
   return { name: `queue ${JSON.stringify(groupId)}`, amount, resource: { type: "group", name: groupId } };
+}
+
+/** Returns a function that counts a loading coordinator in the memory budget, so that it spills in time. */
+export function loadCounter({ memory }: BrokerContext): (use: () => MemoryUse) => () => void {
+  const loading = new Set<() => MemoryUse>();
+  memory.add("queues", { use: () => totalUse(loading, (use) => use()) });
+  return (use) => {
+    loading.add(use);
+    return () => void loading.delete(use);
+  };
 }
 
 export function reportCoordinators(host: ShardHost<QueueShard>): void {

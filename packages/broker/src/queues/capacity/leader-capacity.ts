@@ -37,19 +37,34 @@ export class LeaderCapacity {
     );
   }
 
+  /** The size of the state that the loaded queues have on disk for lack of memory. */
+  get spilledBytes(): number {
+    let bytes = 0;
+    for (const { spiller } of this.#uses.keys()) bytes += spiller.scratch.bytes;
+    return bytes;
+  }
+
   /** Notes whether a queue is full. Call after its jobs have changed, and when it is unloaded. */
   update(queue: QueueCapacity): void {
-    const isLoaded = !queue.place.signal.aborted;
-    const before = this.#uses.get(queue) ?? nothing;
-    const use = isLoaded ? queue.memory : nothing;
-    this.#total.heapBytes += use.heapBytes - before.heapBytes;
-    this.#total.bufferBytes += use.bufferBytes - before.bufferBytes;
-    if (isLoaded) {
-      this.#uses.set(queue, use);
-      queue.update(use);
-    } else this.#uses.delete(queue);
-    if (isLoaded && queue.fill >= queueFills.rejectsDelayed) this.#full.add(queue);
+    const use = this.account(queue);
+    if (use !== undefined) queue.update(use);
+    if (use !== undefined && queue.fill >= queueFills.rejectsDelayed) this.#full.add(queue);
     else this.#full.delete(queue);
+  }
+
+  /**
+   * Counts a queue's memory in the budget, and has it spill if that is too much. A loading queue needs only this.
+   * @returns its memory, unless it is unloaded.
+   */
+  account(queue: QueueCapacity): Required<MemoryUse> | undefined {
+    if (queue.place.signal.aborted) return void this.#count(queue, undefined);
+    const use = this.#count(queue, queue.memory);
+    const { spiller } = queue;
+    const isSmall =
+      use.heapBytes + use.bufferBytes <= Math.min(queueLimits.smallQueueBytesMax, queueLimits.residentBytesMax);
+    if (isSmall && !spiller.isBehind) return use;
+    spiller.check();
+    return this.#count(queue, queue.memory);
   }
 
   /** Returns the error for a produced batch if a queue on this partition is too full to accept one of its jobs. */
@@ -60,6 +75,15 @@ export class LeaderCapacity {
       if (problem) return { code: "POLICY_VIOLATION", message: `${problem.what}; ${problem.next}` };
     }
     return undefined;
+  }
+
+  #count(queue: QueueCapacity, use: Required<MemoryUse> | undefined): Required<MemoryUse> {
+    const [before, now] = [this.#uses.get(queue) ?? nothing, use ?? nothing];
+    this.#total.heapBytes += now.heapBytes - before.heapBytes;
+    this.#total.bufferBytes += now.bufferBytes - before.bufferBytes;
+    if (use === undefined) this.#uses.delete(queue);
+    else this.#uses.set(queue, use);
+    return now;
   }
 
   #rejects(queue: QueueCapacity, batch: Uint8Array): boolean {

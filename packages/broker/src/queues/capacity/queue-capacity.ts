@@ -8,6 +8,7 @@ import {
   memoryFillOf,
   queueFills,
   queueLimits,
+  type Spiller,
   type UnreadCost,
 } from "@varve/coordinators";
 import { commandAdvice } from "@varve/model";
@@ -26,6 +27,7 @@ interface Place {
 export interface QueueCapacityOptions {
   readonly clock: Clock;
   readonly gate: MemoryGate;
+  readonly spiller: Spiller;
   /** Returns how many more bytes of state fit into the node's memory budget. */
   freeBytes(): number;
   /** The memory and count of the delayed jobs that are in the log, but that the queue has not read yet. */
@@ -65,17 +67,18 @@ const dueJobBytes = heapBytesOf.job + heapBytesOf.block + heapBytesOf.rules + he
  * their number, their coordinator's space and their leader's memory. The fullest decides, by the thresholds in
  * `queueFills`. Delayed jobs count from when they are produced, even while unread. Accepted jobs can still exceed
  * a limit, as when they turn into retries. The queue then rejects new jobs, but keeps reading to reach the due
- * ones.
+ * ones. What does not fit its memory goes to disk.
  */
 export class QueueCapacity {
   readonly place: Place;
   readonly jobs: JobQueue;
+  readonly spiller: Spiller;
   /** How full the coordinator was for this queue at the last state write, as a ratio to its limits. */
   coordinatorFill = 0;
   readonly #options: QueueCapacityOptions;
   readonly #forecast: BlockedForecast;
   #memoryFill = 0;
-  /** The memory of the jobs that the queue has read. */
+  /** The memory and the scratch space of the jobs that the queue has read. */
   #readBytes = 0;
   /**
    * The memory that this queue partition, with its unread jobs, had when its leader and coordinator were last
@@ -86,6 +89,7 @@ export class QueueCapacity {
   constructor(place: Place, jobs: JobQueue, options: QueueCapacityOptions) {
     this.place = place;
     this.jobs = jobs;
+    this.spiller = options.spiller;
     this.#options = options;
     this.#forecast = new BlockedForecast(jobs);
   }
@@ -101,7 +105,8 @@ export class QueueCapacity {
   get memory(): Required<MemoryUse> {
     const { heapBytes, bufferBytes } = this.jobs.memory;
     const { cost } = this.#options.unread;
-    return { heapBytes: heapBytes + cost.heapBytes, bufferBytes: bufferBytes + cost.bufferBytes };
+    const cachedBytes = this.spiller.scratch.memoryBytes;
+    return { heapBytes: heapBytes + cost.heapBytes, bufferBytes: bufferBytes + cost.bufferBytes + cachedBytes };
   }
 
   get fill(): number {
@@ -156,10 +161,11 @@ export class QueueCapacity {
     const unblock = this.#adviceForBlocked;
     const purge = (...flags: string[]) => commandAdvice("queue purge", groupId, ...flags);
     if (rejected === "all" && this.#isOutOfMemory) {
+      const why = this.spiller.problem === undefined ? "" : ` (${this.spiller.problem})`;
       return {
         kind: "out-of-memory",
-        what: `${queue} is full, so it reads no more jobs and rejects new ones: ${this.#spaceCause}`,
-        next: `give the brokers more memory, ${unblock ?? `${resume}or drop its delayed jobs with ${purge("--state", "delayed")}`}`,
+        what: `${queue} is full, so it reads no more jobs and rejects new ones: ${this.#spaceCause}, and cannot spill them${why}`,
+        next: `give the brokers more memory or disk space, ${unblock ?? `${resume}or drop its delayed jobs with ${purge("--state", "delayed")}`}`,
       };
     }
     const effect = {
@@ -181,11 +187,14 @@ export class QueueCapacity {
    */
   update(use: Required<MemoryUse>): void {
     const { gate, unread, freeBytes } = this.#options;
-    const bytes = use.heapBytes + use.bufferBytes;
+    const bytes = use.heapBytes + use.bufferBytes + this.spiller.scratch.bytes;
     this.#readBytes = bytes - unread.cost.heapBytes - unread.cost.bufferBytes;
     const blockedBytes = this.#forecast.update(this.place.leadership.lastStableOffset);
     const forecastFill = blockedBytes > 0 && blockedBytes > freeBytes() ? queueFills.rejectsDelayed : 0;
-    this.#memoryFill = this.#hasFewBlocks ? 0 : Math.max(memoryFillOf(gate, bytes), forecastFill);
+    const budgetFill = memoryFillOf(gate, bytes, !this.spiller.isBehind);
+    // The memory that spilling frees must not let the queue read its whole backlog onto the disk.
+    const spilledFill = budgetFill > 0 && this.spiller.scratch.isUsed ? queueFills.overfull : 0;
+    this.#memoryFill = this.#hasFewBlocks ? 0 : Math.max(budgetFill, spilledFill, forecastFill);
     const spaceFill = this.#spaceFill;
     for (const stage of spaceStages)
       if (spaceFill < queueFills[stage] || this.#grantedBytes[stage] === undefined) this.#grantedBytes[stage] = bytes;

@@ -2,7 +2,7 @@
 // coordinator, the waiting consumers and the clock.
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
-import { type Instant, JobQueue, queueFills, type Selection } from "@varve/coordinators";
+import { type Instant, JobQueue, queueFills, type Selection, Spiller } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
 import { QueueCapacity } from "../capacity/queue-capacity.ts";
@@ -108,6 +108,7 @@ export class LoadedQueue {
   readonly #config: EffectiveConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
+  #isActive = false;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
@@ -130,7 +131,13 @@ export class LoadedQueue {
     const { clock, memory } = context.broker;
     this.unread = new DelayCounter(context, place, this.jobs);
     const loadedMs = clock.monotonicMs();
+    const spiller = new Spiller(context.spill, {
+      spillableBytes: () => this.jobs.spillableBytes,
+      spill: (scratch) => this.jobs.spill(scratch),
+      resume: () => (this.#isActive ? this.changed() : context.capacity.account(this.capacity)),
+    });
     this.capacity = new QueueCapacity(place, this.jobs, {
+      spiller,
       clock,
       gate: memory.gate("queues"),
       freeBytes: () => Math.min(...memory.current.forecasts.map((node) => node.budgetBytes - node.usedBytes)),
@@ -157,7 +164,11 @@ export class LoadedQueue {
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
     this.#background = new BackgroundReads(clock, this);
     this.#statuses = new StatusReader(context, this, this.#deadLetters, this.#background.backlog);
-    place.signal.addEventListener("abort", () => context.capacity.update(this.capacity));
+    place.signal.addEventListener("abort", () => {
+      context.capacity.update(this.capacity);
+      // The other listeners still read the jobs.
+      clock.defer(() => spiller.close());
+    });
   }
 
   /** Starts the queue's timers and listeners. Call once its stored state is restored. */
@@ -180,6 +191,7 @@ export class LoadedQueue {
       this.handover.release().catch(failureOf);
     });
     this.#writer.loaded();
+    this.#isActive = true;
     this.markUsed();
   }
 

@@ -269,6 +269,7 @@ export class QueueRegistry {
       for (const block of page.blocks) {
         voided += queue.jobs.restore(block, instant(broker.clock));
         if (block === first.blocks[0]) truncation = followTruncation(queue);
+        this.#context.capacity.account(queue.capacity);
         if (slicer.shouldYield) await slicer.yieldNow();
       }
       if (!page.more || page.blocks.length === 0) break;

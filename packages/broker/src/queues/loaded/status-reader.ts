@@ -75,7 +75,7 @@ export class StatusReader {
       await turn(this.#context.broker.clock);
     }
     const unhandledName = this.#queue.waiters.size > 0 ? await this.#unhandledName(this.#queue.advance()) : undefined;
-    const [offset] = this.#queue.jobs.stalledParents;
+    const [offset] = this.#queue.jobs.stalledParents.keysFrom(0);
     const stalledParent = offset === undefined ? undefined : { offset, name: await this.#nameOf(offset) };
     const now = this.#queue.advance();
     // The monitor asks for the status of every queue that has unread records.

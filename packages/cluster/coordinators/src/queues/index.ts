@@ -29,3 +29,4 @@ export { ReadyView } from "./partition/ready-view.ts";
 export { type RecordRules, recordRulesOf } from "./partition/record-rules.ts";
 export type { Selection } from "./partition/selection.ts";
 export { type UnreadCost, UnreadDelays } from "./partition/unread-delays.ts";
+export { Spiller, type SpillPorts } from "./spill/spiller.ts";

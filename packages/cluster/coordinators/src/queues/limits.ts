@@ -75,6 +75,13 @@ export const queueLimits = {
    * and estimated their size. It is below `smallQueueBytesMax`, so that even a full queue can read them.
    */
   uncountedBytesMax: 1_048_576,
+  /**
+   * The memory from which a queue partition or a coordinator spills its state to disk, however large the budget is.
+   * Little more would fit, since a `Map` holds only 2^24 entries.
+   */
+  residentBytesMax: 4_294_967_296,
+  /** How many pages of one scratch file stay in memory. The kernel's page cache holds further ones. */
+  cachedScratchPagesMax: 256,
 } as const;
 
 export const queuesPerShardMax = 10_000;
@@ -84,7 +91,7 @@ export const queuePartitionsPerShardMax = 50_000;
 export const smallQueuesReserve = 1.5;
 /**
  * The thresholds at which a queue is restricted, as ratios of its state to a limit. A limit rejects new jobs, and
- * never keeps a queue from reading the jobs that it has accepted. Only a node that is out of memory does.
+ * never keeps a queue from reading the jobs that it has accepted. Only a node that lacks both memory and disk does.
  */
 export const queueFills = {
   warns: 0.8,
@@ -101,7 +108,7 @@ export const queueFills = {
   rejectsState: 1.4,
   /**
    * The value reported in place of a ratio of state to its limit when the node's memory budget has no reserve
-   * left. No other limit reports it.
+   * left, and spilling frees none. No other limit reports it.
    */
   outOfMemory: 1.5,
 } as const;
@@ -135,6 +142,9 @@ export const blockScanJobs = 8;
  * it between indexes.
  */
 export const droppedJobsPerStep = 1_024;
+/** The most entries, and about the most bytes, that one call moves from one collection to disk. */
+export const spilledEntriesPerStep = 1_024;
+export const spilledBytesPerStep = 262_144;
 
 /**
  * How many record keys must have blocked jobs before a queue reads its log slowly. See

@@ -2,12 +2,11 @@
 
 import { Random } from "@varve/sim";
 import { beforeEach, expect, test, vi } from "vitest";
-import { hashText, queueLimits, unknownOwner } from "../../src/queues/index.ts";
+import { queueLimits, unknownOwner } from "../../src/queues/index.ts";
 import { KeyTable } from "../../src/queues/partition/key-table.ts";
-import { StoredQueue, settingsOf } from "./stored-queue.ts";
+import { operate, ordered, range } from "./random-operations.ts";
+import { StoredQueue } from "./stored-queue.ts";
 
-const ordered = { "share.order": "key", "share.retry.backoff.ms": 60_000 };
-const range = (length: number) => Array.from({ length }, (_, at) => at);
 const bytesOf = ({ jobs: { memory } }) => memory.heapBytes + memory.bufferBytes;
 const limit = (name, value) => vi.spyOn(queueLimits, name, "get").mockReturnValue(value);
 
@@ -24,6 +23,7 @@ function holding(keys: number, action: object = { kind: "release", cause: "" }, 
   addRound(queue, keys);
   for (const offset of queue.acquire("w", keys)) queue.acknowledge("w", offset, action);
   queue.store();
+  queue.jobs.advance(queue.now);
   return queue;
 }
 
@@ -125,52 +125,6 @@ test("without memory, due retries and keyless jobs pass the due jobs that would 
   for (const ofKey of Map.groupBy(offsets, (offset) => offset % 300).values())
     expect(ofKey).toEqual(ofKey.toSorted((one, other) => one - other));
 });
-
-/** Locks the next job of a key whose earlier jobs are at these offsets, and returns its offset. */
-function follow({ jobs, now }, offsets: number[]): number | undefined {
-  const selection = { follows: { owner: hashText("w"), offsets } };
-  const job = jobs.next(now, selection);
-  if (job !== undefined) jobs.locker("w", selection)(job, now);
-  return job?.offset;
-}
-
-/** Applies one random operation, and returns its result. Equal queues draw the same random numbers. */
-function operate(queue, random) {
-  const { jobs } = queue;
-  const all = jobs.peek(0, 1e6);
-  const locked = all.flatMap(({ offset, state }) => (state === "locked" ? [offset] : []));
-  const offset = all.length > 0 ? random.pick(all).offset : jobs.head.floor;
-  const choice = random.below(100);
-  if (choice < 12) {
-    jobs.append([], jobs.head.readOffset + random.pick([0, 100, 600]), 0);
-    const deduplication = { key: `key-0${random.below(4)}`, mode: "replace" };
-    const job = () => ({
-      keyHash: random.integer(-3, 4),
-      priority: random.pick([0, 0, 0, 0, 7, -2]),
-      delayMs: random.pick([0, 0, 0, 7_000]),
-      expiresMs: random.pick([0, 0, 0, queue.nowMs + 20_000]),
-      rules: random.pick([undefined, undefined, undefined, { attempts: 3 }, { deduplication }]),
-    });
-    return queue.append(...range(random.pick([1, 5, 20])).map(job));
-  }
-  if (choice < 35) return queue.acquire("w", 1_000, { keyBatching: random.pick([undefined, { jobsPerKey: 3 }]) });
-  if (choice < 42) return range(2).map(() => follow(queue, locked));
-  if (choice < 75) {
-    const kinds = ["accept", "accept", "release", "release", "postpone", "return", "renew"];
-    const action = () => ({ kind: random.pick(kinds), cause: "", delayMs: random.pick([0, 6_000]), isInOrder: true });
-    return locked.map((each) => queue.acknowledge("w", each, action()));
-  }
-  if (choice < 83) return jobs.edits.change(offset, random.pick(["cancel", "promote"]), queue.nowMs);
-  if (choice < 86) return jobs.edits.purge([random.pick(["blocked", "delayed"])], offset, offset + 20).purged;
-  if (choice < 87) return jobs.dropBelow(all[2]?.offset ?? 0, 0);
-  if (choice < 92) {
-    const change = random.pick([{}, {}, { "share.order": "none" }, { "share.key.concurrency": 2 }]);
-    return jobs.configure(settingsOf({ ...ordered, ...change }));
-  }
-  if (choice < 96) return jobs.dead.first(1e6).map((job) => jobs.dead.finish(job.offset, "dropped"));
-  queue.store();
-  return queue.reload();
-}
 
 function history(seed: number, isPacked: boolean) {
   limit("keyLineObjectsMax", isPacked ? seed % 3 : Number.POSITIVE_INFINITY);

@@ -6,8 +6,8 @@ import { sleep } from "@varve/runtime";
 import { nodeCompression as compression } from "@varve/runtime/node";
 import { diskOnly } from "@varve/sim";
 import { afterEach, expect, test, vi } from "vitest";
-import { JobQueue, jobIdHasher, ledgerLimits, QueueShard } from "../../src/queues/index.ts";
-import { IdIndex } from "../../src/queues/ledger/id-index.ts";
+import { JobQueue, jobIdHasher, ledgerLimits, QueueShard, queueLimits } from "../../src/queues/index.ts";
+import { MemoryScratchPorts } from "./memory-scratch.ts";
 
 const topicId = uuidToText(new Uint8Array(16).fill(7));
 const hashOf = (jobId: string) => jobIdHasher("g")(new TextEncoder().encode(jobId));
@@ -23,8 +23,10 @@ class Rig {
   ends = [0, 0];
   partitions = new Map([0, 1].map((partition) => [partition, { leader: 1, leaderEpoch: 0 }]));
 
-  constructor(clock) {
+  constructor(clock, spills: boolean) {
     this.clock = clock;
+    const ports = { clock, gate: { wouldReject: () => true }, diskProblem() {} };
+    this.spill = spills ? Object.assign(new MemoryScratchPorts(), ports) : undefined;
   }
 
   async start(windowMs: number) {
@@ -45,7 +47,7 @@ class Rig {
       featureLevel: featureLevels.noteSlots,
       topics: new Map([[topicId, { name: "t", partitions: this.partitions }]]),
     };
-    const options = { clock: this.clock, compression, image: () => image, logBounds };
+    const options = { clock: this.clock, compression, image: () => image, logBounds, spill: this.spill };
     this.shard = await QueueShard.load({ readAll: () => this.batches, append }, options);
   }
 
@@ -99,13 +101,19 @@ class Rig {
   }
 }
 
-function withLedger(windowMs: number, script: (rig: Rig) => Promise<void>) {
-  return diskOnly({ seed: 1, turn: () => new Promise(setImmediate) }).run(async ({ clock }) => {
-    const rig = new Rig(clock);
-    await rig.start(windowMs);
-    await script(rig);
-    rig.shard.close("the test has ended");
-  });
+/** Runs a script twice: with the coordinator's state in memory, and with all of it spilled to disk. */
+async function withLedger(windowMs: number, script: (rig: Rig) => Promise<void>) {
+  for (const spills of [false, true]) {
+    if (spills) vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(0);
+    await diskOnly({ seed: 1, turn: () => new Promise(setImmediate) }).run(async ({ clock }) => {
+      const rig = new Rig(clock, spills);
+      await rig.start(windowMs);
+      await script(rig);
+      rig.shard.close("the test has ended");
+      expect(rig.spill?.files.size ?? 0).toBe(0);
+    });
+    vi.restoreAllMocks();
+  }
 }
 
 test("a repeated claim gets the same verdicts, also from the next coordinator", () =>
@@ -264,19 +272,6 @@ test("the hash of an id is a stored format, and similar ids spread over the inde
   const hashes = [...names("", 20_000), ...names("a-long-common-prefix-", 20_000), "a\0", "a"].map(hashOf);
   for (const part of ["high", "middle", "low"])
     expect(new Set(hashes.map((hash) => hash[part])).size).toBeGreaterThan(hashes.length - 4);
-});
-
-test("the index finds what a map does, as it grows and shrinks", () => {
-  const index = new IdIndex();
-  // Two tables and few tags make long runs.
-  const hashAt = (at) => ({ high: (at % 2) << 24, middle: hashOf(String(at % 700)).middle, low: 0 });
-  const references = Array.from({ length: 2_000 }, (_, at) => at + 1);
-  for (const at of references) index.add(hashAt(at), at);
-  for (const at of references) if (at % 31 !== 0) index.delete(hashAt(at), at);
-  for (const at of references.slice(0, 700)) {
-    const expected = [at, at + 700, at + 1_400].filter((other) => other <= 2_000 && other % 31 === 0);
-    expect(index.find(hashAt(at)).sort((one, other) => one - other)).toEqual(expected);
-  }
 });
 
 test("expired results leave no more keys in the log than were alive at once", () =>

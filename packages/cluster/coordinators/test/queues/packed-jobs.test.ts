@@ -80,7 +80,7 @@ function* history(seed: number, isPacked: boolean) {
     queue.jobs.advance(queue.now);
     if (random.chance(0.3)) queue.store();
     const status = queue.jobs.status(0, queue.now);
-    const retainedFrom = storedStartOf(queue);
+    const retainedFrom = storedStartOf({ blocks: Object.assign(queue.blocks, { peek: queue.blocks.get }) });
     yield { seed, step, result, status, retainedFrom, jobs: queue.jobs.peek(0, 1e6), ended: endings.splice(0).sort() };
   }
 }

@@ -46,22 +46,24 @@ export function sharedBytesOf({ bytes, groups }: ShardState): number {
 /**
  * Returns how full the node's memory budget is for a queue that uses `bytes`, as one of the ratios in
  * `queueFills`, or 0.
+ * @param spillsEnough whether spilling makes up for the queue's growth.
  */
-export function memoryFillOf(gate: MemoryGate | undefined, bytes: number): number {
+export function memoryFillOf(gate: MemoryGate | undefined, bytes: number, spillsEnough: boolean): number {
   const isLarge = bytes > queueLimits.smallQueueBytesMax;
   if (!gate?.wouldReject("growth")) return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
   // A small queue reads on, or a few scattered delayed jobs would hold up all of its due ones.
   if (!isLarge) return queueFills.rejectsDelayed;
-  return gate.isExhausted() ? queueFills.outOfMemory : queueFills.overfull;
+  return gate.isExhausted() && !spillsEnough ? queueFills.outOfMemory : queueFills.overfull;
 }
 
-export function memoryOfShard(state: ShardState, unread: Readonly<Space>): MemoryUse {
-  const { bytes, blockCount, groups, partitionCount, ledger } = state;
-  const overheadBytes = blockCount * blockOverheadBytes + ledger.heapBytes;
+/** The memory of a coordinator, without what it has spilled to disk. */
+export function memoryOfShard(state: ShardState, unread: Readonly<Space>): Required<MemoryUse> {
+  const { bytes, blockCount, spilled, groups, partitionCount, ledger } = state;
+  const overheadBytes = (blockCount - spilled.count) * blockOverheadBytes + ledger.heapBytes;
   const unreadBytes = unread.bytes + unread.entries * unfinishedEntryBytes;
   return {
     heapBytes: overheadBytes + groups.size * heapBytesOf.group + partitionCount * heapBytesOf.partition,
-    bufferBytes: bytes + ledger.entryBytes + ledger.noteBytes - overheadBytes + unreadBytes,
+    bufferBytes: bytes - spilled.bytes + ledger.residentEntryBytes + ledger.noteBytes - overheadBytes + unreadBytes,
   };
 }
 

@@ -192,7 +192,7 @@ export function loadState(
 }
 
 function* blocksFrom({ blocks }: StoredPartition, start: number): Iterable<QueueStateBlock> {
-  for (const index of blocks.keysFrom(start)) yield { index, bytes: blocks.get(index)! };
+  for (const index of blocks.keysFrom(start)) yield { index, bytes: blocks.peek(index)! };
 }
 
 /**

@@ -11,12 +11,12 @@ import type { StoredPartition } from "./state.ts";
  * the group has not started in the partition, or the state is unreadable.
  */
 export function storedStartOf(partition: StoredPartition | undefined): number {
-  const headBytes = partition?.blocks.get(headIndex);
+  const headBytes = partition?.blocks.peek(headIndex);
   if (partition === undefined || headBytes === undefined) return 0;
   try {
     const { floor, readOffset } = decodeHead({ index: headIndex, bytes: headBytes }).head;
     const index = partition.blocks.ceiling(headIndex + 1);
-    const bytes = index < blockIndexesPerLog ? partition.blocks.get(index) : undefined;
+    const bytes = index < blockIndexesPerLog ? partition.blocks.peek(index) : undefined;
     const first = bytes && Math.min(...offsetsIn({ index, bytes }));
     return Math.max(floor, Math.min(readOffset, first ?? readOffset));
   } catch (error) {
@@ -30,7 +30,7 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
  * locks.
  */
 export function hasReservation({ blocks }: StoredPartition): boolean {
-  const bytes = blocks.get(headIndex);
+  const bytes = blocks.peek(headIndex);
   try {
     return bytes !== undefined && decodeHead({ index: headIndex, bytes }).bookkeeping.reservedEnd > 0;
   } catch (error) {

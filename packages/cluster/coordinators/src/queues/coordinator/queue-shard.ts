@@ -34,6 +34,7 @@ import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queueFills, queuesPerPageMax } from "../limits.ts";
+import type { Spiller, SpillPorts } from "../spill/spiller.ts";
 import { memoryFillOf, memoryOfShard, type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
 import {
   alterConfig,
@@ -51,6 +52,7 @@ import { Members } from "./members.ts";
 import { takePermits } from "./permits.ts";
 import { hasReservation, storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
+import { ShardSpiller } from "./shard-spiller.ts";
 import { queueMachine, type ShardState } from "./state.ts";
 import { UnreadSpace } from "./unread-space.ts";
 import { disagreement, reconciled } from "./worker-options.ts";
@@ -62,6 +64,10 @@ export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
    */
   image(): MetadataImage;
   readonly memory?: MemoryGate;
+  /** Lets the coordinator move state to disk when memory is short. */
+  readonly spill?: SpillPorts;
+  /** Counts the state in the memory budget while it loads, until the returned function is called. */
+  countLoad?(use: () => MemoryUse): () => void;
 }
 
 export interface StoredQueue {
@@ -84,6 +90,7 @@ export class QueueShard {
   readonly ledger: JobLedger;
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: QueueShardOptions;
+  readonly #spiller: Spiller | undefined;
   readonly #members = new Members();
   readonly #unread = new UnreadSpace();
   /** The topics with queue state that `topicsChanged` must still check for deletion, with their names. */
@@ -91,13 +98,21 @@ export class QueueShard {
   #checkedTopics: MetadataImage["topics"];
   #sweep: Timer | undefined;
 
-  private constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: QueueShardOptions) {
+  private constructor(
+    replicated: ReplicatedState<ShardState, QueueRecord>,
+    options: QueueShardOptions,
+    spiller: Spiller | undefined,
+  ) {
+    this.#spiller = spiller;
     this.#replicated = replicated;
     this.#options = options;
     this.#unchecked = new Map(Array.from(replicated.state.readers.keys(), (topicId) => [topicId, unknownTopicName]));
     this.#checkedTopics = options.image().topics;
     this.ledger = new JobLedger(replicated, options);
-    replicated.signal.addEventListener("abort", () => this.#sweep?.cancel());
+    replicated.signal.addEventListener("abort", () => {
+      this.#sweep?.cancel();
+      spiller?.close();
+    });
   }
 
   /**
@@ -107,7 +122,22 @@ export class QueueShard {
   static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
     const translate = ({ slots }: ShardState, records: readonly QueueRecord[]) =>
       slots.translate(records, options.image().featureLevel >= featureLevels.noteSlots);
-    return new QueueShard(await ReplicatedState.load(options, log, { ...queueMachine, translate }), options);
+    const state = queueMachine.initial();
+    const spills = options.spill && new ShardSpiller(state, options.spill);
+    function replay(_: ShardState, record: QueueRecord): void {
+      queueMachine.replay(state, record);
+      spills?.replayed();
+    }
+    const endCount = options.countLoad?.(() => memoryOfShard(state, { bytes: 0, entries: 0 }));
+    try {
+      const machine = { ...queueMachine, initial: () => state, replay, translate };
+      return new QueueShard(await ReplicatedState.load(options, log, machine), options, spills?.spiller);
+    } catch (error) {
+      spills?.spiller.close();
+      throw error;
+    } finally {
+      endCount?.();
+    }
   }
 
   get signal(): AbortSignal {
@@ -119,7 +149,13 @@ export class QueueShard {
   }
 
   get memory(): MemoryUse {
-    return memoryOfShard(this.#replicated.state, this.#unread.total);
+    const { heapBytes, bufferBytes } = memoryOfShard(this.#replicated.state, this.#unread.total);
+    return { heapBytes, bufferBytes: bufferBytes + (this.#spiller?.scratch.memoryBytes ?? 0) };
+  }
+
+  /** The size of the state that is on disk for lack of memory. */
+  get spilledBytes(): number {
+    return this.#spiller?.scratch.bytes ?? 0;
   }
 
   get usage(): QueueUsage {
@@ -377,7 +413,8 @@ export class QueueShard {
     const { state } = this.#replicated;
     const bytes = (state.groups.get(groupId)?.bytes ?? 0) + this.#unread.of(groupId).bytes;
     const shardFill = Math.min(shardFillOf(state, groupId, this.#unread), queueFills.overfull);
-    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes));
+    this.#spiller?.check();
+    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes, this.#spiller?.isBehind === false));
   }
 
   /**

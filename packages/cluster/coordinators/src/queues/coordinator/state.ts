@@ -6,12 +6,12 @@ import type { TopicId } from "@varve/model";
 import type { StateMachine } from "../../shard/index.ts";
 import { LedgerState } from "../ledger/ledger-state.ts";
 import { NoteSlots } from "../ledger/note-slots.ts";
-import { BlockMap } from "../partition/block-map.ts";
+import { SpillBlockMap, type SpillCodec } from "../spill/spill-map.ts";
 import { type PartitionEpochs, type PermitGrant, type QueueRecord, queueCodec } from "./records.ts";
 
 export interface StoredPartition {
   epochs: PartitionEpochs | undefined;
-  readonly blocks: BlockMap<Uint8Array>;
+  readonly blocks: SpillBlockMap<Uint8Array>;
 }
 
 export interface StoredTopic {
@@ -32,7 +32,29 @@ export interface StoredGroup {
   bytes: number;
 }
 
+/** Encodes the blocks of queue state for the disk, and counts those that are there. */
+class SpilledBlocks implements SpillCodec<Uint8Array> {
+  readonly chunkBytes = 112;
+  count = 0;
+  /** Their total `blockCost`. */
+  bytes = 0;
+
+  encode(bytes: Uint8Array): Uint8Array {
+    return bytes;
+  }
+
+  decode(bytes: Uint8Array): Uint8Array {
+    return bytes;
+  }
+
+  moved(bytes: Uint8Array, sign: 1 | -1): void {
+    this.count += sign;
+    this.bytes += sign * blockCost(bytes);
+  }
+}
+
 export interface ShardState {
+  readonly spilled: SpilledBlocks;
   readonly groups: Map<string, StoredGroup>;
   /** The ids of the groups that have state in each topic. */
   readonly readers: Map<TopicId, Set<string>>;
@@ -77,7 +99,8 @@ export const queueMachine: StateMachine<ShardState, QueueRecord> = {
   initial() {
     const ledger = new LedgerState();
     const counters = { lastStateEpoch: 0, blockCount: 0, partitionCount: 0, bytes: 0 };
-    return { groups: new Map(), readers: new Map(), ledger, slots: new NoteSlots(ledger), ...counters };
+    const spilled = new SpilledBlocks();
+    return { groups: new Map(), readers: new Map(), ledger, slots: new NoteSlots(ledger), spilled, ...counters };
   },
   replay,
   ...queueCodec,
@@ -125,7 +148,10 @@ function replayInTopic(
   { partitions }: StoredTopic,
   record: QueueRecord & { kind: "partition" | "block" },
 ): void {
-  const partition = partitions.get(record.key.partition) ?? { epochs: undefined, blocks: new BlockMap<Uint8Array>() };
+  const partition = partitions.get(record.key.partition) ?? {
+    epochs: undefined,
+    blocks: new SpillBlockMap(state.spilled),
+  };
   if (record.kind === "partition") {
     partition.epochs = record.value ?? undefined;
   } else {
@@ -135,14 +161,19 @@ function replayInTopic(
     state.bytes += growth;
     group.bytes += growth;
     state.blockCount += Number(bytes !== undefined) - Number(before !== undefined);
-    keepIf(bytes !== undefined, partition.blocks, record.key.index, bytes);
+    keepIf(bytes !== undefined, partition.blocks, record.key.index, bytes!);
   }
   state.partitionCount -= partitions.size;
   keepIf(partition.epochs !== undefined || partition.blocks.size > 0, partitions, record.key.partition, partition);
   state.partitionCount += partitions.size;
 }
 
-function keepIf<Key, Value>(condition: boolean, map: Map<Key, Value>, key: Key, value: Value): void {
+function keepIf<Key, Value>(
+  condition: boolean,
+  map: { set(key: Key, value: NoInfer<Value>): unknown; delete(key: Key): unknown },
+  key: Key,
+  value: Value,
+): void {
   if (condition) map.set(key, value);
   else map.delete(key);
 }

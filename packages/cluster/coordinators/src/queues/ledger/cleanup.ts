@@ -91,7 +91,7 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
   const reachMs = windowMs + sendTimeSlackMs;
   const isOutOfReach = ({ firstSentMs, lastSentMs }: LedgerBlock) =>
     lastSentMs + reachMs <= horizonMs || (firstSentMs - reachMs >= gap.fromMs && lastSentMs + reachMs <= gap.toMs);
-  for (const block of partition.blocks.values()) {
+  for (const block of partition.spilled.expirable()) {
     const keptMs = isFull
       ? endingKeptMsWhenFull
       : Math.max(endingKeptMsMin, windowMs, block.keepsResults ? resultRetentionMs : 0);
@@ -196,13 +196,10 @@ function noteTombstone({ key }: LedgerPartition, kind: NoteKind, offset: number)
 }
 
 function* blocksIn({ blocks }: LedgerPartition, start: number, end: number): Iterable<LedgerBlock> {
-  if ((end - start) / ledgerBlockOffsets < blocks.size) {
-    for (let index = ledgerBlockOf(start); index * ledgerBlockOffsets < end; index += 1)
-      if (blocks.has(index)) yield blocks.get(index)!;
-    return;
+  for (const index of blocks.keysFrom(ledgerBlockOf(start))) {
+    if (index * ledgerBlockOffsets >= end) return;
+    yield blocks.peek(index)!;
   }
-  for (const block of blocks.values())
-    if (block.index >= ledgerBlockOf(start) && block.index * ledgerBlockOffsets < end) yield block;
 }
 
 function editBlock(

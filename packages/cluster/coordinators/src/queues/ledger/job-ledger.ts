@@ -166,7 +166,7 @@ export class JobLedger {
   #requireReconciled({ groupId, id, blocks }: QueueStateWrite): void {
     const partition = storedPartition(this.#replicated.state, { groupId, ...id });
     if (partition === undefined || this.#reconciled.has(partition)) return;
-    const stored = partition.blocks.get(headIndex);
+    const stored = partition.blocks.peek(headIndex);
     const written = blocks.findLast(({ index }) => index === headIndex)?.bytes;
     if (written !== undefined && written.length === stored?.length && written.every((byte, at) => byte === stored[at]))
       throw new ClusterError("FENCED_STATE_EPOCH", "the previous coordinator has stored this write");

@@ -54,7 +54,7 @@ export class LedgerEdit {
 
   records(): LedgerRecord[] {
     const blocks = [...this.#entries].map(([index, changes]): LedgerRecord => {
-      const bytes = withChanges(this.#stored?.blocks.get(index)?.bytes ?? noEntries, changes);
+      const bytes = withChanges(this.#stored?.blocks.peek(index)?.bytes ?? noEntries, changes);
       return { kind: "entries", key: { ...this.#key, index }, value: bytes.length === 0 ? null : { bytes } };
     });
     return [...this.#notes, ...blocks];

@@ -4,6 +4,10 @@
 import type { JobIdHash } from "@varve/api";
 import { invariant, partitionKey } from "@varve/model";
 import type { Note, NoteKey, NoteKind, PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import { KeyTable } from "../partition/key-table.ts";
+import { numbersCodec } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillBlockMap, SpillMap } from "../spill/spill-map.ts";
 import {
   type Entry,
   entryBytes,
@@ -15,19 +19,15 @@ import {
   readEntry,
 } from "./entries.ts";
 import { isSameId } from "./id-hash.ts";
-import { IdIndex } from "./id-index.ts";
 import { runsPerIdMax } from "./limits.ts";
+import { SpilledEntries } from "./spilled-entries.ts";
 
 export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
 
 export interface LedgerBlock {
   readonly partition: LedgerPartition;
   readonly index: number;
-  /**
-   * Identifies this block (the job ids and outcomes of one range of offsets) in memory: it is the
-   * block's position in `LedgerState`'s array of all blocks. The hash index of job ids uses it to point
-   * to the block.
-   */
+  /** Identifies this block in memory, so that the index of job ids can point to it. */
   readonly number: number;
   bytes: Uint8Array;
   unfinished: number;
@@ -58,7 +58,10 @@ export interface LedgerBlock {
 export interface LedgerPartition {
   readonly key: PartitionKey;
   readonly group: LedgerGroup;
-  readonly blocks: Map<number, LedgerBlock>;
+  /** Identifies this partition in memory. */
+  readonly number: number;
+  readonly blocks: SpillBlockMap<LedgerBlock>;
+  readonly spilled: SpilledEntries;
   /** The result or the error of each finished job, by offset, in the order in which they were stored. */
   readonly outcome: Map<number, Note>;
   readonly progress: Map<number, Note>;
@@ -112,9 +115,25 @@ export class LedgerState {
    * Finds where a job's outcome is kept, by the hash of the job's id. It omits jobs that were dropped as
    * duplicates, and jobs without an id.
    */
-  readonly #index = new IdIndex();
-  readonly #blocks: (LedgerBlock | undefined)[] = [undefined];
-  readonly #freeNumbers: number[] = [];
+  readonly #index = new KeyTable();
+  /** The number of each block's partition and the block's index there, by the block's number. */
+  readonly #places = new SpillMap(numbersCodec);
+  readonly #partitions = new Map<number, LedgerPartition>();
+  #lastNumber = 0;
+  /** The blocks of entries that are in memory. */
+  readonly #resident = { blocks: 0, entries: 0 };
+
+  /** The part of `entryBytes` that is not spilled to disk. */
+  get residentEntryBytes(): number {
+    const { blocks, entries } = this.#resident;
+    const indexed = Math.max(entries, this.#index.residentSize);
+    return overheadBytes.block * blocks + entryBytes * entries + overheadBytes.entry * indexed;
+  }
+
+  /** Moves a bounded part of the indexes over all blocks to disk, and returns the number of their entries. */
+  spillIndexes(pages: ScratchPages): number {
+    return this.#index.spill(pages) + this.#places.spill(pages);
+  }
 
   partition(key: PartitionKey): LedgerPartition | undefined {
     return this.groups.get(key.groupId)?.partitions.get(partitionKey(key));
@@ -126,7 +145,7 @@ export class LedgerState {
    */
   jobsWithId(groupId: string, id: JobIdHash): Located[] {
     const sameId: Located[] = [];
-    for (const reference of this.#index.find(id)) {
+    for (const reference of this.#index.all(id.middle)) {
       const candidate = this.#resolve(reference);
       if (candidate.partition.key.groupId === groupId && isSameId(candidate.entry, id)) sameId.push(candidate);
     }
@@ -134,7 +153,7 @@ export class LedgerState {
   }
 
   replay(record: LedgerRecord): void {
-    const { groupId, topicId, partition: number } = record.key;
+    const { groupId } = record.key;
     const name = partitionKey(record.key);
     const group = this.groups.get(groupId) ?? {
       groupId,
@@ -143,21 +162,44 @@ export class LedgerState {
       noteBytes: 0,
       unfinished: 0,
     };
-    const partition: LedgerPartition = group.partitions.get(name) ?? {
-      key: { groupId, topicId, partition: number },
-      group,
-      blocks: new Map(),
-      outcome: new Map(),
-      progress: new Map(),
-      log: new Map(),
-    };
+    const partition = group.partitions.get(name) ?? this.#addPartition(group, record.key);
     if (record.kind === "entries") this.#setBlock(partition, record.key.index, record.value?.bytes ?? noEntries);
     else this.#setNote(group, partition[record.kind], record.key, record.value);
     if (partition.blocks.size + partition.outcome.size + partition.progress.size + partition.log.size > 0)
       group.partitions.set(name, partition);
-    else group.partitions.delete(name);
+    else {
+      group.partitions.delete(name);
+      this.#partitions.delete(partition.number);
+    }
     if (group.partitions.size > 0) this.groups.set(groupId, group);
     else this.groups.delete(groupId);
+  }
+
+  #addPartition(group: LedgerGroup, { groupId, topicId, partition: index }: PartitionKey): LedgerPartition {
+    const spilled = new SpilledEntries(
+      () => partition,
+      (bytes, sign) => this.#countResident(bytes, -sign),
+    );
+    const partition: LedgerPartition = {
+      key: { groupId, topicId, partition: index },
+      group,
+      number: ++this.#lastNumber,
+      blocks: new SpillBlockMap(spilled),
+      spilled,
+      outcome: new Map(),
+      progress: new Map(),
+      log: new Map(),
+    };
+    this.#partitions.set(partition.number, partition);
+    return partition;
+  }
+
+  /** Adds a block's entries to the counts of what is in memory, or with a `sign` of -1 removes them. */
+  #countResident({ length }: Uint8Array, sign: number): void {
+    if (length === 0) return;
+    this.#resident.blocks += sign;
+    this.#resident.entries += (sign * length) / entryBytes;
+    this.heapBytes += sign * overheadBytes.block;
   }
 
   #setNote(group: LedgerGroup, notes: Map<number, Note>, { offset }: NoteKey, note: Note | null): void {
@@ -189,28 +231,28 @@ export class LedgerState {
     const growth = blockCost(bytes) - blockCost(old);
     partition.group.entryBytes += growth;
     this.entryBytes += growth;
-    this.heapBytes += overheadBytes.block * (Math.sign(bytes.length) - Math.sign(old.length));
+    this.#countResident(old, -1);
+    this.#countResident(bytes, 1);
     partition.group.unfinished += block.unfinished - unfinished;
     this.unfinished += block.unfinished - unfinished;
     if (bytes.length > 0) return;
     partition.blocks.delete(index);
-    this.#blocks[block.number] = undefined;
-    this.#freeNumbers.push(block.number);
+    this.#places.delete(block.number);
   }
 
   #addBlock(partition: LedgerPartition, index: number): LedgerBlock {
-    const number = this.#freeNumbers.pop() ?? this.#blocks.length;
+    const number = ++this.#lastNumber;
     const sent = { firstSentMs: Number.POSITIVE_INFINITY, lastSentMs: Number.NEGATIVE_INFINITY };
     const summary = { unfinished: 0, lastEndedMs: 0, ...sent, keepsResults: false };
     const block: LedgerBlock = { partition, index, number, bytes: noEntries, ...summary };
-    this.#blocks[number] = block;
+    this.#places.set(number, [partition.number, index]);
     partition.blocks.set(index, block);
     return block;
   }
 
   #unindexEntry(block: LedgerBlock, entry: Entry): void {
     if (entry.ending === undefined) block.unfinished -= 1;
-    if (!entry.isAnonymous) this.#index.delete(entry, referenceTo(block, entry));
+    if (!entry.isAnonymous) this.#index.deleteEntry(entry.middle, referenceTo(block, entry));
   }
 
   #indexEntry(block: LedgerBlock, entry: Entry): void {
@@ -224,21 +266,27 @@ export class LedgerState {
       }
     }
     if (entry.isAnonymous || entry.ending === "deduplicated") return;
-    if (this.#index.add(entry, referenceTo(block, entry)) < runsPerIdMax) return;
+    this.#index.add(entry.middle, referenceTo(block, entry));
+    const references = this.#index.all(entry.middle);
+    if (references.length <= runsPerIdMax) return;
     // An id that is used over and over must not slow down each search for it.
-    const sameId = this.#index.find(entry).map((reference) => ({ reference, entry: this.#resolve(reference).entry }));
+    const sameId = references
+      .map((reference) => ({ reference, entry: this.#resolve(reference).entry }))
+      .filter((other) => isSameId(other.entry, entry));
+    if (sameId.length <= runsPerIdMax) return;
     const least = sameId.reduce((one, other) => (worthOf(other.entry) < worthOf(one.entry) ? other : one));
-    this.#index.delete(entry, least.reference);
+    this.#index.deleteEntry(entry.middle, least.reference);
   }
 
   #resolve(reference: number): Located {
-    const { partition, bytes, index } = this.#blocks[Math.floor(reference / ledgerBlockOffsets)]!;
+    const [number, blockIndex] = this.#places.peek(Math.floor(reference / ledgerBlockOffsets))!;
+    const { partition, bytes, index } = this.#partitions.get(number!)!.blocks.peek(blockIndex!)!;
     return { partition, entry: readEntry(bytes, findSlot(bytes, reference % ledgerBlockOffsets), index) };
   }
 }
 
 export function entryAt(partition: LedgerPartition | undefined, offset: number): Entry | undefined {
-  const block = partition?.blocks.get(ledgerBlockOf(offset));
+  const block = partition?.blocks.peek(ledgerBlockOf(offset));
   const at = block === undefined ? -1 : findSlot(block.bytes, offset % ledgerBlockOffsets);
   return at < 0 ? undefined : readEntry(block!.bytes, at, block!.index);
 }

@@ -47,7 +47,7 @@ export function isStarted(state: ShardState, key: PartitionKey): boolean {
  * the stored bytes are malformed.
  */
 export function storedHead(state: ShardState, key: PartitionKey): Head | undefined {
-  return headOf(storedPartition(state, key)?.blocks.get(headIndex));
+  return headOf(storedPartition(state, key)?.blocks.peek(headIndex));
 }
 
 export function headOf(bytes: Uint8Array | undefined): Head | undefined {
@@ -63,7 +63,7 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
   return (offset) => {
     const index = blockOf(offset) + 1;
     if (last?.index !== index) {
-      const bytes = storedPartition(state, key)?.blocks.get(index);
+      const bytes = storedPartition(state, key)?.blocks.peek(index);
       const offsets = bytes === undefined ? [] : readable(() => offsetsIn({ index, bytes }));
       last = { index, offsets: offsets && new Set(offsets) };
     }
@@ -77,7 +77,7 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
  */
 export function isUnregistered(state: ShardState, key: PartitionKey, offset: number): boolean {
   const index = blockOf(offset) + 1;
-  const bytes = storedPartition(state, key)?.blocks.get(index);
+  const bytes = storedPartition(state, key)?.blocks.peek(index);
   if (bytes === undefined || !hasPackedJob(bytes, offset) || offset < (storedHead(state, key)?.floor ?? 0))
     return false;
   const packed = readable(() => decodeBlock({ index, bytes }).packed);

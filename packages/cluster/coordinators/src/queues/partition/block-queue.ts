@@ -1,7 +1,9 @@
 // The numbers of the blocks (ranges of 256 offsets) in which one record key has waiting jobs. Among many keys, each
 // job of a key lies in another block, so an entry must cost less than a compactly stored job.
 
-import { OffsetHeap } from "./offset-heap.ts";
+import { spilledEntriesPerStep } from "../limits.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillHeap } from "../spill/spill-heap.ts";
 
 /** How many bytes one array element holds. A double represents 48 bits exactly. */
 const wordBytes = 6;
@@ -23,17 +25,21 @@ export class BlockQueue {
    */
   #first = -1;
   #last = -1;
-  /** The numbers that were pushed out of order, as when delayed jobs fall due. */
-  #late: OffsetHeap | undefined;
+  /** The numbers that were pushed out of order, as when delayed jobs fall due, and those that were encoded. */
+  #late: SpillHeap | undefined;
+
+  constructor(numbers?: SpillHeap) {
+    this.#late = numbers;
+  }
 
   /** The approximate heap that the queued block numbers take, in bytes. */
   get bytes(): number {
-    return 2 * (this.#writeAt - this.#readAt) + 24 * (this.#late?.size ?? 0);
+    return 2 * (this.#writeAt - this.#readAt) + 24 * (this.#late?.residentSize ?? 0);
   }
 
   push(block: number): void {
     if (block < this.#last) {
-      this.#late ??= new OffsetHeap();
+      this.#late ??= new SpillHeap();
       this.#late.push(block, block);
       return;
     }
@@ -47,8 +53,23 @@ export class BlockQueue {
 
   /** Removes and returns the lowest number. A number that was pushed twice may be returned twice. */
   pop(): number | undefined {
+    const isLate = this.#late?.size && (this.#first < 0 || this.#late.firstRank < this.#first);
+    return isLate ? this.#late!.pop() : this.#popAscending();
+  }
+
+  /** See `SpillHeap.encode`. */
+  encode(pages: ScratchPages): number[] | undefined {
+    this.#late ??= new SpillHeap();
+    for (let step = 0; step < spilledEntriesPerStep && this.#first >= 0; step += 1) {
+      const block = this.#popAscending()!;
+      this.#late.push(block, block);
+    }
+    const numbers = this.#late.encode(pages);
+    return this.#first < 0 ? numbers : undefined;
+  }
+
+  #popAscending(): number | undefined {
     const first = this.#first;
-    if (this.#late?.size && (first < 0 || this.#late.firstRank < first)) return this.#late.pop();
     if (first === this.#last) {
       this.#first = -1;
       this.#last = -1;

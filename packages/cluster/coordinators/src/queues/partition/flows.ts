@@ -76,7 +76,7 @@ export class Flows {
 
   #changed(offset: number, origin: number, { onFailure, failed }: AwaitedChildren): void {
     const { index } = this.#store;
-    if (failed?.size && onFailure === "wait") index.rules.stalledParents.add(offset);
+    if (failed?.size && onFailure === "wait") index.rules.stalledParents.set(offset, true);
     else index.rules.stalledParents.delete(offset);
     this.#store.touchParent(offset, offset !== origin);
     index.reconsider(offset);

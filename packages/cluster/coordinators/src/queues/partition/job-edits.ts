@@ -76,6 +76,7 @@ export class JobEdits {
       purged += 1;
     }
     this.#endings.count("purged", purged);
+    index.trim();
     return { purged, next };
   }
 

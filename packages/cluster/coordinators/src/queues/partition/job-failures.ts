@@ -2,6 +2,8 @@
 
 import { deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
 import { deadCauseCharactersMax, deadStackCharactersMax } from "../limits.ts";
+import { bytesOfJson, jsonIn } from "../spill/codecs.ts";
+import { SpillMap } from "../spill/spill-map.ts";
 import type { LetterTarget } from "./dead-letter.ts";
 
 /** Why a job has failed for good. It is kept until the job's dead letter is written. */
@@ -19,8 +21,11 @@ export interface JobFailure {
 const causeNotKept: JobFailure = { cause: "the cause was not kept, because too many dead letters were waiting" };
 
 export class JobFailures {
-  /** By offset, in the order in which the dead letters are to be written. */
-  readonly byOffset: Map<number, JobFailure> = new Map();
+  readonly byOffset: SpillMap<JobFailure> = new SpillMap<JobFailure>({
+    chunkBytes: 48,
+    encode: bytesOfJson,
+    decode: jsonIn,
+  });
   #causeCharacters = 0;
   #stackCharacters = 0;
 

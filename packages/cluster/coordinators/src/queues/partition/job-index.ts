@@ -3,6 +3,8 @@
 
 import { invariant, type QueueSettings } from "@varve/model";
 import { blockScanJobs, hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import type { SpillMap } from "../spill/spill-map.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { type JobFailure, JobFailures } from "./job-failures.ts";
 import type { Job } from "./job-rows.ts";
@@ -56,7 +58,7 @@ export class JobIndex {
    * The errors of the jobs that wait to be dead-lettered, by offset, in the order in which their dead
    * letters are to be written.
    */
-  readonly dead: Map<number, JobFailure> = this.#failures.byOffset;
+  readonly dead: SpillMap<JobFailure> = this.#failures.byOffset;
   /**
    * For each filter that workers use, the ready jobs that may match it. Each is told of every job that
    * becomes ready.
@@ -74,6 +76,8 @@ export class JobIndex {
   readonly #expiries = new SweptHeap((offset) => this.table.has(offset));
   readonly #packed: PackedJobs;
   readonly #refill: Refill;
+  /** The most jobs that one call moves between indexes. It is lower once each may cost a disk read. */
+  stepJobs: number = stepJobs;
   #delayedCount = 0;
   #blockedCount = 0;
   /** The block of offsets at which `#rebuildKeys` continues, after the rules per key have changed. */
@@ -206,7 +210,7 @@ export class JobIndex {
    */
   promote(nowMs: number): void {
     this.#rebuildKeys();
-    for (let step = 0; step < stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
+    for (let step = 0; step < this.stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
       const job = this.table.get(this.#delayed.pop()!);
       if (job?.state !== "delayed" || job.dueMs > nowMs) continue;
       this.#delayedCount -= 1;
@@ -219,7 +223,7 @@ export class JobIndex {
    * dead-letter each job before it takes the next from the iterator.
    */
   *expired(nowMs: number): Iterable<Job> {
-    for (let step = 0; step < stepJobs && this.nextExpiryMs <= nowMs; step += 1) {
+    for (let step = 0; step < this.stepJobs && this.nextExpiryMs <= nowMs; step += 1) {
       const job = this.table.get(this.#expiries.pop()!);
       if (job !== undefined && job.state !== "locked" && job.state !== "dead") yield job;
     }
@@ -259,7 +263,7 @@ export class JobIndex {
     if (this.nextExpiryMs <= nowMs || this.isRebuildingKeys) return undefined;
     if (follows !== undefined) return nextFollower(this, follows);
     const ready = view?.candidates ?? this.#ready;
-    for (let step = 0; step < stepJobs; step += 1) {
+    for (let step = 0; step < this.stepJobs; step += 1) {
       if (view?.fill(this.table, this.rules)) {
         step += stepJobs / 4;
         continue;
@@ -405,6 +409,18 @@ export class JobIndex {
     this.keys.revocationEnded(job);
   }
 
+  /** The number of entries that the heaps have in memory. */
+  get residentEntries(): number {
+    return this.#ready.residentSize + this.#delayed.residentSize + this.#expiries.residentSize;
+  }
+
+  /** Moves a bounded number of entries to disk, apart from those of `table` and `keys`, and returns their number. */
+  spill(pages: ScratchPages): number {
+    this.stepJobs = stepJobs / 8;
+    const parts = [this.rules, this.backlogs, this.dead, this.#ready, this.#delayed, this.#expiries];
+    return parts.reduce((sum, part) => sum + part.spill(pages), 0);
+  }
+
   /** Frees a bounded number of heap entries whose jobs have finished or changed their state. */
   trim(): void {
     this.#ready.trim(this.table.size);
@@ -423,7 +439,7 @@ export class JobIndex {
     let block = nextBlock(this.#rebuildFrom);
     for (let cost = 0; block < Infinity && (this.hasBlocked || keys.order); block = nextBlock(block + 1)) {
       this.#rebuildFrom = block;
-      if (cost >= stepJobs) return;
+      if (cost >= this.stepJobs) return;
       const jobs = this.hasBlocked ? table.inBlock(block) : table.startedIn(block);
       if (keys.order !== undefined) jobs.push(...this.#packed.placedIn(block));
       for (const job of jobs) {

@@ -1,7 +1,7 @@
 // Moves delayed and blocked jobs between the job index, from which jobs are delivered, and a compact (packed) form
 // that takes a few bytes per job.
 
-import { droppedJobsPerStep, queueLimits, stepJobs } from "../limits.ts";
+import { droppedJobsPerStep, queueLimits } from "../limits.ts";
 import type { JobQueueObserver } from "./job-endings.ts";
 import { blockOf, type Job } from "./job-rows.ts";
 import type { JobRules } from "./job-rules.ts";
@@ -167,7 +167,7 @@ export class JobPacking {
     this.#search.atMs = Math.min(this.#search.atMs, nowMs + this.#searchWaitMs);
     if (this.nextDueMs > nowMs) return;
     if (!this.#hasCapacity) return this.#unpackRunnable(nowMs);
-    for (const packed of this.#store.packed.takeDue(nowMs, Math.min(stepJobs, this.dueJobsMax))) {
+    for (const packed of this.#store.packed.takeDue(nowMs, Math.min(this.#store.index.stepJobs, this.dueJobsMax))) {
       const { job, rules } = packed;
       const isBlocked = job.state === "delayed" && this.joinsBacklog(job, rules);
       job.state = isBlocked ? "blocked" : "ready";
@@ -218,7 +218,7 @@ export class JobPacking {
     const { jobs, nextBlock } = packed.takeDueFrom(
       this.#search.block,
       nowMs,
-      Math.min(stepJobs, this.dueJobsMax),
+      Math.min(this.#store.index.stepJobs, this.dueJobsMax),
       (keyHash, offset) => keyHash === 0 || index.keys.order?.isHolder(keyHash, offset) === true,
     );
     for (const due of jobs) {

@@ -4,6 +4,8 @@
 import type { Acknowledgement, FinishedJob, JobSummary, QueueStateBlock } from "@varve/api";
 import { type Failure, invariant, type QueueSettings } from "@varve/model";
 import type { MemoryUse } from "@varve/runtime";
+import type { Scratch } from "../spill/scratch.ts";
+import type { SpillBlockMap } from "../spill/spill-map.ts";
 import { Acknowledgements, type FailureStreak } from "./acknowledgements.ts";
 import { Admission } from "./admission.ts";
 import { DeadJobs } from "./dead-jobs.ts";
@@ -16,7 +18,15 @@ import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobIndex } from "./job-index.ts";
 import { JobPacking, jobsIn } from "./job-packing.ts";
 import type { Job } from "./job-rows.ts";
-import { countsOf, type JobCounts, type JobsStatus, memoryOf, statusOf, summaryOf } from "./job-status.ts";
+import {
+  countsOf,
+  type JobCounts,
+  type JobsStatus,
+  memoryOf,
+  spillableBytesOf,
+  statusOf,
+  summaryOf,
+} from "./job-status.ts";
 import { JobStore } from "./job-store.ts";
 import { LockOwners } from "./lock-owners.ts";
 import { type Lock, newLock, reservedLock, unknownOwner } from "./locks.ts";
@@ -114,6 +124,16 @@ export class JobQueue {
     return memoryOf(this.#store);
   }
 
+  /** The part of `memory` that `spill` can free. */
+  get spillableBytes(): number {
+    return spillableBytesOf(this.#store);
+  }
+
+  /** Moves a bounded part of the jobs to disk, from which they return when needed. @returns whether there was any. */
+  spill(scratch: Scratch): boolean {
+    return this.#store.spill(scratch);
+  }
+
   get hasChanges(): boolean {
     return this.#store.hasChanges;
   }
@@ -161,7 +181,7 @@ export class JobQueue {
   }
 
   /** The offsets of parent jobs that cannot run until a dead-lettered child is sent back to the queue. */
-  get stalledParents(): ReadonlySet<number> {
+  get stalledParents(): Pick<SpillBlockMap<true>, "size" | "has" | "keysFrom"> {
     return this.#index.rules.stalledParents;
   }
 
@@ -270,7 +290,8 @@ export class JobQueue {
     if (end <= this.head.readOffset) return;
     if (owner !== unknownOwner) this.#store.knownHolders.add(owner);
     const busyKeys = this.#settings["share.order"] === "key" ? this.#index.table.busyKeys() : undefined;
-    const isHeld = (keyHash: number) => this.#index.firstOfKey(keyHash) !== undefined;
+    const isHeld = (keyHash: number) =>
+      this.#index.firstOfKey(keyHash) !== undefined || this.#store.spilledBusyKeys?.has(keyHash) === true;
     this.#admission.reserved = new ReservedJobs(end, reservedLock(this.#lockMs, now, owner), busyKeys, isHeld);
   }
 

@@ -219,3 +219,30 @@ export function find({ entries, end }: Block, offset: number): number {
   }
   return -1;
 }
+
+/** Appends copies of a block's ready jobs with a priority above 0 to `jobs`, ascending. */
+export function addUrgent({ number, entries, end, hasUrgent }: Block, jobs: Job[]): void {
+  for (let at = 0; hasUrgent && at < end; at += stride)
+    if (entries[at + 2]! >= 4 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));
+}
+
+/** Visits the key hash of each job in a block which a new job without a priority would wait for. */
+export function forEachBusyKey({ entries, end }: Block, visit: (keyHash: number) => void): void {
+  for (let at = 0; at < end; at += stride) {
+    const state = states[stateCode(entries[at]!)];
+    const traits = entries[at + 2]!;
+    const isAhead = entries[at]! >> countShift > 0 || (state !== "delayed" && traits >= 0);
+    if (isAhead && state !== undefined && state !== "dead") visit(traits | 0);
+  }
+}
+
+/** The earliest due time of a block's jobs that are not delayed; Infinity if there is none. */
+export function oldestDueMsIn({ entries, end }: Block): number {
+  const delayed = states.indexOf("delayed");
+  let oldestMs = Number.POSITIVE_INFINITY;
+  for (let at = 0; at < end; at += stride) {
+    const code = stateCode(entries[at]!);
+    if (entries[at + 1]! < oldestMs && code !== delayed && code !== finished) oldestMs = entries[at + 1]!;
+  }
+  return oldestMs;
+}

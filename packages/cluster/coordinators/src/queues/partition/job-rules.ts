@@ -2,6 +2,9 @@
 // parent or children.
 
 import type { ChildFailureRule, QueueSettings } from "@varve/model";
+import { bytesOfJson, jsonIn, memberCodec, numberCodec, numbersCodec } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillBlockMap, type SpillCodec, SpillMap } from "../spill/spill-map.ts";
 import type { Job } from "./job-rows.ts";
 
 export interface RetryRules {
@@ -51,6 +54,19 @@ export interface AwaitedChildren {
 }
 
 const noOffsets: readonly number[] = [];
+const rulesCodec: SpillCodec<JobRules> = {
+  chunkBytes: 48,
+  encode({ children, ...rest }) {
+    const lists = children && { pending: [...children.pending], failed: children.failed && [...children.failed] };
+    return bytesOfJson({ ...rest, children: children && { ...children, ...lists } });
+  },
+  decode(bytes) {
+    const rules = jsonIn<JobRules>(bytes);
+    if (rules.children === undefined) return rules;
+    const { pending, failed } = rules.children;
+    return { ...rules, children: { ...rules.children, pending: new Set(pending), failed: failed && new Set(failed) } };
+  },
+};
 /**
  * The weight of a job's priority in its sort key for delivery, `offset - priority * priorityFactor`. It
  * exceeds any backlog, so a higher priority always goes first. It is also small enough for the key to
@@ -70,18 +86,25 @@ export function offsetInRank(rank: number): number {
  */
 export class RuleIndex {
   /** The offsets of parent jobs that cannot run until a dead-lettered child is sent back to the queue. */
-  readonly stalledParents: Set<number> = new Set();
-  readonly #rules = new Map<number, JobRules>();
-  /** The jobs of each deduplication key, oldest first. Only the first may run. */
-  readonly #lines = new Map<string, readonly number[]>();
+  readonly stalledParents: SpillBlockMap<true> = new SpillBlockMap(memberCodec);
+  readonly #rules = new SpillMap(rulesCodec);
+  /**
+   * The jobs with a deduplication key, oldest first, by `prefixOf` that key. Only the first job of each key may run.
+   */
+  readonly #lines = new SpillMap(numbersCodec);
   /**
    * For each dead letter that was sent back to the queue, maps the job's original offset to its current
    * offset.
    */
-  readonly #redriven = new Map<number, number>();
+  readonly #redriven = new SpillMap(numberCodec);
 
   get size(): number {
     return this.#rules.size;
+  }
+
+  /** The number of jobs whose rules are in memory. */
+  get residentSize(): number {
+    return this.#rules.resident.size;
   }
 
   get hasDeduplication(): boolean {
@@ -90,6 +113,12 @@ export class RuleIndex {
 
   get(offset: number): JobRules | undefined {
     return this.#rules.size === 0 ? undefined : this.#rules.get(offset);
+  }
+
+  /** Moves a bounded number of entries to disk, and returns their number. */
+  spill(pages: ScratchPages): number {
+    const maps = [this.#rules, this.#lines, this.#redriven, this.stalledParents];
+    return maps.reduce((sum, map) => sum + map.spill(pages), 0);
   }
 
   /**
@@ -101,7 +130,8 @@ export class RuleIndex {
   }
 
   lineOf(deduplicationKey: string): readonly number[] {
-    return this.#lines.get(deduplicationKey) ?? [];
+    const offsets = this.#lines.get(prefixOf(deduplicationKey)) ?? noOffsets;
+    return offsets.filter((offset) => this.#rules.get(offset)!.deduplicationKey === deduplicationKey);
   }
 
   /** The offsets of the later jobs that have the same deduplication id as the job at `offset`. */
@@ -131,9 +161,12 @@ export class RuleIndex {
   add(offset: number, rules: JobRules): void {
     const { deduplicationKey, origin, children } = rules;
     this.#rules.set(offset, rules);
-    if (deduplicationKey !== undefined) this.#lines.set(deduplicationKey, this.lineOf(deduplicationKey).concat(offset));
+    if (deduplicationKey !== undefined) {
+      const prefix = prefixOf(deduplicationKey);
+      this.#lines.set(prefix, (this.#lines.get(prefix) ?? noOffsets).concat(offset));
+    }
     if (origin !== undefined) this.#redriven.set(origin, offset);
-    if (children?.failed?.size && children.onFailure === "wait") this.stalledParents.add(offset);
+    if (children?.failed?.size && children.onFailure === "wait") this.stalledParents.set(offset, true);
   }
 
   /** Records until when a job with a deduplication id is postponed, so that a job that replaces it waits too. */
@@ -159,11 +192,19 @@ export class RuleIndex {
     this.stalledParents.delete(offset);
     if (origin !== undefined && this.#redriven.get(origin) === offset) this.#redriven.delete(origin);
     if (deduplicationKey === undefined) return undefined;
-    const line = this.lineOf(deduplicationKey).filter((other) => other !== offset);
-    if (line.length === 0) this.#lines.delete(deduplicationKey);
-    else this.#lines.set(deduplicationKey, line);
-    return line[0];
+    const prefix = prefixOf(deduplicationKey);
+    const others = this.#lines.get(prefix)!.filter((other) => other !== offset);
+    if (others.length === 0) this.#lines.delete(prefix);
+    else this.#lines.set(prefix, others);
+    return this.lineOf(deduplicationKey)[0];
   }
+}
+
+/** The first 48 bits of a deduplication key. */
+function prefixOf(deduplicationKey: string): number {
+  let prefix = 0;
+  for (let at = 0; at < 3; at += 1) prefix = prefix * 65_536 + (deduplicationKey.charCodeAt(at) || 0);
+  return prefix;
 }
 
 /** Returns the queue's settings, with the delivery limit and backoff overridden by a job's own retry options. */

@@ -63,23 +63,39 @@ export const heapBytesOf = {
   backlog: 560,
 } as const;
 
-export function memoryOf({ index, packed, keyWindow, finished }: JobStore): Required<MemoryUse> {
-  const { order, limits } = index.keys;
-  const { lineObjects = 0, lineEntries = 0, mapEntries = 0, bufferBytes = 0 } = order?.usage ?? {};
+/** The memory of a queue partition, without what it has spilled to disk. */
+export function memoryOf(store: JobStore): Required<MemoryUse> {
+  const { index, packed } = store;
+  const { table, keys } = index;
+  const { lineObjects = 0, lineEntries = 0, mapEntries = 0, bufferBytes = 0 } = keys.order?.usage ?? {};
+  const packedBlocks = packed.blocks.resident.size;
+  const entries = index.residentEntries + packed.residentEntries + lineEntries + (keys.limits?.heapEntries ?? 0);
   const heapBytes =
-    heapBytesOf.queue +
-    heapBytesOf.job * index.table.size +
-    heapBytesOf.block * index.table.blockCount +
-    heapBytesOf.rules * index.rules.size +
-    heapBytesOf.key * (lineObjects + (limits?.heapCount ?? 0)) +
-    // The estimate of a blocked job includes its entry in a line, but that of a packed retry does not.
-    heapBytesOf.lineEntry * Math.max(0, lineEntries - index.blockedCount) +
-    heapBytesOf.mapEntry * (mapEntries + (limits?.mapEntries ?? 0)) +
-    heapBytesOf.packedBlock * packed.blockCount +
-    heapBytesOf.backlog * index.backlogs.size +
-    index.backlogs.blockBytes +
-    heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
-  return { heapBytes, bufferBytes: packed.bytes + bufferBytes };
+    fixedBytesOf(store) +
+    heapBytesOf.job * table.residentSize +
+    heapBytesOf.block * table.blocks.resident.size +
+    heapBytesOf.rules * index.rules.residentSize +
+    heapBytesOf.key * (lineObjects + (keys.limits?.heapCount ?? 0)) +
+    // The estimates of an indexed job and of a packed block include one entry in a heap or a line.
+    heapBytesOf.lineEntry * Math.max(0, entries - table.residentSize - packedBlocks) +
+    heapBytesOf.mapEntry *
+      (mapEntries + (keys.limits?.mapEntries ?? 0) + (keys.limits?.residentLines ?? 0) + index.dead.resident.size) +
+    heapBytesOf.packedBlock * packedBlocks +
+    heapBytesOf.backlog * index.backlogs.residentSize +
+    index.backlogs.blockBytes;
+  return { heapBytes, bufferBytes: packed.bytes - packed.spilledBytes + bufferBytes };
+}
+
+export function spillableBytesOf(store: JobStore): number {
+  const { heapBytes, bufferBytes } = memoryOf(store);
+  const { order, limits } = store.index.keys;
+  const lockBytes = heapBytesOf.mapEntry * ((order?.usage.mapEntries ?? 0) + (limits?.mapEntries ?? 0));
+  return heapBytes + bufferBytes - fixedBytesOf(store) - lockBytes;
+}
+
+/** The memory of the parts that are never spilled, since each has a limit of its own. */
+function fixedBytesOf({ keyWindow, finished }: JobStore): number {
+  return heapBytesOf.queue + heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
 }
 
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {

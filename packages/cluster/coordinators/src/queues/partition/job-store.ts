@@ -1,7 +1,8 @@
 // Maps a partition's read position and jobs to stored blocks: restores them, and tracks which have changed.
 
 import type { QueueStateBlock } from "@varve/api";
-import { reservationLeaseMs } from "../limits.ts";
+import { reservationLeaseMs, stepJobs } from "../limits.ts";
+import type { Scratch, ScratchPages } from "../spill/scratch.ts";
 import { keepable } from "./block-bytes.ts";
 import { decodeBlock, encodeJobs, type JobDetails, type StoredJob, withPacked } from "./block-codec.ts";
 import { type Bookkeeping, decodeHead, emptyBookkeeping, encodeHead, type Head, headIndex } from "./head-codec.ts";
@@ -14,7 +15,9 @@ import { KeyWindow } from "./key-window.ts";
 import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./locks.ts";
 import { isPackable, type PackedBlock, type PackedJob } from "./packed-block.ts";
 import { PackedJobs } from "./packed-jobs.ts";
+import { SpilledBusyKeys } from "./reserved-jobs.ts";
 import { StoredForms } from "./stored-forms.ts";
+import { VoidBlocks } from "./void-blocks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 /** Scratch objects for the jobs of the block being encoded. They are reused to avoid an allocation per job. */
@@ -47,6 +50,13 @@ export class JobStore {
    * locks a fixed deadline.
    */
   readonly knownHolders: Set<number> = new Set();
+  /** Defined while an ordered queue that has spilled jobs reads those that an earlier leader may have delivered. */
+  spilledBusyKeys: SpilledBusyKeys | undefined;
+  /** The loaded state's `reservedEnd`. */
+  #inheritedEnd = 0;
+  /** Holds what `index` and `packed` have spilled. */
+  #pages: ScratchPages | undefined;
+  readonly #void = new VoidBlocks();
   readonly #refill: Refill;
   readonly #dirtyBlocks = new Set<number>();
   /**
@@ -91,7 +101,7 @@ export class JobStore {
   }
 
   get hasChanges(): boolean {
-    if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges) return true;
+    if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges || !this.#void.isEmpty) return true;
     return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.bookkeeping !== this.#storedBookkeeping;
   }
 
@@ -130,6 +140,7 @@ export class JobStore {
       ({ head: this.head, bookkeeping: this.bookkeeping } = decodeHead(block));
       this.#storedHead = this.head;
       this.#storedBookkeeping = this.bookkeeping;
+      this.#inheritedEnd = this.bookkeeping.reservedEnd;
       return 0;
     }
     if (this.finished.log.owns(block)) {
@@ -146,7 +157,7 @@ export class JobStore {
     for (const stored of jobs) {
       const { job, cause, target, revocation, rules } = stored;
       if (this.#isVoid(job.offset)) {
-        this.touch(job.offset);
+        this.#touchVoid(job.offset);
         if (revocation === undefined) voided += 1;
         continue;
       }
@@ -186,10 +197,22 @@ export class JobStore {
     for (const offset of offsets) this.touch(offset);
   }
 
+  /** Moves a bounded part of the jobs and their indexes to disk, and returns whether there was any. */
+  spill(scratch: Scratch): boolean {
+    const { index, packed } = this;
+    this.#pages ??= scratch.newPages();
+    if (index.keys.order !== undefined && this.head.readOffset < this.#inheritedEnd)
+      this.spilledBusyKeys ??= new SpilledBusyKeys(scratch.newPages());
+    const blocks = index.table.spill(this.#pages, this.spilledBusyKeys?.add) + packed.spill(this.#pages);
+    return blocks + index.spill(this.#pages) + index.keys.spill(scratch) + this.#void.spill(scratch) > 0;
+  }
+
   reset(offset: number, readEpoch: number): void {
-    for (const block of this.index.table.blockNumbers()) this.#dirtyBlocks.add(block);
+    this.#void.adopt([this.index.table.blocks, this.packed.blocks], this.#pages, this.#dirtyBlocks);
+    this.#pages = undefined;
+    this.#inheritedEnd = 0;
+    this.index.keys.dropSpilled();
     for (const block of this.index.revoked.blockNumbers()) this.#dirtyBlocks.add(block);
-    for (const block of this.packed.blockNumbers()) this.#dirtyBlocks.add(block);
     this.packed = new PackedJobs();
     const { views } = this.index;
     this.index = new JobIndex(this.packed, this.keyWindow, this.#refill);
@@ -217,6 +240,12 @@ export class JobStore {
    */
   takeChanges(): QueueStateBlock[] {
     const blocks: QueueStateBlock[] = [];
+    const { floor, readOffset } = this.head;
+    if (!this.#void.isEmpty) this.#void.take(blockOf(floor), blockOf(readOffset), this.#dirtyBlocks);
+    if (readOffset >= this.#inheritedEnd) {
+      this.spilledBusyKeys?.close();
+      this.spilledBusyKeys = undefined;
+    }
     if (this.#resetHead !== undefined)
       blocks.push(encodeHead(this.#resetHead, this.bookkeeping, this.forms.headVersion));
     this.keyWindow.log.takeChanges(blocks);
@@ -247,6 +276,12 @@ export class JobStore {
     return new Set([...parents.map(([block]) => block), ...this.#dirtyBlocks]);
   }
 
+  /** Has the block of a void job rewritten, at once unless too many blocks wait for that. */
+  #touchVoid(offset: number): void {
+    if (this.#dirtyBlocks.size < stepJobs) this.touch(offset);
+    else this.#void.loaded.set(blockOf(offset), true);
+  }
+
   #isVoid(offset: number): boolean {
     return offset < this.head.floor || offset >= this.head.readOffset;
   }
@@ -259,7 +294,7 @@ export class JobStore {
     const { offsets, byteLength } = packed;
     const leftOut: number[] = [];
     for (let row = 0; row < offsets.length; row += 1) if (this.#isVoid(offsets[row]!)) leftOut.push(row);
-    if (leftOut.length > 0) this.touch(offsets[0]!);
+    if (leftOut.length > 0) this.#touchVoid(offsets[0]!);
     const isWhole = leftOut.length === 0 && byteLength === bytes.length;
     if (leftOut.length < offsets.length)
       this.packed.set(index - 1, isWhole ? keepable(bytes) : packed.without(leftOut));

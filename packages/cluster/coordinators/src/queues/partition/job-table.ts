@@ -3,8 +3,10 @@
 // their block once they are the majority.
 
 import { appended, invariant } from "@varve/model";
-import { BlockMap } from "./block-map.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillBlockMap } from "../spill/spill-map.ts";
 import {
+  addUrgent,
   type Block,
   blockOf,
   blockOffsets,
@@ -14,8 +16,10 @@ import {
   extend,
   find,
   finished,
+  forEachBusyKey,
   insert,
   type Job,
+  oldestDueMsIn,
   positionOf,
   read,
   recycle,
@@ -27,11 +31,14 @@ import {
   stride,
   traitsFactor,
 } from "./job-rows.ts";
+import { SpilledRows } from "./spilled-rows.ts";
+import type { BlockNumbers } from "./void-blocks.ts";
 
 export class JobTable {
   /** Whether a job with a priority other than 0 was added since the table was last empty. */
   hasPriorities = false;
-  readonly #blocks = new BlockMap<Block>();
+  readonly #spilled = new SpilledRows();
+  readonly #blocks = new SpillBlockMap(this.#spilled);
   #lastUsed: Block | undefined;
   /**
    * Identifies the range of offsets (`blockOf`) for which the table last allocated an array; -1 before
@@ -48,8 +55,23 @@ export class JobTable {
     return this.#blocks.size;
   }
 
-  blockNumbers(): Iterable<number> {
-    return this.#blocks.keys();
+  /** The number of jobs that are in memory. */
+  get residentSize(): number {
+    return this.#size - this.#spilled.jobCount;
+  }
+
+  get blocks(): BlockNumbers {
+    return this.#blocks;
+  }
+
+  /**
+   * Moves a bounded number of blocks to disk, and returns their number.
+   * @param onBusyKey gets the keys that `busyKeys` will no longer find.
+   */
+  spill(pages: ScratchPages, onBusyKey: ((keyHash: number) => void) | undefined): number {
+    this.#lastUsed = undefined;
+    this.#spilled.onBusyKey = onBusyKey;
+    return this.#blocks.spill(pages);
   }
 
   /** The number of the first block (range of 256 offsets) from `block` on that has jobs; Infinity if there is none. */
@@ -87,7 +109,7 @@ export class JobTable {
     const traits = (keyHash >>> 0) + (4 * priority + (keepsKeyPlace ? 2 : 0) + (isTracked ? 1 : 0)) * traitsFactor;
     if (block === undefined) {
       // The previous block will probably get no more jobs.
-      const previous = this.#blocks.get(this.#newestBlock);
+      const previous = this.#blocks.resident.get(this.#newestBlock);
       if (previous !== undefined) shrinkBelow(previous, 3 / 4);
       this.#newestBlock = number;
       this.#blocks.set(number, {
@@ -187,7 +209,7 @@ export class JobTable {
    * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
    */
   inBlock(block: number, reused: Job[] = []): Job[] {
-    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
+    const { entries = [], end = 0 } = this.#blocks.peek(block) ?? {};
     let count = 0;
     for (let at = 0; at < end; at += stride) {
       if (stateCode(entries[at]!) === finished) continue;
@@ -202,7 +224,7 @@ export class JobTable {
    * ascending.
    */
   delayedIn(block: number, afterMs: number): Job[] {
-    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
+    const { entries = [], end = 0 } = this.#blocks.peek(block) ?? {};
     const jobs: Job[] = [];
     for (let at = 0; at < end; at += stride)
       if (entries[at + 1]! > afterMs && states[stateCode(entries[at]!)] === "delayed")
@@ -219,7 +241,7 @@ export class JobTable {
    * @returns a copy of each run's first job, and the run's length.
    */
   runsInBlock(block: number, lockOf: (offset: number) => object, reused: Job[]): { firsts: Job[]; lengths: number[] } {
-    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
+    const { entries = [], end = 0 } = this.#blocks.peek(block) ?? {};
     let lengths: number[] = [];
     for (let at = 0, length = 1; at < end; at += length * stride, length = 1) {
       if (stateCode(entries[at]!) === finished) continue;
@@ -252,7 +274,7 @@ export class JobTable {
    * record key (`keepsKeyPlace`), ascending. It decodes no others.
    */
   startedIn(block: number): Job[] {
-    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
+    const { entries = [], end = 0 } = this.#blocks.peek(block) ?? {};
     const jobs: Job[] = [];
     for (let at = 0; at < end; at += stride) {
       const isStarted = entries[at]! >> countShift > 0 || (Math.floor(entries[at + 2]! / traitsFactor) & 2) !== 0;
@@ -263,39 +285,26 @@ export class JobTable {
 
   /** Copies of up to `limit` ready jobs with a priority above 0, lowest offsets first. */
   urgent(limit: number): Job[] {
-    const jobs: Job[] = [];
-    for (const { number, entries, end, hasUrgent } of this.#blocks.ascending()) {
-      if (!hasUrgent) continue;
-      for (let at = 0; at < end && jobs.length < limit; at += stride)
-        if (entries[at + 2]! >= 4 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));
-    }
-    return jobs;
+    const resident: Job[] = [];
+    for (const block of this.#blocks.resident.ascending()) if (resident.length < limit) addUrgent(block, resident);
+    const spilled: Job[] = [];
+    for (const number of this.#spilled.urgentBlocks(limit))
+      if (spilled.length < limit) addUrgent(this.#blocks.peek(number)!, spilled);
+    return [...resident, ...spilled].sort((one, other) => one.offset - other.offset).slice(0, limit);
   }
 
-  /** The hashes of the keys that have a job which a new job without a priority would wait for. */
+  /** The hashes of the keys that have a resident job which a new job without a priority would wait for. */
   busyKeys(): Set<number> {
     const keys = new Set<number>();
-    for (const { entries, end } of this.#blocks.values()) {
-      for (let at = 0; at < end; at += stride) {
-        const state = states[stateCode(entries[at]!)];
-        const traits = entries[at + 2]!;
-        const isAhead = entries[at]! >> countShift > 0 || (state !== "delayed" && traits >= 0);
-        if (isAhead && state !== undefined && state !== "dead") keys.add(traits | 0);
-      }
-    }
+    const add = (keyHash: number) => keys.add(keyHash);
+    for (const block of this.#blocks.resident.values()) forEachBusyKey(block, add);
     return keys;
   }
 
   /** The earliest due time of the jobs that are not delayed; Infinity if there is none. */
   oldestDueMs(): number {
-    const delayed = states.indexOf("delayed");
-    let oldestMs = Number.POSITIVE_INFINITY;
-    for (const { entries, end } of this.#blocks.values()) {
-      for (let at = 0; at < end; at += stride) {
-        const code = stateCode(entries[at]!);
-        if (entries[at + 1]! < oldestMs && code !== delayed && code !== finished) oldestMs = entries[at + 1]!;
-      }
-    }
+    let oldestMs = this.#spilled.oldestDueMs;
+    for (const block of this.#blocks.resident.values()) oldestMs = Math.min(oldestMs, oldestDueMsIn(block));
     return oldestMs;
   }
 

@@ -1,6 +1,10 @@
 // A backlog is a long line of jobs that wait for one record key. Its jobs are stored in compact (packed) form, so
 // that a paused or stuck key does not fill the queue and keep it from reading the jobs of other keys.
 
+import { bytesOfJson, jsonIn, numberCodec } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillHeap } from "../spill/spill-heap.ts";
+import { SpillMap } from "../spill/spill-map.ts";
 import { BlockQueue } from "./block-queue.ts";
 import { blockOf, type Job } from "./job-rows.ts";
 
@@ -35,17 +39,40 @@ interface BackedUpKey {
   servedMs: number;
 }
 
+interface EncodedKey {
+  readonly servedMs: number;
+  readonly backlogs: readonly (readonly [priority: number, frontOffset: number, lastBlock: number, blocks: number[]])[];
+}
+
 export class KeyBacklogs {
   /**
    * The approximate heap of the block numbers by which each record key finds its compactly stored waiting jobs
    * (`Backlog.blocks`).
    */
   blockBytes = 0;
-  readonly #keys = new Map<number, BackedUpKey>();
-  readonly #byFront = new Map<number, Backlog>();
+  readonly #keys = new SpillMap<BackedUpKey>({
+    chunkBytes: 48,
+    encode: (key, pages) => {
+      this.blockBytes -= blockBytesOf(key);
+      const bytes = encodeKey(key, pages);
+      this.blockBytes += blockBytesOf(key);
+      return bytes;
+    },
+    decode: decodeKey,
+    moved: (key, sign) => {
+      this.blockBytes -= sign * blockBytesOf(key);
+    },
+  });
+  /** The key hash of each backlog, by its `frontOffset`. */
+  readonly #byFront = new SpillMap(numberCodec);
 
   get size(): number {
     return this.#byFront.size;
+  }
+
+  /** About how many backlogs are in memory. */
+  get residentSize(): number {
+    return Math.max(this.#keys.resident.size, this.#byFront.resident.size);
   }
 
   get keyCount(): number {
@@ -62,7 +89,14 @@ export class KeyBacklogs {
 
   /** Returns the compactly stored jobs that wait directly behind the job at `offset` for its record key, if any. */
   behind(offset: number): Backlog | undefined {
-    return this.#byFront.get(offset);
+    const keyHash = this.#byFront.get(offset);
+    if (keyHash === undefined) return undefined;
+    return this.#keys.get(keyHash)!.backlogs.find(({ frontOffset }) => frontOffset === offset);
+  }
+
+  /** Moves a bounded number of backlogs to disk, and returns the number of entries. */
+  spill(pages: ScratchPages): number {
+    return this.#keys.spill(pages) + this.#byFront.spill(pages);
   }
 
   /**
@@ -124,7 +158,27 @@ export class KeyBacklogs {
 
   moveFront(backlog: Backlog, offset: number): void {
     this.#byFront.delete(backlog.frontOffset);
-    this.#byFront.set(offset, backlog);
+    this.#byFront.set(offset, backlog.keyHash);
     backlog.frontOffset = offset;
   }
+}
+
+function blockBytesOf({ backlogs }: BackedUpKey): number {
+  return backlogs.reduce((sum, { blocks }) => sum + blocks.bytes, 0);
+}
+
+function encodeKey({ servedMs, backlogs }: BackedUpKey, pages: ScratchPages): Uint8Array | undefined {
+  const encoded = backlogs.map((each) => [each.priority, each.frontOffset, each.lastBlock, each.blocks.encode(pages)]);
+  return encoded.flat().includes(undefined) ? undefined : bytesOfJson({ servedMs, backlogs: encoded });
+}
+
+function decodeKey(bytes: Uint8Array, keyHash: number, pages: ScratchPages): BackedUpKey {
+  const { servedMs, backlogs } = jsonIn<EncodedKey>(bytes);
+  return {
+    servedMs,
+    backlogs: backlogs.map(([priority, frontOffset, lastBlock, numbers]) => {
+      const blocks = new BlockQueue(SpillHeap.decode(numbers, pages));
+      return { keyHash, priority, frontOffset, blocks, lastBlock };
+    }),
+  };
 }

@@ -2,6 +2,7 @@
 
 import type { QueueSettings } from "@varve/model";
 import { queueLimits } from "../limits.ts";
+import type { Scratch, ScratchPages } from "../spill/scratch.ts";
 import type { Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { JobTable } from "./job-table.ts";
@@ -22,6 +23,8 @@ export class KeyGate {
   readonly #pauses = new KeyPauses((keyHash) => this.limits?.wake(keyHash));
   /** Whether a job that one worker's filter rejects still blocks the later jobs of its key for that worker. */
   #ordersAcrossViews = false;
+  /** Holds what `order` and `limits` have spilled. */
+  #pages: ScratchPages | undefined;
 
   /**
    * Creates the checks of order and limits per record key.
@@ -80,11 +83,24 @@ export class KeyGate {
       deliveries === before.deliveries
     )
       return false;
+    this.dropSpilled();
     this.order = isOrdered ? new KeyOrder(this.#jobs, this.#packed, this.#rules, this.#unblock) : undefined;
     this.limits = isLimited
       ? new KeyLimits({ concurrency, deliveries }, this.#jobs, this.#rules, this.#window, this.#pauses, this.#unblock)
       : undefined;
     return true;
+  }
+
+  /** Moves a bounded number of entries to disk, and returns their number. */
+  spill(scratch: Scratch): number {
+    this.#pages ??= scratch.newPages();
+    return (this.order?.spill(this.#pages) ?? 0) + (this.limits?.spill(this.#pages) ?? 0);
+  }
+
+  /** Frees the disk space of `order` and `limits`, which must not be used again. */
+  dropSpilled(): void {
+    this.#pages?.close();
+    this.#pages = undefined;
   }
 
   advance(nowMs: number): void {

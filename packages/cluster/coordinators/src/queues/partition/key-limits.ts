@@ -1,13 +1,16 @@
 // Concurrency and rate per key. A job whose key is paused or at a limit is set aside when it reaches the
 // front of the queue. Each event that may free one slot of a key brings back one of its jobs.
 
+import { bytesOfNumbers, numbersIn } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillHeap } from "../spill/spill-heap.ts";
+import { SpillMap } from "../spill/spill-map.ts";
 import { addCount } from "./counts.ts";
 import type { Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { JobTable } from "./job-table.ts";
 import type { KeyPauses } from "./key-pauses.ts";
 import type { KeyWindow } from "./key-window.ts";
-import { OffsetHeap } from "./offset-heap.ts";
 
 /** The limits per key: jobs running at once, and deliveries per rate interval. Infinity means no limit. */
 export interface KeyBounds {
@@ -22,8 +25,10 @@ export interface KeyBounds {
  */
 export class KeyLimits {
   readonly bounds: KeyBounds;
-  /** The number of keys whose blocked jobs are kept in a heap, for the estimate of memory. */
+  /** The number of keys whose blocked jobs are kept in a heap in memory, for the estimate of memory. */
   heapCount = 0;
+  /** The number of entries that those heaps have in memory. */
+  heapEntries = 0;
   readonly #jobs: JobTable;
   readonly #rules: RuleIndex;
   readonly #window: KeyWindow;
@@ -38,7 +43,18 @@ export class KeyLimits {
    * By key hash, the offset of the key's only blocked job, or a heap of several. Entries may be stale or
    * repeated.
    */
-  readonly #lines = new Map<number, number | OffsetHeap>();
+  readonly #lines = new SpillMap<number | SpillHeap>({
+    chunkBytes: 16,
+    encode: (line, pages) => {
+      this.#count(line, -1);
+      const numbers = typeof line === "number" ? [line] : line.encode(pages);
+      this.#count(line, 1);
+      return numbers && bytesOfNumbers(numbers);
+    },
+    decode: (bytes, _, pages) =>
+      bytes.length === 8 ? numbersIn(bytes)[0]! : SpillHeap.decode(numbersIn(bytes), pages),
+    moved: (line, sign) => this.#count(line, -sign),
+  });
   /**
    * By a locked job's offset, the sequence number under which its delivery counts against its key's rate
    * limit. The number is needed to undo that count if the job is handed back without having run.
@@ -69,9 +85,19 @@ export class KeyLimits {
     return this.#lines.size > 0;
   }
 
-  /** The total size of the maps per key and per job, for the estimate of memory. */
+  /** The total size of the maps about locked jobs, for the estimate of memory. */
   get mapEntries(): number {
-    return this.#lines.size + this.#running.size + this.#deliveries.size;
+    return this.#running.size + this.#deliveries.size;
+  }
+
+  /** The number of lines that are in memory. */
+  get residentLines(): number {
+    return this.#lines.resident.size;
+  }
+
+  /** Moves a bounded number of lines to disk, and returns their number. */
+  spill(pages: ScratchPages): number {
+    return this.#lines.spill(pages);
   }
 
   /** About how many jobs wait for the key's pause or limits. */
@@ -93,8 +119,10 @@ export class KeyLimits {
   admit(job: Job): boolean {
     if (this.hasCapacity(job.keyHash)) return true;
     let line = this.#lines.get(job.keyHash);
+    this.#count(line, -1);
     if (typeof line === "number") line = this.#heapOf(line);
     line?.push(job.offset, this.#rules.rankOf(job));
+    this.#count(line, 1);
     this.#lines.set(job.keyHash, line ?? job.offset);
     return false;
   }
@@ -133,18 +161,25 @@ export class KeyLimits {
   wake(keyHash: number): void {
     const line = this.#lines.get(keyHash);
     if (line === undefined || !this.hasCapacity(keyHash)) return;
+    this.#count(line, -1);
     let job = typeof line === "number" ? this.#jobs.get(line) : undefined;
     while (typeof line === "object" && line.size > 0 && job?.state !== "blocked") job = this.#jobs.get(line.pop()!);
     if (typeof line === "number" || line.size === 0) this.#lines.delete(keyHash);
-    if (typeof line === "object" && line.size === 0) this.heapCount -= 1;
+    else this.#count(line, 1);
     if (job?.state === "blocked") this.#unblock(job);
   }
 
-  #heapOf(offset: number): OffsetHeap | undefined {
+  /** Adds a line to the counts of what is in memory, or with a `sign` of -1 removes it. */
+  #count(line: number | SpillHeap | undefined, sign: number): void {
+    if (typeof line !== "object") return;
+    this.heapCount += sign;
+    this.heapEntries += sign * line.residentSize;
+  }
+
+  #heapOf(offset: number): SpillHeap | undefined {
     const job = this.#jobs.get(offset);
     if (job === undefined) return undefined;
-    const heap = new OffsetHeap();
-    this.heapCount += 1;
+    const heap = new SpillHeap();
     heap.push(offset, this.#rules.rankOf(job));
     return heap;
   }

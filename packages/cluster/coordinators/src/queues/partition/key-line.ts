@@ -1,6 +1,9 @@
 // The jobs that wait for an earlier job of their key, in delivery order. Entries may be stale or
 // repeated.
 
+import { bytesOfNumbers } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillHeap } from "../spill/spill-heap.ts";
 import { OffsetHeap } from "./offset-heap.ts";
 
 /**
@@ -24,8 +27,17 @@ export class KeyLine {
    * a search for a worker's next job passes jobs that the worker has already locked, it moves them from
    * here to `#passed`, so that later searches skip them.
    */
-  readonly #rest = new OffsetHeap();
+  readonly #rest: SpillHeap;
   #passed: Passed | undefined;
+
+  constructor(entries: SpillHeap = new SpillHeap()) {
+    this.#rest = entries;
+  }
+
+  /** The number of entries that are in memory. */
+  get residentSize(): number {
+    return this.#rest.residentSize + (this.#passed?.heap.size ?? 0);
+  }
 
   get size(): number {
     return this.#rest.size + (this.#passed?.heap.size ?? 0);
@@ -43,10 +55,14 @@ export class KeyLine {
     this.#rest.push(offset, rank);
   }
 
+  /** Removes and returns the first offset, with all its repeats. */
   pop(): number | undefined {
-    const front = this.#front;
-    const offset = front.pop();
-    if (front !== this.#rest) this.#passed!.offsets.delete(offset!);
+    const offset = this.first;
+    while (offset !== undefined && this.first === offset) {
+      const front = this.#front;
+      front.pop();
+      if (front !== this.#rest) this.#passed!.offsets.delete(offset);
+    }
     return offset;
   }
 
@@ -74,7 +90,7 @@ export class KeyLine {
   firstOther(owner: number, kindOf: (offset: number) => "own" | "stale" | "other"): number | undefined {
     const rest = this.#rest;
     if (this.#passed?.owner !== owner) {
-      for (const heap = this.#passed?.heap; heap?.size; heap.pop()) rest.push(heap.first!, heap.firstRank);
+      this.#forgetPassed();
       this.#passed = { owner, heap: new OffsetHeap(), offsets: new Set() };
     }
     const { heap, offsets } = this.#passed;
@@ -87,6 +103,18 @@ export class KeyLine {
       heap.push(offset, rest.firstRank);
     }
     return undefined;
+  }
+
+  /** See `SpillHeap.encode`. */
+  encode(pages: ScratchPages): Uint8Array | undefined {
+    this.#forgetPassed();
+    const numbers = this.#rest.encode(pages);
+    return numbers && bytesOfNumbers(numbers);
+  }
+
+  #forgetPassed(): void {
+    for (const heap = this.#passed?.heap; heap?.size; heap.pop()) this.#rest.push(heap.first!, heap.firstRank);
+    this.#passed = undefined;
   }
 
   get #front(): OffsetHeap {

@@ -2,6 +2,10 @@
 // since a `KeyLine` takes as much memory as twenty of those.
 
 import { queueLimits } from "../limits.ts";
+import { numbersIn } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillHeap } from "../spill/spill-heap.ts";
+import { SpillMap } from "../spill/spill-map.ts";
 import { offsetInRank } from "./job-rules.ts";
 import { KeyLine } from "./key-line.ts";
 import { KeyTable } from "./key-table.ts";
@@ -13,14 +17,27 @@ import { KeyTable } from "./key-table.ts";
 export class KeyLines {
   /** The number of keys that have a line. */
   size = 0;
-  /** The total length of the lines that are kept as objects. */
+  /** The number of entries in memory of the lines that are kept as objects. */
   objectEntries = 0;
-  readonly #objects = new Map<number, KeyLine>();
+  readonly #objects = new SpillMap<KeyLine>({
+    chunkBytes: 48,
+    encode: (line, pages) => {
+      this.objectEntries -= line.residentSize;
+      const bytes = line.encode(pages);
+      this.objectEntries += line.residentSize;
+      return bytes;
+    },
+    decode: (bytes, _, pages) => new KeyLine(SpillHeap.decode(numbersIn(bytes), pages)),
+    moved: (line, sign) => {
+      this.objectEntries -= sign * line.residentSize;
+    },
+  });
   /** The sort keys for delivery of the jobs in short lines. Each includes its job's offset. */
   readonly #short = new KeyTable();
 
+  /** The number of lines that are kept as objects in memory. */
   get objectCount(): number {
-    return this.#objects.size;
+    return this.#objects.resident.size;
   }
 
   get bufferBytes(): number {
@@ -32,10 +49,10 @@ export class KeyLines {
   }
 
   push(keyHash: number, offset: number, rank: number): void {
-    const length = this.#objects.has(keyHash) ? Number.POSITIVE_INFINITY : this.lengthOf(keyHash);
-    if (this.#belongsInTable(length + 1) && fitsTable(offset, rank)) {
-      this.#short.add(keyHash, rank);
-      if (length === 0) this.size += 1;
+    const ranks = this.#objects.has(keyHash) ? undefined : this.#short.all(keyHash);
+    if (ranks !== undefined && this.#belongsInTable(ranks.length + 1) && fitsTable(offset, rank)) {
+      if (!ranks.includes(rank)) this.#short.add(keyHash, rank);
+      if (ranks.length === 0) this.size += 1;
       return;
     }
     const line = this.open(keyHash) ?? new KeyLine();
@@ -68,7 +85,7 @@ export class KeyLines {
   open(keyHash: number): KeyLine | undefined {
     if (this.size === 0) return undefined;
     let line = this.#objects.get(keyHash);
-    if (line !== undefined) this.objectEntries -= line.size;
+    if (line !== undefined) this.objectEntries -= line.residentSize;
     else if (this.#short.get(keyHash) === undefined) return undefined;
     else {
       line = new KeyLine();
@@ -83,14 +100,20 @@ export class KeyLines {
     if (line.size > 0) this.size += 1;
     const isExcess = !this.#objects.has(keyHash) || this.#objects.size > queueLimits.keyLineObjectsMax;
     if (isExcess && this.#belongsInTable(line.size)) this.#moveToTable(keyHash, line);
-    this.objectEntries += line.size;
+    this.objectEntries += line.residentSize;
     if (line.size === 0) this.#objects.delete(keyHash);
     else this.#objects.set(keyHash, line);
   }
 
+  /** Moves a bounded number of lines and entries to disk, and returns their number. */
+  spill(pages: ScratchPages): number {
+    return this.#objects.spill(pages) + this.#short.spill(pages);
+  }
+
   /** Empties a line into the table, unless one of its jobs does not fit there. */
   #moveToTable(keyHash: number, line: KeyLine): void {
-    const entries = Array.from({ length: line.size }, () => ({ rank: line.firstRank, offset: line.pop()! }));
+    const entries: { rank: number; offset: number }[] = [];
+    while (line.size > 0) entries.push({ rank: line.firstRank, offset: line.pop()! });
     if (entries.every(({ offset, rank }) => fitsTable(offset, rank)))
       for (const { rank } of entries) this.#short.add(keyHash, rank);
     else for (const { offset, rank } of entries) line.push(offset, rank);

@@ -1,5 +1,6 @@
 // Order per key: the jobs of one key run one after another, or as one batch at one worker.
 
+import type { ScratchPages } from "../spill/scratch.ts";
 import { addCount } from "./counts.ts";
 import { hasPlace, type Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
@@ -96,6 +97,11 @@ export class KeyOrder {
       mapEntries: this.#lockCounts.size + this.#revokedCounts.size + this.#openBatches.size,
       bufferBytes: this.#holders.bytes + this.#waiting.bufferBytes,
     };
+  }
+
+  /** Moves a bounded number of entries to disk, and returns their number. */
+  spill(pages: ScratchPages): number {
+    return this.#holders.spill(pages) + this.#waiting.spill(pages);
   }
 
   /** About how many jobs wait behind the key's first job. */

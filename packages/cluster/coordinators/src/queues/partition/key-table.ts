@@ -1,7 +1,9 @@
 // Maps key hashes to numbers in typed arrays, with linear probing. A queue may hold millions of keys, for which a
 // `Map` would take twice the memory, all of it heap, and would throw beyond 2^24 entries.
 
-import { invariant } from "@varve/model";
+import { spilledEntriesPerStep } from "../limits.ts";
+import { PageTree } from "../spill/page-tree.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
 
 interface Slots {
   readonly keys: Int32Array;
@@ -15,12 +17,24 @@ const capacityMin = 8;
 /** The number of entries from which a table consists of `partCount` parts, so that resizing one is a short step. */
 const splitSize = 16_384;
 const partCount = 256;
+const noValues: readonly number[] = [];
 
-/** A compact multimap from key hashes to safe integers except -1. An entry takes 15 to 24 bytes while the table grows. */
+/**
+ * A compact multimap from key hashes to safe integers except -1. An entry takes 15 to 24 bytes while the table grows.
+ * Equal entries become one when they are spilled to disk.
+ */
 export class KeyTable {
   #parts: Slots[] = [emptySlots(capacityMin)];
   #size = 0;
   #capacity = capacityMin;
+  /** The entries on disk. They are ordered like the parts, so that spilling one part changes few pages. */
+  #spilled: PageTree | undefined;
+  /** The part from which entries are being spilled. */
+  #spilledPart = 0;
+
+  get residentSize(): number {
+    return this.#size;
+  }
 
   /** The memory of the table's buffers. An empty table counts as 0. */
   get bytes(): number {
@@ -31,13 +45,13 @@ export class KeyTable {
   get(keyHash: number): number | undefined {
     const slots = this.#parts[this.#partOf(keyHash)]!;
     const stored = slots.values[find(slots, keyHash)]!;
-    return stored === 0 ? undefined : stored - 1;
+    return stored === 0 ? this.#spilledValues(keyHash)[0] : stored - 1;
   }
 
   /** Returns all of the key's values, in no particular order. */
   all(keyHash: number): number[] {
     const slots = this.#parts[this.#partOf(keyHash)]!;
-    const found: number[] = [];
+    const found = [...this.#spilledValues(keyHash)];
     for (let at = find(slots, keyHash); slots.values[at] !== 0; at = find(slots, keyHash, next(slots, at)))
       found.push(slots.values[at]! - 1);
     return found;
@@ -47,8 +61,11 @@ export class KeyTable {
   set(keyHash: number, value: number): void {
     const slots = this.#parts[this.#partOf(keyHash)]!;
     const at = find(slots, keyHash);
-    if (slots.values[at] === 0) this.add(keyHash, value);
-    else slots.values[at] = value + 1;
+    if (slots.values[at] !== 0) slots.values[at] = value + 1;
+    else {
+      this.#deleteSpilled(keyHash);
+      this.add(keyHash, value);
+    }
   }
 
   /** Adds a value to those of the key. A key should have few, since searches pass through all of them. */
@@ -63,6 +80,7 @@ export class KeyTable {
 
   /** Removes all of the key's values. */
   delete(keyHash: number): void {
+    this.#deleteSpilled(keyHash);
     const part = this.#partOf(keyHash);
     const slots = this.#parts[part]!;
     for (let at = find(slots, keyHash); slots.values[at] !== 0; at = find(slots, keyHash, at)) {
@@ -72,16 +90,53 @@ export class KeyTable {
     this.#shrink(part);
   }
 
-  /** Removes one entry, which must exist. */
+  /** Removes one entry, if it exists. */
   deleteEntry(keyHash: number, value: number): void {
     const part = this.#partOf(keyHash);
     const slots = this.#parts[part]!;
     let at = find(slots, keyHash);
     for (; slots.values[at] !== value + 1; at = find(slots, keyHash, next(slots, at)))
-      invariant(slots.values[at] !== 0, "a job left a line that it was not in");
+      if (slots.values[at] === 0) return void this.#spilled?.delete(mix(keyHash), value);
     free(slots, at);
     this.#size -= 1;
     this.#shrink(part);
+  }
+
+  /** Moves a bounded number of entries to disk, and returns their number. */
+  spill(pages: ScratchPages): number {
+    const before = this.#size;
+    const sizeMin = Math.max(0, before - spilledEntriesPerStep);
+    this.#spilled ??= new PageTree(pages);
+    while (this.#size > sizeMin) {
+      // A part frees its memory only when it is nearly empty, so the parts are emptied one after another.
+      const part = this.#nextSpilledPart();
+      const slots = this.#parts[part]!;
+      for (let at = 0; slots.size > 0 && this.#size > sizeMin; at = next(slots, at)) {
+        for (; slots.values[at] !== 0 && this.#size > sizeMin; this.#size -= 1) {
+          this.#spilled.add(mix(slots.keys[at]!), slots.values[at]! - 1);
+          free(slots, at);
+        }
+      }
+      this.#shrink(part);
+    }
+    return before - this.#size;
+  }
+
+  /** Moves `#spilledPart` on to a part that has entries, and returns it. The table must have some. */
+  #nextSpilledPart(): number {
+    while (!this.#parts[this.#spilledPart]?.size) this.#spilledPart = (this.#spilledPart + 1) % partCount;
+    return this.#spilledPart;
+  }
+
+  #spilledValues(keyHash: number): readonly number[] {
+    if (this.#spilled === undefined) return noValues;
+    const values: number[] = [];
+    this.#spilled.scan(mix(keyHash), -Infinity, (key, value) => key === mix(keyHash) && values.push(value) > 0);
+    return values;
+  }
+
+  #deleteSpilled(keyHash: number): void {
+    for (const value of this.#spilledValues(keyHash)) this.#spilled!.delete(mix(keyHash), value);
   }
 
   #shrink(part: number): void {
@@ -117,7 +172,7 @@ function emptySlots(capacity: number): Slots {
   return { keys: new Int32Array(capacity), values: new Float64Array(capacity), size: 0 };
 }
 
-/** Spreads a key hash over 32 bits. The highest 8 choose the part of a table, and the others the slot. */
+/** Permutes the key hashes. The highest 8 choose the part of a table, and the others the slot. */
 function mix(keyHash: number): number {
   return Math.imul(keyHash ^ (keyHash >>> 15), 0x9e3779b1);
 }

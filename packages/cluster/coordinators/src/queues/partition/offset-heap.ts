@@ -23,6 +23,11 @@ export class OffsetHeap {
     return this.#offsets.slice(0, limit);
   }
 
+  /** Each entry's offset and rank in turn, in no particular order. */
+  entries(): number[] {
+    return this.#offsets.flatMap((offset, at) => [offset, this.#ranks[at]!]);
+  }
+
   push(offset: number, rank: number): void {
     const offsets = this.#offsets;
     const ranks = this.#ranks;
@@ -68,6 +73,6 @@ export class OffsetHeap {
   }
 }
 
-function precedes(rank: number, offset: number, otherRank: number, otherOffset: number): boolean {
+export function precedes(rank: number, offset: number, otherRank: number, otherOffset: number): boolean {
   return rank < otherRank || (rank === otherRank && offset < otherOffset);
 }

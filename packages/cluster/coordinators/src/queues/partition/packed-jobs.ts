@@ -1,10 +1,13 @@
 // The packed jobs of a partition: those that only wait for their due time or for their record key, in a compact
 // form. Each takes a few bytes, and only their blocks (ranges of 256 offsets) are indexed.
 
-import { BlockMap } from "./block-map.ts";
+import { memberCodec } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillBlockMap } from "../spill/spill-map.ts";
 import { blockOf, blockOffsets, type Job } from "./job-rows.ts";
 import { hasPackedJob, PackedBlock, type PackedJob, packJobs } from "./packed-block.ts";
 import { SweptHeap } from "./swept-heap.ts";
+import type { BlockNumbers } from "./void-blocks.ts";
 
 interface Block {
   /**
@@ -33,14 +36,23 @@ export class PackedJobs {
    * form.
    */
   bytes = 0;
-  readonly #blocks = new BlockMap<Block>();
+  /** The part of `bytes` that is on disk. */
+  spilledBytes = 0;
+  readonly #blocks = new SpillBlockMap<Block>({
+    chunkBytes: 112,
+    encode: ({ bytes }) => bytes,
+    decode: (bytes, block) => summarize(block, bytes),
+    moved: ({ bytes }, sign) => {
+      this.spilledBytes += sign * bytes.length;
+    },
+  });
   /**
    * The blocks of offsets in which no job has been found due yet, ordered by when their first job is due or
    * expires.
    */
-  readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.get(block)?.firstUnpackMs === dueMs);
+  readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.peek(block)?.firstUnpackMs === dueMs);
   /** The numbers of the blocks (ranges of 256 offsets) in which a compactly stored job has been found due. */
-  readonly #due = new BlockMap<true>();
+  readonly #due = new SpillBlockMap(memberCodec);
 
   get blockCount(): number {
     return this.#blocks.size;
@@ -55,8 +67,18 @@ export class PackedJobs {
     return this.#due.size > 0 ? 0 : this.#waiting.firstRank;
   }
 
-  blockNumbers(): Iterable<number> {
-    return this.#blocks.keys();
+  get blocks(): BlockNumbers {
+    return this.#blocks;
+  }
+
+  /** The number of entries in memory by which blocks are found when they are due. */
+  get residentEntries(): number {
+    return this.#waiting.residentSize + this.#due.resident.size;
+  }
+
+  /** Moves a bounded number of blocks and entries to disk, and returns their number. */
+  spill(pages: ScratchPages): number {
+    return this.#blocks.spill(pages) + this.#waiting.spill(pages) + this.#due.spill(pages);
   }
 
   /**
@@ -77,7 +99,7 @@ export class PackedJobs {
   }
 
   inBlock(block: number): PackedJob[] {
-    const bytes = this.bytesOf(block);
+    const bytes = this.size === 0 ? undefined : this.#blocks.peek(block)?.bytes;
     return bytes === undefined ? [] : new PackedBlock(block, bytes).jobs();
   }
 
@@ -91,7 +113,7 @@ export class PackedJobs {
 
   /** Copies of the jobs in one block (range of 256 offsets) that have a key, and for which `hasPlace` is true. */
   placedIn(block: number): Job[] {
-    const { bytes, hasPlaced } = this.#blocks.get(block) ?? {};
+    const { bytes, hasPlaced } = this.#blocks.peek(block) ?? {};
     if (!hasPlaced) return [];
     const packed = new PackedBlock(block, bytes!);
     const jobs: Job[] = [];
@@ -116,16 +138,16 @@ export class PackedJobs {
    */
   set(block: number, bytes: Uint8Array | undefined): void {
     const before = this.#blocks.get(block);
-    const wasWaiting = this.#due.get(block) === undefined;
-    this.#due.delete(block);
+    const wasWaiting = !this.#due.delete(block);
     this.size -= before?.size ?? 0;
     this.blockedCount -= before?.blockedCount ?? 0;
     this.bytes -= before?.bytes.length ?? 0;
     if (bytes === undefined) this.#blocks.delete(block);
     else {
-      const { offsets, blockedCount, firstUnpackMs, hasPlaced } = new PackedBlock(block, bytes);
-      this.#blocks.set(block, { bytes, size: offsets.length, blockedCount, firstUnpackMs, hasPlaced });
-      this.size += offsets.length;
+      const summary = summarize(block, bytes);
+      const { size, blockedCount, firstUnpackMs } = summary;
+      this.#blocks.set(block, summary);
+      this.size += size;
       this.blockedCount += blockedCount;
       this.bytes += bytes.length;
       if (firstUnpackMs < Infinity && (!wasWaiting || firstUnpackMs !== before?.firstUnpackMs))
@@ -155,7 +177,7 @@ export class PackedJobs {
     const jobs: PackedJob[] = [];
     const isTaken = (packed: PackedBlock, row: number) =>
       packed.keyHash(row) === keyHash && packed.priority(row) === priority && packed.isBlocked(row);
-    if (this.#blocks.get(block)?.blockedCount) this.#take(block, isTaken, jobs);
+    if (this.#blocks.peek(block)?.blockedCount) this.#take(block, isTaken, jobs);
     return jobs;
   }
 
@@ -199,7 +221,7 @@ export class PackedJobs {
    * @returns the number of jobs that it has encoded again.
    */
   hastenRetries(block: number, byMs: number): number {
-    if (!this.#blocks.get(block)?.hasPlaced) return 0;
+    if (!this.#blocks.peek(block)?.hasPlaced) return 0;
     const jobs = this.inBlock(block);
     for (const { job } of jobs) if (job.deliveryCount > 0) job.dueMs = Math.max(0, job.dueMs - Math.floor(byMs));
     this.set(block, packJobs(jobs));
@@ -216,7 +238,7 @@ export class PackedJobs {
     for (let step = 0; this.#waiting.firstRank <= nowMs; step += 1) {
       if (step === stepBlocks) return false;
       const block = this.#waiting.pop()!;
-      if ((this.#blocks.get(block)?.firstUnpackMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
+      if ((this.#blocks.peek(block)?.firstUnpackMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
     }
     return true;
   }
@@ -230,4 +252,9 @@ export class PackedJobs {
     if (rows.length === size) this.set(block, undefined);
     else this.set(block, rows.length === 0 ? bytes : packed.without(rows));
   }
+}
+
+function summarize(block: number, bytes: Uint8Array): Block {
+  const { offsets, blockedCount, firstUnpackMs, hasPlaced } = new PackedBlock(block, bytes);
+  return { bytes, size: offsets.length, blockedCount, firstUnpackMs, hasPlaced };
 }

@@ -1,6 +1,8 @@
 // A leader may deliver jobs before it stores their locks, up to an offset that it has stored (its reservation).
 // This file decides which unread jobs below that offset an earlier leader may have delivered.
 
+import { PageTree } from "../spill/page-tree.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
 import type { Lock } from "./locks.ts";
 import { isReservable, type NewJob } from "./new-job.ts";
 
@@ -17,7 +19,7 @@ export class ReservedJobs {
    * queue is ordered by key.
    */
   readonly #busyKeys: Set<number> | undefined;
-  /** Whether a delivered job holds the key. `#busyKeys` starts without the keys whose holders are packed. */
+  /** Whether the key is busy although `#busyKeys` may lack it, since that starts without packed and spilled jobs. */
   readonly #isHeld: (keyHash: number) => boolean;
 
   constructor(end: number, lock: Lock, busyKeys: Set<number> | undefined, isHeld: (keyHash: number) => boolean) {
@@ -42,5 +44,26 @@ export class ReservedJobs {
     if (keyHash !== 0 && this.#busyKeys?.has(keyHash)) return undefined;
     if (!isDelayed && !isTimed && priority >= 0 && (cause ?? ending) === undefined) this.#busyKeys?.add(keyHash);
     return isReservable(job) ? this.#lock : undefined;
+  }
+}
+
+/** The keys that `JobTable.busyKeys` misses, because their jobs were spilled to disk. */
+export class SpilledBusyKeys {
+  readonly #pages: ScratchPages;
+  readonly #keys: PageTree;
+
+  constructor(pages: ScratchPages) {
+    this.#pages = pages;
+    this.#keys = new PageTree(pages);
+  }
+
+  readonly add = (keyHash: number): void => this.#keys.add(keyHash, 0);
+
+  has(keyHash: number): boolean {
+    return this.#keys.ceiling(keyHash)?.[0] === keyHash;
+  }
+
+  close(): void {
+    this.#pages.close();
   }
 }

@@ -2,6 +2,9 @@
 // and both heaps serve meanwhile. One run of consecutive offsets that are their own ranks is kept as a range.
 
 import { invariant } from "@varve/model";
+import { spilledEntriesPerStep } from "../limits.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpilledOffsets } from "../spill/spill-heap.ts";
 import { OffsetHeap } from "./offset-heap.ts";
 import { OffsetMap } from "./offset-map.ts";
 
@@ -33,13 +36,19 @@ export class SweptHeap {
   #runStart = 0;
   #runLength = 0;
   #sweep: { readonly old: OffsetHeap; readonly kept: OffsetMap<object> } | undefined;
+  #spilled: SpilledOffsets | undefined;
 
   constructor(isLive: (offset: number, rank: number) => boolean) {
     this.#isLive = isLive;
   }
 
   get size(): number {
-    return this.#runLength + this.#heap.size + (this.#sweep?.old.size ?? 0);
+    return this.#runLength + this.#heap.size + (this.#sweep?.old.size ?? 0) + (this.#spilled?.size ?? 0);
+  }
+
+  /** The number of entries that take memory. */
+  get residentSize(): number {
+    return this.#heap.size + (this.#sweep?.old.size ?? 0);
   }
 
   get first(): number | undefined {
@@ -62,7 +71,8 @@ export class SweptHeap {
 
   /** Up to `limit` offsets that rank low, apart from the consecutive ones that are kept as a range. */
   nearFirst(limit: number): number[] {
-    return this.#front.nearFirst(limit);
+    const front = this.#front;
+    return (front instanceof OffsetHeap ? front : this.#heap).nearFirst(limit);
   }
 
   push(offset: number, rank: number): void {
@@ -81,10 +91,13 @@ export class SweptHeap {
     return this.#runStart - count;
   }
 
-  clear(): void {
-    this.#runLength = 0;
-    this.#heap = new OffsetHeap();
-    this.#sweep = undefined;
+  /** Moves a bounded number of entries to disk, and returns their number. */
+  spill(pages: ScratchPages): number {
+    const heap = this.#heap.size > 0 ? this.#heap : (this.#sweep?.old ?? this.#heap);
+    const count = Math.min(heap.size, spilledEntriesPerStep);
+    this.#spilled ??= new SpilledOffsets(pages);
+    this.#spilled.takeFrom(heap, count);
+    return count;
   }
 
   /**
@@ -93,7 +106,8 @@ export class SweptHeap {
    * @param live an upper bound on the number of offsets that are still valid.
    */
   trim(live: number): void {
-    if (live === 0 && this.size > 0) this.clear();
+    if (live === 0 && this.size > 0) this.#clearResident();
+    if (this.#spilled !== undefined && this.#spilled.size > 2 * live) this.#spilled.sweep(this.#isLive);
     if (this.#sweep === undefined) {
       if (this.#heap.size <= 2 * live + staleEntriesMin) return;
       this.#sweep = { old: this.#heap, kept: new OffsetMap() };
@@ -108,8 +122,15 @@ export class SweptHeap {
     if (old.size === 0) this.#sweep = undefined;
   }
 
-  get #front(): OffsetHeap {
+  #clearResident(): void {
+    this.#runLength = 0;
+    this.#heap = new OffsetHeap();
+    this.#sweep = undefined;
+  }
+
+  get #front(): OffsetHeap | SpilledOffsets {
     const old = this.#sweep?.old;
-    return old !== undefined && old.firstRank < this.#heap.firstRank ? old : this.#heap;
+    const resident = old !== undefined && old.firstRank < this.#heap.firstRank ? old : this.#heap;
+    return this.#spilled?.precedes(resident) ? this.#spilled : resident;
   }
 }

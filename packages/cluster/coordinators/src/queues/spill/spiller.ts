@@ -1,0 +1,74 @@
+// Decides when a queue partition or a coordinator spills its state, and does so in steps.
+
+import type { Clock, MemoryGate } from "@varve/runtime";
+import { queueLimits } from "../limits.ts";
+import { Scratch, type ScratchPorts } from "./scratch.ts";
+
+export interface SpillPorts extends ScratchPorts {
+  readonly clock: Clock;
+  readonly gate: Pick<MemoryGate, "wouldReject">;
+  /** Why the disk takes no more, if its remaining space is reserved. */
+  diskProblem(): string | undefined;
+}
+
+export interface SpillOwner {
+  /** The memory of the resident state that could be spilled. */
+  spillableBytes(): number;
+  /** Spills a bounded amount of state. @returns whether there was any. */
+  spill(scratch: Scratch): boolean;
+  /** Called a turn after a step that has left more to spill. It must call `check` again. */
+  resume(): void;
+}
+
+/**
+ * Keeps accepted jobs from filling a node: while its memory budget rejects growth, an owner spills as much as it
+ * adds. Small owners spill nothing, since each may take `smallQueueBytesMax` anyway.
+ */
+export class Spiller {
+  readonly scratch: Scratch;
+  /** Whether the last `check` has left state in memory that should be spilled. */
+  isBehind = false;
+  /** Why the last `check` could not spill. */
+  problem: string | undefined;
+  readonly #ports: SpillPorts;
+  readonly #owner: SpillOwner;
+  #isResuming = false;
+  #isClosed = false;
+
+  constructor(ports: SpillPorts, owner: SpillOwner) {
+    this.scratch = new Scratch(ports);
+    this.#ports = ports;
+    this.#owner = owner;
+  }
+
+  /** Spills one step if that is needed, and continues in later turns. Call between changes of the state. */
+  check(): void {
+    if (this.#isClosed) return;
+    this.problem = this.scratch.flush()?.message;
+    this.isBehind = this.problem !== undefined || this.#isNeeded;
+    if (!this.isBehind) return;
+    this.problem ??= this.#ports.diskProblem();
+    if (this.problem !== undefined) return;
+    const hasSpilled = this.#owner.spill(this.scratch);
+    this.problem = this.scratch.flush()?.message;
+    if (this.problem !== undefined) return;
+    this.isBehind = hasSpilled && this.#isNeeded;
+    if (!this.isBehind || this.#isResuming) return;
+    this.#isResuming = true;
+    this.#ports.clock.defer(() => {
+      this.#isResuming = false;
+      if (!this.#isClosed) this.#owner.resume();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.scratch.close();
+  }
+
+  get #isNeeded(): boolean {
+    const bytes = this.#owner.spillableBytes();
+    if (bytes > queueLimits.residentBytesMax) return true;
+    return bytes > queueLimits.smallQueueBytesMax && this.#ports.gate.wouldReject("growth");
+  }
+}
