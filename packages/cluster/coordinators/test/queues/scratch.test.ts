@@ -2,7 +2,8 @@
 
 import { InvariantError } from "@varve/model";
 import { Random } from "@varve/sim";
-import { expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
+import { queueLimits } from "../../src/queues/index.ts";
 import { KeyTable } from "../../src/queues/partition/key-table.ts";
 import { PageTree } from "../../src/queues/spill/page-tree.ts";
 import { Scratch } from "../../src/queues/spill/scratch.ts";
@@ -12,6 +13,11 @@ import { MemoryScratchPorts } from "./memory-scratch.ts";
 import { range } from "./random-operations.ts";
 
 const ascending = (one, other) => one - other;
+
+beforeEach(() => {
+  vi.spyOn(queueLimits, "cachedScratchPagesMax", "get").mockReturnValue(32);
+  return () => vi.restoreAllMocks();
+});
 
 function open() {
   const ports = new MemoryScratchPorts();
