@@ -59,6 +59,7 @@ export class SyncProof {
           (bytes) => this.#wrote(machine, path, bytes),
           () => this.#syncStarted(machine, path),
         ),
+      openScratch: () => disk.openScratch!(),
       rename: (from, to) => disk.rename(from, to),
       unlink: (path) => disk.unlink(path),
       list: (directory) => disk.list(directory),

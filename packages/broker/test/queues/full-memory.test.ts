@@ -159,6 +159,24 @@ test("a queue that has no memory for its jobs spills them, and a new leader runs
     { controller: controllerWith(1, featureLevels.packedJobs) },
   ));
 
+test("a load that fits neither memory nor disk fails, and succeeds once the disk has space", () =>
+  withQueues(
+    async (rig) => {
+      await sendBacklog(rig);
+      expect(await rig.values()).toEqual(["second", "due"]);
+      vi.spyOn(queueLimits, "cachedScratchPagesMax", "get").mockReturnValue(0);
+      const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+      rig.host.disk.openFilesMax = rig.host.disk.openFiles;
+      await rig.commit(newEpoch(orders, 1));
+      await expect(rig.values()).rejects.toThrow("fits neither memory nor disk");
+      rig.host.disk.openFilesMax = 1_000;
+      await rig.sleep(1_000);
+      expect(await rig.status()).toMatchObject({ delayed: 4_000 });
+    },
+    { controller: controllerWith(1, featureLevels.packedJobs) },
+  ));
+
 test.each(["more memory", "free disk space", "a purge"])(
   "a queue that has neither memory nor disk for its jobs says so, and reads on after %s",
   (remedy) =>

@@ -32,7 +32,7 @@ test("a due job runs behind retries that exceed the heap, also after a kill", { 
   const spilledBytes = async () =>
     (await Promise.all(nodeIds.map((id) => cluster.metric(id, "varve_queue_spilled_bytes")))).reduce((a, b) => a + b);
   await varve.admin.createTopic({ name: "mail", partitions: 1 });
-  await varve.admin.queues.create("mail", { topics: ["mail"], order: "key" });
+  await varve.admin.queues.create("mail", { topics: ["mail"], orderBy: "key" });
   const producer = varve.producer();
   for (let at = 0; at < retryCount; at += 1) {
     const record = { key: `user-${at}`, value: "fails", headers: { "varve.dedup.id": `mail-${at}` } };
@@ -50,7 +50,7 @@ test("a due job runs behind retries that exceed the heap, also after a kill", { 
   t = Date.now();
   expect(await spilledBytes()).toBeGreaterThan(0);
 
-  const status = async () => (await retry(() => varve.admin.queues.describe("mail"))).partitions[0];
+  const status = async () => (await retry(() => varve.admin.queues.describe("mail"))).partitions[0]!.status;
   for (const nodeId of nodeIds) {
     await cluster.kill(nodeId);
     await expect.poll(status, patiently).toMatchObject({ depth: retryCount + 1, delayed: retryCount });

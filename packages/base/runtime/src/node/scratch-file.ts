@@ -1,6 +1,6 @@
 // A scratch file over node:fs. It is unlinked as soon as it is open, so the kernel frees it on any process exit.
 
-import { close, openSync, readSync, unlinkSync, writeSync } from "node:fs";
+import { close, openSync, readSync, unlink, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { DiskError, type ScratchFile } from "../disk.ts";
 import { diskError, readError } from "./disk-error.ts";
@@ -11,18 +11,23 @@ export const scratchFilePrefix = ".varve-scratch-";
 /** @throws {DiskError} */
 export function openScratchFile(directory: string, mode: number): ScratchFile {
   const name = scratchFilePrefix + crypto.randomUUID();
-  let descriptor: number | undefined;
+  const path = join(directory, name);
+  let descriptor: number;
   try {
-    descriptor = openSync(join(directory, name), "wx+", mode);
-    unlinkSync(join(directory, name));
-    return scratchFileOf(name, descriptor);
+    descriptor = openSync(path, "wx+", mode);
   } catch (error) {
-    if (descriptor !== undefined) close(descriptor, () => {});
     throw diskError(error, name, "create a scratch file");
+  }
+  try {
+    unlinkSync(path);
+    return scratchFileOf(name, descriptor, () => {});
+  } catch {
+    // On Windows, a virus scanner may hold the new file.
+    return scratchFileOf(name, descriptor, () => unlink(path, () => {}));
   }
 }
 
-function scratchFileOf(name: string, descriptor: number): ScratchFile {
+function scratchFileOf(name: string, descriptor: number, onClosed: () => void): ScratchFile {
   return {
     readSync(into, position) {
       let count: number;
@@ -41,6 +46,6 @@ function scratchFileOf(name: string, descriptor: number): ScratchFile {
       }
     },
     // Freeing a large file takes long, and its errors concern only content that is no longer needed.
-    close: () => close(descriptor, () => {}),
+    close: () => close(descriptor, onClosed),
   };
 }

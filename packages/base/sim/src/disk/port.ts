@@ -41,6 +41,7 @@ export class DiskPort implements Disk {
   openScratch(): ScratchFile {
     const disk = this.#disk;
     const ranges = new Map<number, Uint8Array>();
+    if (disk.openFiles >= disk.openFilesMax) throw new DiskError("too-many-files", "scratch", "too many open files");
     disk.maybeFail("too-many-files", "scratch");
     disk.count("disk.scratch");
     return {

@@ -160,7 +160,7 @@ export class QueueCapacity {
     const resume = hasBlocked ? "resume paused keys, " : "";
     const unblock = this.#adviceForBlocked;
     const purge = (...flags: string[]) => commandAdvice("queue purge", groupId, ...flags);
-    if (rejected === "all" && this.#isOutOfMemory) {
+    if (rejected === "all" && this.#isOutOfMemory && !this.spiller.isCatchingUp) {
       const why = this.spiller.problem === undefined ? "" : ` (${this.spiller.problem})`;
       return {
         kind: "out-of-memory",

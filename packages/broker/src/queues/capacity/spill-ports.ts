@@ -2,14 +2,23 @@
 
 import type { SpillPorts } from "@varve/coordinators";
 import { DiskError } from "@varve/runtime";
+import { fillRatio } from "../../budget/forecast.ts";
 import type { BrokerContext } from "../../context.ts";
 
-export function spillPorts({ clock, compression, disk, logs, memory }: BrokerContext): SpillPorts {
+/** The fill ratio of the memory budget at which state takes about nine tenths of the heap. */
+const endangeredRatio = 1.3;
+
+export function spillPorts({ clock, compression, disk, logs, memory, nodeId }: BrokerContext): SpillPorts {
   return {
     clock,
     gate: memory.gate("queues"),
     checksum: (bytes) => compression.crc32c(bytes),
     diskProblem: () => logs.writeRejection?.message,
+    isEndangered: () =>
+      memory.current.forecasts.some(
+        (forecast) =>
+          forecast.nodeId === nodeId && forecast.failedId === undefined && fillRatio(forecast) >= endangeredRatio,
+      ),
     openFile() {
       if (disk.openScratch === undefined) throw new DiskError("io", "scratch", "this disk has no scratch files");
       return disk.openScratch();

@@ -108,7 +108,6 @@ export class LoadedQueue {
   readonly #config: EffectiveConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
-  #isActive = false;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
@@ -131,10 +130,10 @@ export class LoadedQueue {
     const { clock, memory } = context.broker;
     this.unread = new DelayCounter(context, place, this.jobs);
     const loadedMs = clock.monotonicMs();
-    const spiller = new Spiller(context.spill, {
+    const spiller: Spiller = new Spiller(context.spill, {
       spillableBytes: () => this.jobs.spillableBytes,
       spill: (scratch) => this.jobs.spill(scratch),
-      resume: () => (this.#isActive ? this.changed() : context.capacity.account(this.capacity)),
+      resume: () => (spiller.isLoading ? context.capacity.account(this.capacity) : this.changed()),
     });
     this.capacity = new QueueCapacity(place, this.jobs, {
       spiller,
@@ -166,7 +165,7 @@ export class LoadedQueue {
     this.#statuses = new StatusReader(context, this, this.#deadLetters, this.#background.backlog);
     place.signal.addEventListener("abort", () => {
       context.capacity.update(this.capacity);
-      // The other listeners still read the jobs.
+      // The close is deferred, because the other listeners of this signal still read the jobs.
       clock.defer(() => spiller.close());
     });
   }
@@ -191,7 +190,7 @@ export class LoadedQueue {
       this.handover.release().catch(failureOf);
     });
     this.#writer.loaded();
-    this.#isActive = true;
+    this.capacity.spiller.isLoading = false;
     this.markUsed();
   }
 
@@ -343,6 +342,7 @@ export class LoadedQueue {
     // The caller may just have purged jobs.
     this.#context.capacity.update(this.capacity);
     for (let step = 0; step < readAheadStepsMax && !isDone(); step += 1) {
+      while (!this.capacity.canRead && this.capacity.spiller.isCatchingUp) await turn(this.#context.broker.clock);
       if (this.tracker.isBlocked) throw new ClusterError("POLICY_VIOLATION", this.tracker.problems[0]!.what);
       if (!this.canReadAhead) {
         const tracked = `queue ${this.place.groupId} already tracks ${this.jobs.counts.jobs} earlier jobs in this partition`;

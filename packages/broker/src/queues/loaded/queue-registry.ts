@@ -270,6 +270,7 @@ export class QueueRegistry {
         voided += queue.jobs.restore(block, instant(broker.clock));
         if (block === first.blocks[0]) truncation = followTruncation(queue);
         this.#context.capacity.account(queue.capacity);
+        queue.capacity.spiller.requireSpaceToLoad();
         if (slicer.shouldYield) await slicer.yieldNow();
       }
       if (!page.more || page.blocks.length === 0) break;

@@ -25,7 +25,7 @@ class Rig {
 
   constructor(clock, spills: boolean) {
     this.clock = clock;
-    const ports = { clock, gate: { wouldReject: () => true }, diskProblem() {} };
+    const ports = { clock, gate: { wouldReject: () => true }, diskProblem() {}, isEndangered() {} };
     this.spill = spills ? Object.assign(new MemoryScratchPorts(), ports) : undefined;
   }
 

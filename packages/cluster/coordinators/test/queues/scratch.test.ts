@@ -110,6 +110,15 @@ test("pages that cannot be written stay in memory until the disk takes them", ()
   expect(minorsOf(tree)).toEqual(range(1_000));
 });
 
+test("after a failed write, reads do not fill the memory", () => {
+  const { ports, scratch, pages } = open();
+  const tree = new PageTree(pages, 496);
+  for (const key of range(4_000)) tree.add(0, key);
+  ports.writes = "fail";
+  expect(minorsOf(tree)).toEqual(range(4_000));
+  expect(scratch.memoryBytes).toBeLessThan(scratch.bytes / 5);
+});
+
 test("a lost write is detected, although the page's old content is valid", () => {
   const { ports, pages } = open();
   const tree = new PageTree(pages, 496);

@@ -133,6 +133,7 @@ test.each(["the leader", "its successor"])("the jobs that a reset drops never re
   queue.jobs.append([], 256 * 10_000, 0);
   queue.store();
   expect(queue.blocks.size).toBe(1);
+  while (queue.jobs.hasChanges) queue.store();
   if (reader === "the leader") expect(scratch.bytes).toBe(0);
 });
 
@@ -142,7 +143,7 @@ test("a reset deletes the stored blocks of spilled jobs in steps", () => {
   queue.jobs.reset(256 * 10_000, 0);
   const sizes = [];
   for (; queue.jobs.hasChanges; sizes.push(queue.blocks.size)) queue.store();
-  expect(sizes).toEqual([5_905, 1_809, 1]);
+  expect(sizes).toEqual([...range(9).map((step) => 10_001 - 1_024 * (step + 1)), 1]);
 });
 
 test("a new leader does not lock an unread job whose key has a spilled job", () => {
@@ -155,6 +156,27 @@ test("a new leader does not lock an unread job whose key has a spilled job", () 
   queue.jobs.lockWhenRead(3, unknownOwner, queue.now);
   queue.append({ keyHash: 1 }, { keyHash: 2 });
   expect(queue.jobs.peek(0, 3).map(({ state }) => state)).toEqual(["ready", "ready", "locked"]);
+});
+
+test("a new leader locks the job behind a timed one, which it has spilled while reading", () => {
+  const queue = new StoredQueue(ordered);
+  queue.jobs.reserve(3, unknownOwner);
+  queue.store();
+  queue.reload();
+  queue.jobs.lockWhenRead(3, unknownOwner, queue.now);
+  queue.append({ keyHash: 1, isTimed: true });
+  spillAll(queue);
+  queue.append({ keyHash: 1 });
+  expect(queue.jobs.peek(0, 3).map(({ state }) => state)).toEqual(["ready", "locked"]);
+});
+
+test("a postponed dead letter stays last when it is spilled", () => {
+  const queue = new StoredQueue();
+  queue.append({}, {}, {});
+  for (const offset of queue.acquire("w", 3)) queue.acknowledge("w", offset, { kind: "reject", cause: "no" });
+  queue.jobs.dead.postpone(0);
+  spillAll(queue);
+  expect(queue.jobs.dead.first(3).map(({ offset }) => offset)).toEqual([1, 2, 0]);
 });
 
 test("a worker's filter gets the spilled jobs with a priority first", () => {

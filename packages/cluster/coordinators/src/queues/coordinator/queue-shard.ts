@@ -104,6 +104,7 @@ export class QueueShard {
     spiller: Spiller | undefined,
   ) {
     this.#spiller = spiller;
+    if (spiller !== undefined) spiller.isLoading = false;
     this.#replicated = replicated;
     this.#options = options;
     this.#unchecked = new Map(Array.from(replicated.state.readers.keys(), (topicId) => [topicId, unknownTopicName]));
@@ -414,7 +415,8 @@ export class QueueShard {
     const bytes = (state.groups.get(groupId)?.bytes ?? 0) + this.#unread.of(groupId).bytes;
     const shardFill = Math.min(shardFillOf(state, groupId, this.#unread), queueFills.overfull);
     this.#spiller?.check();
-    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes, this.#spiller?.isBehind === false));
+    const canSpill = this.#spiller !== undefined && this.#spiller.problem === undefined;
+    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes, canSpill));
   }
 
   /**

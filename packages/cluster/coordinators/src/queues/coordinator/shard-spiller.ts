@@ -5,7 +5,7 @@ import type { Scratch, ScratchPages } from "../spill/scratch.ts";
 import { Spiller, type SpillPorts } from "../spill/spiller.ts";
 import type { ShardState } from "./state.ts";
 
-/** The growth between two checks of the memory budget, as a fraction of the state that is never spilled. */
+/** The growth between two checks of the memory budget, as a fraction of the size below which nothing is spilled. */
 const uncheckedShare = 1 / 64;
 
 export class ShardSpiller {
@@ -14,7 +14,7 @@ export class ShardSpiller {
   #pages: ScratchPages | undefined;
   /** The maps that have not had their turn in the current round of steps. */
   #maps: Iterator<{ spill(pages: ScratchPages): number }, undefined> | undefined;
-  /** The least resident state since the last check. */
+  /** The lowest that `#residentBytes` has been since the last check. Growth is counted from there. */
   #checkedBytes = 0;
 
   constructor(state: ShardState, ports: SpillPorts) {
@@ -26,13 +26,14 @@ export class ShardSpiller {
     });
   }
 
-  /** Call after each record that the state has applied. */
+  /** Call after each record that the state has applied. @throws {ClusterError} see `Spiller.requireSpaceToLoad`. */
   replayed(): void {
     const bytes = this.#residentBytes;
     this.#checkedBytes = Math.min(this.#checkedBytes, bytes);
     const uncheckedBytesMax = uncheckedShare * Math.min(queueLimits.smallQueueBytesMax, queueLimits.residentBytesMax);
     if (bytes - this.#checkedBytes <= uncheckedBytesMax) return;
     this.spiller.check();
+    this.spiller.requireSpaceToLoad();
     this.#checkedBytes = this.#residentBytes;
   }
 

@@ -72,12 +72,13 @@ export function* endDropped(state: ShardState, key: PartitionKey, start: number,
   const isDropped = ({ offset, ending }: Entry) =>
     ending === undefined && offset < head.readOffset && (offset < head.floor || !isListed(offset));
   for (const block of blocksIn(partition, start, end)) {
-    if (block.unfinished === 0) continue;
-    yield editBlock(
-      state,
-      block,
-      (edit, entry) => isDropped(entry) && edit.put({ ...entry, ending: "removed", endedMs: nowMs }),
-    );
+    yield block.unfinished === 0
+      ? nothing
+      : editBlock(
+          state,
+          block,
+          (edit, entry) => isDropped(entry) && edit.put({ ...entry, ending: "removed", endedMs: nowMs }),
+        );
   }
 }
 
@@ -91,10 +92,9 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
   const reachMs = windowMs + sendTimeSlackMs;
   const isOutOfReach = ({ firstSentMs, lastSentMs }: LedgerBlock) =>
     lastSentMs + reachMs <= horizonMs || (firstSentMs - reachMs >= gap.fromMs && lastSentMs + reachMs <= gap.toMs);
-  for (const block of partition.spilled.expirable()) {
-    const keptMs = isFull
-      ? endingKeptMsWhenFull
-      : Math.max(endingKeptMsMin, windowMs, block.keepsResults ? resultRetentionMs : 0);
+  const keptMsMin = isFull ? endingKeptMsWhenFull : Math.max(endingKeptMsMin, windowMs);
+  for (const block of partition.spilled.expirable(nowMs - keptMsMin)) {
+    const keptMs = block.keepsResults && !isFull ? Math.max(keptMsMin, resultRetentionMs) : keptMsMin;
     const isExpired =
       block.unfinished * entryBytes < block.bytes.length &&
       block.lastEndedMs + keptMs <= nowMs &&

@@ -1,4 +1,4 @@
-// Encodes one partition's ledger blocks for the disk, and lists those there that have finished jobs.
+// Encodes one partition's ledger blocks for the disk, and finds the spilled blocks that may have expired.
 
 import { bytesOfNumbers, numbersIn } from "../spill/codecs.ts";
 import { PageTree } from "../spill/page-tree.ts";
@@ -13,6 +13,7 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
   readonly chunkBytes = 112;
   readonly #partition: () => LedgerPartition;
   readonly #onMoved: (bytes: Uint8Array, sign: 1 | -1) => void;
+  /** The spilled blocks that have a finished job, by `lastEndedMs` and index. */
   #withEndings: PageTree | undefined;
 
   constructor(partition: () => LedgerPartition, onMoved: (bytes: Uint8Array, sign: 1 | -1) => void) {
@@ -20,11 +21,12 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
     this.#onMoved = onMoved;
   }
 
-  /** Yields the partition's blocks, without those that are spilled and have only unfinished jobs. */
-  *expirable(): Iterable<LedgerBlock> {
+  /** Yields the partition's blocks, but of the spilled ones only those whose finished jobs had ended by `endedMs`. */
+  *expirable(endedMs: number): Iterable<LedgerBlock> {
     const { blocks } = this.#partition();
-    for (let key = this.#withEndings?.ceiling(); key !== undefined; key = this.#withEndings!.ceiling(key[0] + 1))
-      yield blocks.peek(key[0])!;
+    let key = this.#withEndings?.ceiling();
+    for (; key !== undefined && key[0] <= endedMs; key = this.#withEndings!.ceiling(key[0], key[1] + 1))
+      yield blocks.peek(key[1])!;
     yield* blocks.resident.values();
   }
 
@@ -50,9 +52,9 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
     };
   }
 
-  moved({ index, unfinished, bytes }: LedgerBlock, sign: 1 | -1, pages: ScratchPages): void {
+  moved({ index, unfinished, lastEndedMs, bytes }: LedgerBlock, sign: 1 | -1, pages: ScratchPages): void {
     this.#withEndings ??= new PageTree(pages);
-    if (unfinished * entryBytes < bytes.length) this.#withEndings[sign > 0 ? "add" : "delete"](index, 0);
+    if (unfinished * entryBytes < bytes.length) this.#withEndings[sign > 0 ? "add" : "delete"](lastEndedMs, index);
     this.#onMoved(bytes, sign);
   }
 }

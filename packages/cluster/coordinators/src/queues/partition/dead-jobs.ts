@@ -24,12 +24,12 @@ export class DeadJobs {
 
   /** Up to `limit` failed jobs, in the order in which their dead letters are to be written. */
   first(limit: number): DeadJob[] {
-    const jobs = [];
-    for (const [offset, failure] of this.#store.index.dead) {
-      if (
-        jobs.push({ offset, ...failure, deliveryCount: this.#store.index.table.get(offset)!.deliveryCount }) === limit
-      )
-        break;
+    const { dead, table } = this.#store.index;
+    const jobs: DeadJob[] = [];
+    for (const offset of dead.offsets()) {
+      const { cause, stack, target } = dead.get(offset)!;
+      const { deliveryCount } = table.get(offset)!;
+      if (jobs.push({ offset, cause, stack, ...(target && { target }), deliveryCount }) === limit) break;
     }
     return jobs;
   }
@@ -39,12 +39,7 @@ export class DeadJobs {
    * jobs that are no longer dead. Needs `featureLevels.jobHandovers`.
    */
   setLetterTarget(offsets: readonly number[], target: LetterTarget): void {
-    const { dead } = this.#store.index;
-    for (const offset of offsets) {
-      if (!dead.has(offset)) continue;
-      dead.set(offset, { ...dead.get(offset)!, target });
-      this.#store.touch(offset);
-    }
+    for (const offset of offsets) if (this.#store.index.dead.setTarget(offset, target)) this.#store.touch(offset);
   }
 
   /**
@@ -52,9 +47,7 @@ export class DeadJobs {
    * stored does not block the others.
    */
   postpone(offset: number): void {
-    const { dead } = this.#store.index;
-    const failure = dead.get(offset);
-    if (dead.delete(offset)) dead.set(offset, failure!);
+    this.#store.index.dead.postpone(offset);
   }
 
   /**
@@ -62,7 +55,7 @@ export class DeadJobs {
    * @returns false if the job is no longer dead, as after a reset.
    */
   finish(offset: number, ending: "deadLettered" | "dropped"): boolean {
-    if (!this.#store.index.dead.has(offset)) return false;
+    if (this.#store.index.dead.get(offset) === undefined) return false;
     const job = this.#store.index.table.get(offset)!;
     this.#acks.noteFailed(job);
     this.#endings.finish(job, ending);

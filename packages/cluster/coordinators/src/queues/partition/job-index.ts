@@ -4,7 +4,6 @@
 import { invariant, type QueueSettings } from "@varve/model";
 import { blockScanJobs, hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
-import type { SpillMap } from "../spill/spill-map.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { type JobFailure, JobFailures } from "./job-failures.ts";
 import type { Job } from "./job-rows.ts";
@@ -53,12 +52,8 @@ export class JobIndex {
    */
   readonly revoked: RevokedJobs = new RevokedJobs();
   readonly earlyAccepts: EarlyAccepts = new EarlyAccepts();
-  readonly #failures = new JobFailures();
-  /**
-   * The errors of the jobs that wait to be dead-lettered, by offset, in the order in which their dead
-   * letters are to be written.
-   */
-  readonly dead: SpillMap<JobFailure> = this.#failures.byOffset;
+  /** The errors of the jobs that wait to be dead-lettered. */
+  readonly dead: JobFailures = new JobFailures();
   /**
    * For each filter that workers use, the ready jobs that may match it. Each is told of every job that
    * becomes ready.
@@ -385,7 +380,7 @@ export class JobIndex {
     this.table.delete(offset, count);
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
-    if (job.state === "dead") this.#failures.delete(offset);
+    if (job.state === "dead") this.dead.delete(offset);
     for (let index = 0; index < count; index += 1) this.locks.delete(offset + index);
     if (this.rules.size > 0 && this.revoked.get(offset) === undefined)
       for (let index = 0; index < count; index += 1) this.#deleteRules(offset + index);
@@ -502,7 +497,7 @@ export class JobIndex {
       this.#delayed.push(job.offset, job.dueMs);
       this.#delayedCount += 1;
     }
-    if (job.state === "dead") this.#failures.add(job.offset, failure);
+    if (job.state === "dead") this.dead.add(job.offset, failure);
   }
 
   #makeReady(job: Job): void {

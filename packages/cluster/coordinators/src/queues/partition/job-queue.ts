@@ -287,9 +287,12 @@ export class JobQueue {
    * @param owner the hash of the member id that may have the jobs, or `unknownOwner`.
    */
   lockWhenRead(end: number, owner: number, now: Instant): void {
+    this.#store.isLoading = false;
     if (end <= this.head.readOffset) return;
     if (owner !== unknownOwner) this.#store.knownHolders.add(owner);
     const busyKeys = this.#settings["share.order"] === "key" ? this.#index.table.busyKeys() : undefined;
+    // The jobs that made these keys busy may have been spilled since.
+    for (const keyHash of this.#admission.reserved?.busyKeys ?? []) busyKeys?.add(keyHash);
     const isHeld = (keyHash: number) =>
       this.#index.firstOfKey(keyHash) !== undefined || this.#store.spilledBusyKeys?.has(keyHash) === true;
     this.#admission.reserved = new ReservedJobs(end, reservedLock(this.#lockMs, now, owner), busyKeys, isHeld);

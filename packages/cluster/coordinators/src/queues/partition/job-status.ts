@@ -79,7 +79,11 @@ export function memoryOf(store: JobStore): Required<MemoryUse> {
     // The estimates of an indexed job and of a packed block include one entry in a heap or a line.
     heapBytesOf.lineEntry * Math.max(0, entries - table.residentSize - packedBlocks) +
     heapBytesOf.mapEntry *
-      (mapEntries + (keys.limits?.mapEntries ?? 0) + (keys.limits?.residentLines ?? 0) + index.dead.resident.size) +
+      (mapEntries +
+        (keys.limits?.mapEntries ?? 0) +
+        (keys.limits?.residentLines ?? 0) +
+        index.dead.residentEntries +
+        store.voidBlocks.loaded.resident.size) +
     heapBytesOf.packedBlock * packedBlocks +
     heapBytesOf.backlog * index.backlogs.residentSize +
     index.backlogs.blockBytes;

@@ -52,11 +52,13 @@ export class JobStore {
   readonly knownHolders: Set<number> = new Set();
   /** Defined while an ordered queue that has spilled jobs reads those that an earlier leader may have delivered. */
   spilledBusyKeys: SpilledBusyKeys | undefined;
+  /** Whether spilled jobs count towards `spilledBusyKeys`. Only those that were loaded do, so it ends with the load. */
+  isLoading = false;
   /** The loaded state's `reservedEnd`. */
   #inheritedEnd = 0;
   /** Holds what `index` and `packed` have spilled. */
   #pages: ScratchPages | undefined;
-  readonly #void = new VoidBlocks();
+  readonly voidBlocks: VoidBlocks = new VoidBlocks();
   readonly #refill: Refill;
   readonly #dirtyBlocks = new Set<number>();
   /**
@@ -101,7 +103,7 @@ export class JobStore {
   }
 
   get hasChanges(): boolean {
-    if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges || !this.#void.isEmpty) return true;
+    if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges || !this.voidBlocks.isEmpty) return true;
     return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.bookkeeping !== this.#storedBookkeeping;
   }
 
@@ -141,6 +143,7 @@ export class JobStore {
       this.#storedHead = this.head;
       this.#storedBookkeeping = this.bookkeeping;
       this.#inheritedEnd = this.bookkeeping.reservedEnd;
+      this.isLoading = true;
       return 0;
     }
     if (this.finished.log.owns(block)) {
@@ -201,14 +204,15 @@ export class JobStore {
   spill(scratch: Scratch): boolean {
     const { index, packed } = this;
     this.#pages ??= scratch.newPages();
-    if (index.keys.order !== undefined && this.head.readOffset < this.#inheritedEnd)
-      this.spilledBusyKeys ??= new SpilledBusyKeys(scratch.newPages());
-    const blocks = index.table.spill(this.#pages, this.spilledBusyKeys?.add) + packed.spill(this.#pages);
-    return blocks + index.spill(this.#pages) + index.keys.spill(scratch) + this.#void.spill(scratch) > 0;
+    const notesKeys = this.isLoading && index.keys.order !== undefined && this.head.readOffset < this.#inheritedEnd;
+    if (notesKeys) this.spilledBusyKeys ??= new SpilledBusyKeys(scratch.newPages());
+    const blocks =
+      index.table.spill(this.#pages, notesKeys ? this.spilledBusyKeys!.add : undefined) + packed.spill(this.#pages);
+    return blocks + index.spill(this.#pages) + index.keys.spill(scratch) + this.voidBlocks.spill(scratch) > 0;
   }
 
   reset(offset: number, readEpoch: number): void {
-    this.#void.adopt([this.index.table.blocks, this.packed.blocks], this.#pages, this.#dirtyBlocks);
+    this.voidBlocks.adopt([this.index.table.blocks, this.packed.blocks], this.#pages, this.#dirtyBlocks);
     this.#pages = undefined;
     this.#inheritedEnd = 0;
     this.index.keys.dropSpilled();
@@ -241,7 +245,7 @@ export class JobStore {
   takeChanges(): QueueStateBlock[] {
     const blocks: QueueStateBlock[] = [];
     const { floor, readOffset } = this.head;
-    if (!this.#void.isEmpty) this.#void.take(blockOf(floor), blockOf(readOffset), this.#dirtyBlocks);
+    if (!this.voidBlocks.isEmpty) this.voidBlocks.take(blockOf(floor), blockOf(readOffset) + 1, this.#dirtyBlocks);
     if (readOffset >= this.#inheritedEnd) {
       this.spilledBusyKeys?.close();
       this.spilledBusyKeys = undefined;
@@ -279,7 +283,7 @@ export class JobStore {
   /** Has the block of a void job rewritten, at once unless too many blocks wait for that. */
   #touchVoid(offset: number): void {
     if (this.#dirtyBlocks.size < stepJobs) this.touch(offset);
-    else this.#void.loaded.set(blockOf(offset), true);
+    else this.voidBlocks.loaded.set(blockOf(offset), true);
   }
 
   #isVoid(offset: number): boolean {

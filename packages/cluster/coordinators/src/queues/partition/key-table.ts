@@ -117,7 +117,8 @@ export class KeyTable {
           free(slots, at);
         }
       }
-      this.#shrink(part);
+      // The remaining entries have neighbouring slots, and would collide in a smaller part.
+      if (slots.size === 0) this.#shrink(part);
     }
     return before - this.#size;
   }

@@ -235,8 +235,9 @@ export class PackedJobs {
 
   /** Adds a bounded number of blocks to `#due`, and returns whether it then has all blocks with a due job. */
   #findDue(nowMs: number): boolean {
+    const stepsMax = this.#blocks.spilledSize > 0 ? stepBlocks / 8 : stepBlocks;
     for (let step = 0; this.#waiting.firstRank <= nowMs; step += 1) {
-      if (step === stepBlocks) return false;
+      if (step === stepsMax) return false;
       const block = this.#waiting.pop()!;
       if ((this.#blocks.peek(block)?.firstUnpackMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#due.set(block, true);
     }

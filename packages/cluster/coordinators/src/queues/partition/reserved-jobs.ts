@@ -18,15 +18,15 @@ export class ReservedJobs {
    * leader cannot have delivered those jobs, so the new leader need not lock them. Undefined unless the
    * queue is ordered by key.
    */
-  readonly #busyKeys: Set<number> | undefined;
-  /** Whether the key is busy although `#busyKeys` may lack it, since that starts without packed and spilled jobs. */
+  readonly busyKeys: Set<number> | undefined;
+  /** Whether the key is busy although `busyKeys` may lack it, since that starts without packed and spilled jobs. */
   readonly #isHeld: (keyHash: number) => boolean;
 
   constructor(end: number, lock: Lock, busyKeys: Set<number> | undefined, isHeld: (keyHash: number) => boolean) {
     this.#isHeld = isHeld;
     this.#end = end;
     this.#lock = lock;
-    this.#busyKeys = busyKeys;
+    this.busyKeys = busyKeys;
   }
 
   covers(offset: number): boolean {
@@ -40,9 +40,9 @@ export class ReservedJobs {
   lockOf(job: NewJob, offset: number): Lock | undefined {
     const { keyHash, isDelayed, isTimed, priority = 0, cause, ending } = job;
     if (offset >= this.#end) return undefined;
-    if (this.#isHeld(keyHash)) this.#busyKeys?.add(keyHash);
-    if (keyHash !== 0 && this.#busyKeys?.has(keyHash)) return undefined;
-    if (!isDelayed && !isTimed && priority >= 0 && (cause ?? ending) === undefined) this.#busyKeys?.add(keyHash);
+    if (this.#isHeld(keyHash)) this.busyKeys?.add(keyHash);
+    if (keyHash !== 0 && this.busyKeys?.has(keyHash)) return undefined;
+    if (!isDelayed && !isTimed && priority >= 0 && (cause ?? ending) === undefined) this.busyKeys?.add(keyHash);
     return isReservable(job) ? this.#lock : undefined;
   }
 }

@@ -57,7 +57,7 @@ export class Scratch {
   /** Retries the writes that have failed, and returns the error if one fails again. */
   flush(): DiskError | undefined {
     for (const pages of this.#used) {
-      const error = pages.trim();
+      const error = pages.flush();
       if (error !== undefined) return error;
     }
     return undefined;
@@ -78,7 +78,7 @@ export class Scratch {
  * A scratch file as numbered pages, with a cache of the latest ones. The file exists only while a page is in use.
  *
  * Callers are in the middle of changing a queue, and could not undo that. So a page that cannot be written stays in
- * the cache, and a page that cannot be read ends the process, whose successor loads the durable state.
+ * memory, and a page that cannot be read ends the process, whose successor loads the durable state.
  */
 export class ScratchPages {
   readonly #ports: ScratchPorts;
@@ -90,7 +90,8 @@ export class ScratchPages {
   #checksums: number[] = [];
   #freeIds: number[] = [];
   #file: ScratchFile | undefined;
-  #hasFailed = false;
+  /** The changed pages that the cache has dropped since a write has failed. */
+  readonly #unwritten = new Map<number, Page>();
   #isClosed = false;
 
   constructor(ports: ScratchPorts, used: Set<ScratchPages>) {
@@ -103,7 +104,7 @@ export class ScratchPages {
   }
 
   get memoryBytes(): number {
-    return this.#cache.size * pageBytes + 8 * (this.#checksums.length + this.#freeIds.length);
+    return (this.#cache.size + this.#unwritten.size) * pageBytes + 8 * (this.#checksums.length + this.#freeIds.length);
   }
 
   /** Returns a new page of zeros. */
@@ -120,7 +121,8 @@ export class ScratchPages {
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE after `close`.
    */
   get(id: number): Page {
-    const page = this.#cache.get(id) ?? this.#read(id);
+    const page = this.#cache.get(id) ?? this.#unwritten.get(id) ?? this.#read(id);
+    if (this.#unwritten.size > 0) this.#unwritten.delete(id);
     this.#cache.delete(id);
     this.#cache.set(id, page);
     return page;
@@ -132,28 +134,26 @@ export class ScratchPages {
     if (this.bytes === 0) this.#empty();
   }
 
-  /** Lets the cache drop pages. Call when none is in use. After a failed write, it waits for `trim`. */
+  /** Drops the pages that exceed the cache. Call when none is in use. After a failed write, only `flush` writes. */
   release(): void {
-    if (!this.#hasFailed) this.trim();
+    if (this.#cache.size <= queueLimits.cachedScratchPagesMax) return;
+    for (const page of this.#cache.values()) {
+      if (this.#cache.size <= queueLimits.cachedScratchPagesMax) break;
+      this.#cache.delete(page.id);
+      if (page.isDirty && (this.#unwritten.size > 0 || this.#write(page) !== undefined))
+        this.#unwritten.set(page.id, page);
+      else if (sparePages.length < sparePagesMax) sparePages.push(page);
+    }
   }
 
-  /** Writes and drops the pages that exceed the cache. @returns the error if a write fails. */
-  trim(): DiskError | undefined {
-    this.#hasFailed = false;
-    if (this.#cache.size <= queueLimits.cachedScratchPagesMax) return undefined;
-    try {
-      for (const page of this.#cache.values()) {
-        if (this.#cache.size <= queueLimits.cachedScratchPagesMax) break;
-        if (page.isDirty) this.#write(page);
-        this.#cache.delete(page.id);
-        if (sparePages.length < sparePagesMax) sparePages.push(page);
-      }
-      return undefined;
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      this.#hasFailed = true;
-      return error;
+  /** Writes the pages that could not be written before. @returns the error if a write fails again. */
+  flush(): DiskError | undefined {
+    for (const page of this.#unwritten.values()) {
+      const error = this.#write(page);
+      if (error !== undefined) return error;
+      this.#unwritten.delete(page.id);
     }
+    return undefined;
   }
 
   close(): void {
@@ -164,16 +164,23 @@ export class ScratchPages {
   #empty(): void {
     this.#used.delete(this);
     this.#cache.clear();
+    this.#unwritten.clear();
     this.#checksums = [];
     this.#freeIds = [];
     this.#file?.close();
     this.#file = undefined;
   }
 
-  #write({ id, bytes }: Page): void {
-    this.#file ??= this.#ports.openFile();
-    this.#file.writeSync(bytes, id * pageBytes);
-    this.#checksums[id] = this.#ports.checksum(bytes);
+  #write({ id, bytes }: Page): DiskError | undefined {
+    try {
+      this.#file ??= this.#ports.openFile();
+      this.#file.writeSync(bytes, id * pageBytes);
+      this.#checksums[id] = this.#ports.checksum(bytes);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return error;
+    }
   }
 
   #read(id: number): Page {

@@ -59,13 +59,6 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
     return this.resident.delete(key);
   }
 
-  /** Yields the spilled entries by key, and then the resident ones, oldest first. Values must not be changed. */
-  *[Symbol.iterator](): Iterator<readonly [number, Value]> {
-    for (let key = this.nextSpilled(-Infinity); key < Infinity; key = this.nextSpilled(key + 1))
-      yield [key, this.peek(key)!];
-    yield* this.resident;
-  }
-
   /** The lowest spilled key from `key` on; Infinity if there is none. */
   nextSpilled(key: number): number {
     return this.#chunks?.ceiling(key)?.[0] ?? Number.POSITIVE_INFINITY;
@@ -74,7 +67,7 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
   /**
    * Spills a bounded number of the oldest entries.
    * @param pages the same in each call.
-   * @returns their number.
+   * @returns how many entries it has spilled, in whole or in part.
    */
   spill(pages: ScratchPages): number {
     const { resident } = this;

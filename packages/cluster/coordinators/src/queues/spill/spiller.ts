@@ -1,5 +1,6 @@
 // Decides when a queue partition or a coordinator spills its state, and does so in steps.
 
+import { ClusterError } from "@varve/model";
 import type { Clock, MemoryGate } from "@varve/runtime";
 import { queueLimits } from "../limits.ts";
 import { Scratch, type ScratchPorts } from "./scratch.ts";
@@ -9,6 +10,8 @@ export interface SpillPorts extends ScratchPorts {
   readonly gate: Pick<MemoryGate, "wouldReject">;
   /** Why the disk takes no more, if its remaining space is reserved. */
   diskProblem(): string | undefined;
+  /** Whether the node's state is so far above its budget that little more would end the process. */
+  isEndangered(): boolean;
 }
 
 export interface SpillOwner {
@@ -30,6 +33,8 @@ export class Spiller {
   isBehind = false;
   /** Why the last `check` could not spill. */
   problem: string | undefined;
+  /** A load cannot pause as reading can, so it may use the disk's reserve. The owner clears this after its load. */
+  isLoading = true;
   readonly #ports: SpillPorts;
   readonly #owner: SpillOwner;
   #isResuming = false;
@@ -47,7 +52,7 @@ export class Spiller {
     this.problem = this.scratch.flush()?.message;
     this.isBehind = this.problem !== undefined || this.#isNeeded;
     if (!this.isBehind) return;
-    this.problem ??= this.#ports.diskProblem();
+    if (!(this.isLoading && this.#ports.isEndangered())) this.problem ??= this.#ports.diskProblem();
     if (this.problem !== undefined) return;
     const hasSpilled = this.#owner.spill(this.scratch);
     this.problem = this.scratch.flush()?.message;
@@ -59,6 +64,20 @@ export class Spiller {
       this.#isResuming = false;
       if (!this.#isClosed) this.#owner.resume();
     });
+  }
+
+  /** Whether more state is about to be spilled, within a few turns. */
+  get isCatchingUp(): boolean {
+    return this.isBehind && this.problem === undefined && !this.#isClosed;
+  }
+
+  /**
+   * Ends a load that fits neither the memory nor the disk, before it ends the process.
+   * @throws {ClusterError} KAFKA_STORAGE_ERROR
+   */
+  requireSpaceToLoad(): void {
+    if (this.isLoading && this.problem !== undefined && this.#ports.isEndangered())
+      throw new ClusterError("KAFKA_STORAGE_ERROR", `the queue state fits neither memory nor disk: ${this.problem}`);
   }
 
   close(): void {
