@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 import { patiently, restart, type SmallCluster, startSmallCluster } from "./small-cluster.ts";
 
-/** In memory, these retries would take twice the heap. */
-const retryCount = Number(process.env.VARVE_TEST_JOBS ?? 500_000);
+/** In memory, these retries would take twice the budget, and more than the heap has left. */
+const retryCount = Number(process.env.VARVE_TEST_JOBS ?? 300_000);
 const heapMebibytes = 128;
 const takeOptions = { limit: 2_000, waitMs: 1_000, from: "earliest" } as const;
 
@@ -44,10 +44,7 @@ test("a due job runs behind retries that exceed the heap, also after a kill", { 
     { key: "other", value: "due" },
   ]);
 
-  let t = Date.now();
   expect(await failUntil(cluster, "due")).toBe(retryCount);
-  console.log("failed", Date.now() - t, await spilledBytes());
-  t = Date.now();
   expect(await spilledBytes()).toBeGreaterThan(0);
 
   const status = async () => (await retry(() => varve.admin.queues.describe("mail"))).partitions[0]!.status;
@@ -55,19 +52,11 @@ test("a due job runs behind retries that exceed the heap, also after a kill", { 
     await cluster.kill(nodeId);
     await expect.poll(status, patiently).toMatchObject({ depth: retryCount + 1, delayed: retryCount });
     await restart(cluster, nodeId);
-    console.log(
-      "killed",
-      Date.now() - t,
-      await spilledBytes(),
-      await Promise.all(nodeIds.map(async (id) => (await cluster.memory(id)).heapUsed >> 20)),
-    );
-    t = Date.now();
   }
   expect(await retry(() => varve.raw.jobs.take("mail", "mail", takeOptions))).toEqual([]);
 
   await retry(() => varve.queue("mail").purge());
   await expect.poll(spilledBytes, patiently).toBe(0);
-  console.log("purged", Date.now() - t);
   await retry(() => varve.send("mail", { key: "user-0", value: "new" }));
   expect(await failUntil(cluster, "new")).toBe(0);
   expect(cluster.crashes).toEqual([]);

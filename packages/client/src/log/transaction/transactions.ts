@@ -32,6 +32,8 @@ export const pooledTransactionsMax = 16;
 const transactionalIdsMax = 10_000;
 /** The most idle producers that keep their streams and buffers. */
 const idleProducersMax = 16;
+/** A producer that has been idle for this long loses its streams and buffers when another transaction ends. */
+const idleMsMax = 86_400_000;
 
 export class Transactions {
   readonly #context: TransactionContext;
@@ -40,8 +42,8 @@ export class Transactions {
   readonly #poolPermits = new Semaphore(pooledTransactionsMax);
   /** The idle transactional producers with generated ids, to be reused by `varve.transaction` calls without an `id`. */
   readonly #pool: TransactionalProducer[] = [];
-  /** The idle producers that still have their streams and buffers, least recently used first. */
-  readonly #idle = new Set<TransactionalProducer>();
+  /** The idle producers that have their streams and buffers, with the monotonic time of their last use, oldest first. */
+  readonly #idle = new Map<TransactionalProducer, number>();
   readonly #running = new Set<Promise<unknown>>();
   readonly #abandoned = new AbortController();
   #isClosed = false;
@@ -98,7 +100,7 @@ export class Transactions {
     } catch (reason) {
       this.#abandoned.abort(reason);
     }
-    for (const producer of this.#idle) producer.release();
+    for (const producer of this.#idle.keys()) producer.release();
   }
 
   #runNamed<T>(id: string, takeOver: boolean, plan: TransactionPlan<T>): Promise<T> {
@@ -143,9 +145,10 @@ export class Transactions {
       return await producer.run(plan);
     } finally {
       void this.#track(producer.idle);
-      this.#idle.add(producer);
-      for (const oldest of this.#idle) {
-        if (this.#idle.size <= idleProducersMax && !this.#isClosed) break;
+      const nowMs = this.#context.ports.clock.monotonicMs();
+      this.#idle.set(producer, nowMs);
+      for (const [oldest, usedMs] of this.#idle) {
+        if (this.#idle.size <= idleProducersMax && nowMs - usedMs < idleMsMax && !this.#isClosed) break;
         this.#idle.delete(oldest);
         oldest.release();
       }
