@@ -7,8 +7,8 @@ import { queueFills, queueLimits, smallQueuesReserve } from "../limits.ts";
 import { blockOverheadBytes, type ShardState } from "./state.ts";
 import type { Space, UnreadSpace } from "./unread-space.ts";
 
-/** The approximate heap of a group with its settings and its topic, and of each of its partitions. */
-const heapBytesOf = { group: 2_500, partition: 600 };
+/** The approximate heap of a group with its settings and its topic, of each partition, and of one with tracked jobs. */
+const heapBytesOf = { group: 2_500, partition: 700, ledgerPartition: 1_600 };
 
 /**
  * Returns how full a partition of the internal queue topic is for one share group, as a ratio to its limits; see
@@ -62,7 +62,11 @@ export function memoryOfShard(state: ShardState, unread: Readonly<Space>): Requi
   const overheadBytes = (blockCount - spilled.count) * blockOverheadBytes + ledger.heapBytes;
   const unreadBytes = unread.bytes + unread.entries * unfinishedEntryBytes;
   return {
-    heapBytes: overheadBytes + groups.size * heapBytesOf.group + partitionCount * heapBytesOf.partition,
+    heapBytes:
+      overheadBytes +
+      groups.size * heapBytesOf.group +
+      partitionCount * heapBytesOf.partition +
+      ledger.partitionCount * heapBytesOf.ledgerPartition,
     bufferBytes: bytes - spilled.bytes + ledger.residentEntryBytes + ledger.noteBytes - overheadBytes + unreadBytes,
   };
 }

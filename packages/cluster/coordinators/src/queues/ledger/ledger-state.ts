@@ -88,6 +88,8 @@ export interface Located {
  * block of these (`block`), and of one result, progress value or log (`note`).
  */
 const overheadBytes = { entry: 16, block: 400, note: 300 };
+/** The heap of a block that is in memory. It includes the entries that locate the block, which its limit leaves out. */
+const residentBlockBytes = 550;
 export const unfinishedEntryBytes: number = entryBytes + overheadBytes.entry + overheadBytes.block / ledgerBlockOffsets;
 export const noEntries: Uint8Array = new Uint8Array(0);
 
@@ -123,11 +125,15 @@ export class LedgerState {
   /** The blocks of entries that are in memory. */
   readonly #resident = { blocks: 0, entries: 0 };
 
-  /** The part of `entryBytes` that is not spilled to disk. */
+  get partitionCount(): number {
+    return this.#partitions.size;
+  }
+
+  /** The memory of the job ids and outcomes that are not spilled to disk. */
   get residentEntryBytes(): number {
     const { blocks, entries } = this.#resident;
     const indexed = Math.max(entries, this.#index.residentSize);
-    return overheadBytes.block * blocks + entryBytes * entries + overheadBytes.entry * indexed;
+    return residentBlockBytes * blocks + entryBytes * entries + overheadBytes.entry * indexed;
   }
 
   /** Moves a bounded part of the indexes over all blocks to disk, and returns the number of their entries. */
@@ -199,7 +205,7 @@ export class LedgerState {
     if (length === 0) return;
     this.#resident.blocks += sign;
     this.#resident.entries += (sign * length) / entryBytes;
-    this.heapBytes += sign * overheadBytes.block;
+    this.heapBytes += sign * residentBlockBytes;
   }
 
   #setNote(group: LedgerGroup, notes: Map<number, Note>, { offset }: NoteKey, note: Note | null): void {

@@ -51,10 +51,10 @@ export function countsOf({ index, packed, keyWindow }: JobStore): JobCounts {
 
 /** The approximate heap of a loaded queue partition, and of each thing that it can have many of. */
 export const heapBytesOf = {
-  queue: 24_000,
+  queue: 30_000,
   job: 60,
   block: 180,
-  rules: 320,
+  rules: 360,
   key: 450,
   lineEntry: 16,
   mapEntry: 50,
