@@ -61,7 +61,7 @@ test("a full queue rejects the jobs of postponed keys, also under a new leader, 
   withQueues(
     async (rig) => {
       await postponeKeys(rig, 4, -100_000);
-      const advice = /stuck keys.*varve job retry g.*the 150 jobs that wait for their keys/;
+      const advice = /stuck keys.*varve job retry g --at .*the 150 jobs that wait for their keys/;
       await expect(rig.send([{ key: "k7" }])).rejects.toThrow(advice);
       await rig.commit(newEpoch(orders, 1));
       await rig.sleep(6_000);

@@ -62,7 +62,7 @@ export class LeaderCapacity {
     const { spiller } = queue;
     const isSmall =
       use.heapBytes + use.bufferBytes <= Math.min(queueLimits.smallQueueBytesMax, queueLimits.residentBytesMax);
-    if (isSmall && !spiller.isBehind) return use;
+    if (isSmall && !spiller.isBehind && !spiller.isLimited) return use;
     spiller.check();
     return this.#count(queue, queue.memory);
   }

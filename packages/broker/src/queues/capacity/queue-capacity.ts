@@ -191,10 +191,8 @@ export class QueueCapacity {
     this.#readBytes = bytes - unread.cost.heapBytes - unread.cost.bufferBytes;
     const blockedBytes = this.#forecast.update(this.place.leadership.lastStableOffset);
     const forecastFill = blockedBytes > 0 && blockedBytes > freeBytes() ? queueFills.rejectsDelayed : 0;
-    const budgetFill = memoryFillOf(gate, bytes, !this.spiller.isBehind);
-    // The memory that spilling frees must not let the queue read its whole backlog onto the disk.
-    const spilledFill = budgetFill > 0 && this.spiller.scratch.isUsed ? queueFills.overfull : 0;
-    this.#memoryFill = this.#hasFewBlocks ? 0 : Math.max(budgetFill, spilledFill, forecastFill);
+    const budgetFill = memoryFillOf(gate, bytes, this.spiller.isLimited, !this.spiller.isBehind);
+    this.#memoryFill = this.#hasFewBlocks ? 0 : Math.max(budgetFill, forecastFill);
     const spaceFill = this.#spaceFill;
     for (const stage of spaceStages)
       if (spaceFill < queueFills[stage] || this.#grantedBytes[stage] === undefined) this.#grantedBytes[stage] = bytes;
@@ -259,7 +257,7 @@ export class QueueCapacity {
     const { jobs, blocked, blockedKeys, locked } = this.jobs.counts;
     if (2 * blocked <= jobs || 2 * locked >= blockedKeys) return undefined;
     const { groupId } = this.place;
-    const retry = `make the delayed first jobs of its keys due with ${commandAdvice("job retry", groupId)}`;
+    const retry = `make the delayed first job of a key due with ${commandAdvice("job retry", groupId, "--at", "TOPIC:PARTITION:OFFSET")}`;
     const purge = commandAdvice("queue purge", groupId, "--state", "blocked");
     return `${retry}, resume paused keys, or drop the ${blocked} jobs that wait for their keys with ${purge}`;
   }

@@ -3,6 +3,7 @@
 import type { SpillPorts } from "@varve/coordinators";
 import { DiskError } from "@varve/runtime";
 import { fillRatio } from "../../budget/forecast.ts";
+import { sheddingRatio } from "../../budget/pressure.ts";
 import type { BrokerContext } from "../../context.ts";
 
 /** The fill ratio of the memory budget at which state takes about nine tenths of the heap. */
@@ -13,6 +14,8 @@ export function spillPorts({ clock, compression, disk, logs, memory, nodeId }: B
     clock,
     gate: memory.gate("queues"),
     checksum: (bytes) => compression.crc32c(bytes),
+    spareBytes: () =>
+      Math.min(...memory.current.forecasts.map((node) => sheddingRatio * node.budgetBytes - node.usedBytes)),
     diskProblem: () => logs.writeRejection?.message,
     isEndangered: () =>
       memory.current.forecasts.some(

@@ -180,5 +180,6 @@ export async function groupsOn(
 }
 
 export function unavailable({ message }: Pick<Failure, "message">): ClusterError {
-  return new ClusterError("COORDINATOR_NOT_AVAILABLE", `the queue's state is not available: ${message}`);
+  const prefix = "the queue's state is not available: ";
+  return new ClusterError("COORDINATOR_NOT_AVAILABLE", message.startsWith(prefix) ? message : prefix + message);
 }

@@ -25,7 +25,13 @@ class Rig {
 
   constructor(clock, spills: boolean) {
     this.clock = clock;
-    const ports = { clock, gate: { wouldReject: () => true }, diskProblem() {}, isEndangered() {} };
+    const ports = {
+      clock,
+      gate: { wouldReject: () => true },
+      spareBytes: () => 0,
+      diskProblem() {},
+      isEndangered() {},
+    };
     this.spill = spills ? Object.assign(new MemoryScratchPorts(), ports) : undefined;
   }
 

@@ -46,11 +46,20 @@ export function sharedBytesOf({ bytes, groups }: ShardState): number {
 /**
  * Returns how full the node's memory budget is for a queue that uses `bytes`, as one of the ratios in
  * `queueFills`, or 0.
+ * @param isLimited whether the node holds the queue's state only by spilling it; see `Spiller.isLimited`.
  * @param spillsEnough whether spilling makes up for the queue's growth.
  */
-export function memoryFillOf(gate: MemoryGate | undefined, bytes: number, spillsEnough: boolean): number {
+export function memoryFillOf(
+  gate: MemoryGate | undefined,
+  bytes: number,
+  isLimited: boolean,
+  spillsEnough: boolean,
+): number {
   const isLarge = bytes > queueLimits.smallQueueBytesMax;
-  if (!gate?.wouldReject("growth")) return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
+  if (!gate?.wouldReject("growth")) {
+    if (isLarge && isLimited) return queueFills.overfull;
+    return isLarge && gate?.wouldReject("new") ? queueFills.rejectsDelayed : 0;
+  }
   // A small queue reads on, or a few scattered delayed jobs would hold up all of its due ones.
   if (!isLarge) return queueFills.rejectsDelayed;
   return gate.isExhausted() && !spillsEnough ? queueFills.outOfMemory : queueFills.overfull;

@@ -416,7 +416,7 @@ export class QueueShard {
     const shardFill = Math.min(shardFillOf(state, groupId, this.#unread), queueFills.overfull);
     this.#spiller?.check();
     const canSpill = this.#spiller !== undefined && this.#spiller.problem === undefined;
-    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes, canSpill));
+    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes, this.#spiller?.isLimited === true, canSpill));
   }
 
   /**

@@ -1,7 +1,6 @@
 // Maps key hashes to numbers in typed arrays, with linear probing. A queue may hold millions of keys, for which a
 // `Map` would take twice the memory, all of it heap, and would throw beyond 2^24 entries.
 
-import { spilledEntriesPerStep } from "../limits.ts";
 import { PageTree } from "../spill/page-tree.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 
@@ -105,7 +104,7 @@ export class KeyTable {
   /** Moves a bounded number of entries to disk, and returns their number. */
   spill(pages: ScratchPages): number {
     const before = this.#size;
-    const sizeMin = Math.max(0, before - spilledEntriesPerStep);
+    const sizeMin = before - pages.entriesToSpill(before);
     this.#spilled ??= new PageTree(pages);
     while (this.#size > sizeMin) {
       // A part frees its memory only when it is nearly empty, so the parts are emptied one after another.

@@ -2,7 +2,6 @@
 // and both heaps serve meanwhile. One run of consecutive offsets that are their own ranks is kept as a range.
 
 import { invariant } from "@varve/model";
-import { spilledEntriesPerStep } from "../limits.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpilledOffsets } from "../spill/spill-heap.ts";
 import { OffsetHeap } from "./offset-heap.ts";
@@ -94,7 +93,7 @@ export class SweptHeap {
   /** Moves a bounded number of entries to disk, and returns their number. */
   spill(pages: ScratchPages): number {
     const heap = this.#heap.size > 0 ? this.#heap : (this.#sweep?.old ?? this.#heap);
-    const count = Math.min(heap.size, spilledEntriesPerStep);
+    const count = pages.entriesToSpill(heap.size);
     this.#spilled ??= new SpilledOffsets(pages);
     this.#spilled.takeFrom(heap, count);
     return count;

@@ -4,7 +4,7 @@
 
 import { ClusterError, invariant } from "@varve/model";
 import { DiskError, type ScratchFile } from "@varve/runtime";
-import { queueLimits } from "../limits.ts";
+import { queueLimits, spilledEntriesPerStep } from "../limits.ts";
 
 export const pageBytes = 4_096;
 
@@ -29,6 +29,8 @@ export interface Page {
 
 /** All scratch files of one owner. State that is dropped as a whole has a file of its own. */
 export class Scratch {
+  /** How many entries each collection keeps in memory in the current step of spilling. */
+  keptEntries = 0;
   readonly #ports: ScratchPorts;
   readonly #used = new Set<ScratchPages>();
 
@@ -51,7 +53,7 @@ export class Scratch {
   }
 
   newPages(): ScratchPages {
-    return new ScratchPages(this.#ports, this.#used);
+    return new ScratchPages(this, this.#ports, this.#used);
   }
 
   /** Retries the writes that have failed, and returns the error if one fails again. */
@@ -81,6 +83,7 @@ export class Scratch {
  * memory, and a page that cannot be read ends the process, whose successor loads the durable state.
  */
 export class ScratchPages {
+  readonly #scratch: Scratch;
   readonly #ports: ScratchPorts;
   /** The owner's files that have pages in use. */
   readonly #used: Set<ScratchPages>;
@@ -94,7 +97,8 @@ export class ScratchPages {
   readonly #unwritten = new Map<number, Page>();
   #isClosed = false;
 
-  constructor(ports: ScratchPorts, used: Set<ScratchPages>) {
+  constructor(scratch: Scratch, ports: ScratchPorts, used: Set<ScratchPages>) {
+    this.#scratch = scratch;
     this.#ports = ports;
     this.#used = used;
   }
@@ -105,6 +109,11 @@ export class ScratchPages {
 
   get memoryBytes(): number {
     return (this.#cache.size + this.#unwritten.size) * pageBytes + 8 * (this.#checksums.length + this.#freeIds.length);
+  }
+
+  /** How many of its resident entries a collection moves here in one step. */
+  entriesToSpill(residentSize: number): number {
+    return Math.max(0, Math.min(residentSize - this.#scratch.keptEntries, spilledEntriesPerStep));
   }
 
   /** Returns a new page of zeros. */

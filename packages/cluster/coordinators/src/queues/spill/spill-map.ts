@@ -1,6 +1,6 @@
 // Maps by number whose entries can move to scratch pages. Each entry is either resident or spilled.
 
-import { spilledBytesPerStep, spilledEntriesPerStep } from "../limits.ts";
+import { spilledBytesPerStep } from "../limits.ts";
 import { BlockMap } from "../partition/block-map.ts";
 import { PageTree } from "./page-tree.ts";
 import type { ScratchPages } from "./scratch.ts";
@@ -71,9 +71,10 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
    */
   spill(pages: ScratchPages): number {
     const { resident } = this;
+    const countMax = pages.entriesToSpill(resident.size);
     let [count, byteCount] = [0, 0];
     for (const [key, value] of resident) {
-      if (count === spilledEntriesPerStep || byteCount >= spilledBytesPerStep) break;
+      if (count === countMax || byteCount >= spilledBytesPerStep) break;
       count += 1;
       const bytes = this.#codec.encode(value, pages);
       if (bytes === undefined) break;

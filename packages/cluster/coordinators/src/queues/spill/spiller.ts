@@ -8,6 +8,8 @@ import { Scratch, type ScratchPorts } from "./scratch.ts";
 export interface SpillPorts extends ScratchPorts {
   readonly clock: Clock;
   readonly gate: Pick<MemoryGate, "wouldReject">;
+  /** How much more state the node could hold without coming near its budget. */
+  spareBytes(): number;
   /** Why the disk takes no more, if its remaining space is reserved. */
   diskProblem(): string | undefined;
   /** Whether the node's state is so far above its budget that little more would end the process. */
@@ -23,9 +25,15 @@ export interface SpillOwner {
   resume(): void;
 }
 
+/** About the most memory that a byte in a scratch file takes when it is resident. */
+const memoryPerSpilledByte = 3;
+/** A collection with no more entries is probably in use, so it spills only when no larger one is left. */
+const busyEntriesMax = 2_048;
+
 /**
- * Keeps accepted jobs from filling a node: while its memory budget rejects growth, an owner spills as much as it
- * adds. Small owners spill nothing, since each may take `smallQueueBytesMax` anyway.
+ * Keeps accepted jobs from filling a node. When its memory budget rejects growth, an owner spills half of its state,
+ * and then as much as it adds, until all would fit again. At the edge of the budget, the garbage of spilling would
+ * exhaust a small heap. Small owners spill nothing, since each may take `smallQueueBytesMax` anyway.
  */
 export class Spiller {
   readonly scratch: Scratch;
@@ -37,6 +45,8 @@ export class Spiller {
   isLoading = true;
   readonly #ports: SpillPorts;
   readonly #owner: SpillOwner;
+  /** The most spillable state that the owner keeps in memory. */
+  #bytesMax = Number.POSITIVE_INFINITY;
   #isResuming = false;
   #isClosed = false;
 
@@ -50,11 +60,15 @@ export class Spiller {
   check(): void {
     if (this.#isClosed) return;
     this.problem = this.scratch.flush()?.message;
+    this.#adjustLimit();
     this.isBehind = this.problem !== undefined || this.#isNeeded;
     if (!this.isBehind) return;
     if (!(this.isLoading && this.#ports.isEndangered())) this.problem ??= this.#ports.diskProblem();
     if (this.problem !== undefined) return;
-    const hasSpilled = this.#owner.spill(this.scratch);
+    const hasSpilled = [busyEntriesMax, 0].some((keptEntries) => {
+      this.scratch.keptEntries = keptEntries;
+      return this.#owner.spill(this.scratch);
+    });
     this.problem = this.scratch.flush()?.message;
     if (this.problem !== undefined) return;
     this.isBehind = hasSpilled && this.#isNeeded;
@@ -64,6 +78,11 @@ export class Spiller {
       this.#isResuming = false;
       if (!this.#isClosed) this.#owner.resume();
     });
+  }
+
+  /** Whether the owner's state does not fit the memory budget, although spilling may have freed that. */
+  get isLimited(): boolean {
+    return this.#bytesMax < Number.POSITIVE_INFINITY;
   }
 
   /** Whether more state is about to be spilled, within a few turns. */
@@ -86,8 +105,19 @@ export class Spiller {
   }
 
   get #isNeeded(): boolean {
+    return this.#owner.spillableBytes() > Math.min(this.#bytesMax, queueLimits.residentBytesMax);
+  }
+
+  #adjustLimit(): void {
+    const { gate, spareBytes } = this.#ports;
+    const { smallQueueBytesMax } = queueLimits;
     const bytes = this.#owner.spillableBytes();
-    if (bytes > queueLimits.residentBytesMax) return true;
-    return bytes > queueLimits.smallQueueBytesMax && this.#ports.gate.wouldReject("growth");
+    if (bytes > smallQueueBytesMax && gate.wouldReject("growth")) {
+      if (bytes <= this.#bytesMax) this.#bytesMax = Math.max(smallQueueBytesMax, bytes / 2);
+    } else if (this.isLimited) {
+      const isFreed = bytes <= smallQueueBytesMax && !this.scratch.isUsed;
+      if (isFreed || spareBytes() > memoryPerSpilledByte * this.scratch.bytes)
+        this.#bytesMax = Number.POSITIVE_INFINITY;
+    }
   }
 }
