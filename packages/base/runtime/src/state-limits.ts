@@ -189,7 +189,7 @@ export const stateLimits = {
   },
   "job-ids": {
     counts: "bytes of job ids and outcomes",
-    effect: "outcomes are deleted early, and queues wait at their next job with an id",
+    effect: "outcomes are deleted early, and queues wait at their next job with an id if the disk is full too",
     remedy: "let workers finish the jobs that have ids, or lower share.deduplication.window.ms",
   },
   "job-results": {

@@ -244,11 +244,14 @@ test("an old backlog that is larger than the ledger drains, and still has no dup
           rejections += 1;
         }
       }
-      expect(rig.shard.ledger.usage.entryBytes).toBeLessThan(120_000);
+      if (rig.spill === undefined) expect(rig.shard.ledger.usage.entryBytes).toBeLessThan(120_000);
       if (ran + steps[1] === before) await rig.pass(5_000);
     }
     expect({ steps, ran }).toEqual({ steps: [40, 40], ran: 4_000 });
-    expect(rejections).toBeGreaterThan(0);
+    // A coordinator that can spill makes no leader wait.
+    expect(rejections > 0).toBe(rig.spill === undefined);
+    await rig.pass(20_000);
+    expect(rig.shard.ledger.usage.entryBytes).toBeLessThan(120_000);
   }));
 
 test("an id that is used over and over keeps its latest runs", () =>

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { Spiller } from "../../src/queues/index.ts";
+import type { ScratchPages } from "../../src/queues/spill/scratch.ts";
 import { MemoryScratchPorts } from "./memory-scratch.ts";
 
 const mebibyte = 1_048_576;
@@ -17,7 +18,7 @@ function owning(mebibytes: number) {
     diskProblem() {},
     isEndangered: () => false,
   });
-  let pages;
+  let pages: ScratchPages | undefined;
   const spiller = new Spiller(ports, {
     spillableBytes: () => node.resident * mebibyte,
     spill(scratch) {
@@ -46,5 +47,6 @@ test("an owner spills half of its state at the budget, and then its growth, unti
 });
 
 test("an owner keeps a small amount, however full other state has made the budget", () => {
-  expect(owning(64)({ budget: 0 })).toEqual({ resident: 2, isLimited: true });
+  const settle = owning(16);
+  expect([1, 2, 3, 4].map(() => settle({ budget: 0 }).resident)).toEqual([8, 4, 2, 2]);
 });

@@ -109,7 +109,7 @@ export class QueueShard {
     this.#options = options;
     this.#unchecked = new Map(Array.from(replicated.state.readers.keys(), (topicId) => [topicId, unknownTopicName]));
     this.#checkedTopics = options.image().topics;
-    this.ledger = new JobLedger(replicated, options);
+    this.ledger = new JobLedger(replicated, { ...options, canSpill: () => this.#canSpill });
     replicated.signal.addEventListener("abort", () => {
       this.#sweep?.cancel();
       spiller?.close();
@@ -410,13 +410,19 @@ export class QueueShard {
     this.#replicated.close(reason);
   }
 
+  get #canSpill(): boolean {
+    return this.#spiller !== undefined && this.#spiller.problem === undefined;
+  }
+
   #fillOf(groupId: string): number {
     const { state } = this.#replicated;
     const bytes = (state.groups.get(groupId)?.bytes ?? 0) + this.#unread.of(groupId).bytes;
     const shardFill = Math.min(shardFillOf(state, groupId, this.#unread), queueFills.overfull);
     this.#spiller?.check();
-    const canSpill = this.#spiller !== undefined && this.#spiller.problem === undefined;
-    return Math.max(shardFill, memoryFillOf(this.#options.memory, bytes, this.#spiller?.isLimited === true, canSpill));
+    return Math.max(
+      shardFill,
+      memoryFillOf(this.#options.memory, bytes, this.#spiller?.isLimited === true, this.#canSpill),
+    );
   }
 
   /**

@@ -93,7 +93,7 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
   const isOutOfReach = ({ firstSentMs, lastSentMs }: LedgerBlock) =>
     lastSentMs + reachMs <= horizonMs || (firstSentMs - reachMs >= gap.fromMs && lastSentMs + reachMs <= gap.toMs);
   const keptMsMin = isFull ? endingKeptMsWhenFull : Math.max(endingKeptMsMin, windowMs);
-  for (const block of partition.spilled.expirable(nowMs - keptMsMin)) {
+  for (const block of partition.spilled.expirable(windowMs === 0 ? Infinity : nowMs - reachMs, nowMs - keptMsMin)) {
     const keptMs = block.keepsResults && !isFull ? Math.max(keptMsMin, resultRetentionMs) : keptMsMin;
     const isExpired =
       block.unfinished * entryBytes < block.bytes.length &&

@@ -25,6 +25,8 @@ import { isStarted, settingsOf, storedHead, storedPartition } from "./stored-que
 export interface LedgerOptions {
   readonly clock: Clock;
   image(): MetadataImage;
+  /** Whether the coordinator can move job ids to disk when its memory is short. */
+  canSpill?(): boolean;
   /**
    * Asks the partitions' leaders where their logs start and end. Omits partitions whose leaders do not
    * respond.
@@ -64,8 +66,9 @@ const rejectedRecordsNoted = 3;
 
 /**
  * Bounds the memory that one queue coordinator uses for job ids, outcomes and results. While *below* its limits,
- * it deletes only what has expired. When *nearly full*, it deletes outcomes and results early. When *full*, it
- * makes leaders wait rather than forget an id that an unread record may duplicate, since that job would run twice.
+ * it deletes only what has expired. When *nearly full*, it deletes outcomes and results early. It never forgets an
+ * id that an unread record may duplicate, since that job would run twice. So when *full* and unable to spill, it
+ * makes leaders wait.
  */
 export class LedgerKeeper {
   /** By group id, the Unix time at which job results or outcomes were last deleted early for lack of memory. */
@@ -145,6 +148,8 @@ export class LedgerKeeper {
   requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {
     const { ledger } = this.#replicated.state;
     const { entryBytesMax, guaranteedBytes } = ledgerLimits;
+    // Below that level, the next coordinator may run a release that keeps all ids in memory.
+    if (this.#options.image().featureLevel >= featureLevels.packedJobs && this.#options.canSpill?.()) return;
     if (this.#limitedBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
     const times = this.timesOf({ groupId, ...id });
     for (const { offset, timestamp } of claims.slice(0, rejectedRecordsNoted))

@@ -2,8 +2,8 @@
 
 export const ledgerLimits = {
   /**
-   * The most memory for job ids and outcomes in one partition of the internal queue topic. Above it, a queue stops
-   * reading its log when it reaches a record with a job id, until memory is freed.
+   * The most memory for job ids and outcomes in one partition of the internal queue topic. Above it, outcomes are deleted
+   * early. If the coordinator cannot spill, a queue also stops reading at its next record with a job id.
    */
   entryBytesMax: 268_435_456,
   /** The memory for job ids that each queue may use even when its coordinator has reached `entryBytesMax`. */

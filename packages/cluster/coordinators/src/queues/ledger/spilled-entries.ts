@@ -13,21 +13,23 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
   readonly chunkBytes = 112;
   readonly #partition: () => LedgerPartition;
   readonly #onMoved: (bytes: Uint8Array, sign: 1 | -1) => void;
-  /** The spilled blocks that have a finished job, by `lastEndedMs` and index. */
-  #withEndings: PageTree | undefined;
+  /**
+   * The spilled blocks that have a finished job: those with ids for deduplication by `lastSentMs` and index, and the
+   * others by `lastEndedMs` and index.
+   */
+  #bySent: PageTree | undefined;
+  #byEnded: PageTree | undefined;
 
   constructor(partition: () => LedgerPartition, onMoved: (bytes: Uint8Array, sign: 1 | -1) => void) {
     this.#partition = partition;
     this.#onMoved = onMoved;
   }
 
-  /** Yields the partition's blocks, but of the spilled ones only those whose finished jobs had ended by `endedMs`. */
-  *expirable(endedMs: number): Iterable<LedgerBlock> {
-    const { blocks } = this.#partition();
-    let key = this.#withEndings?.ceiling();
-    for (; key !== undefined && key[0] <= endedMs; key = this.#withEndings!.ceiling(key[0], key[1] + 1))
-      yield blocks.peek(key[1])!;
-    yield* blocks.resident.values();
+  /** Yields the partition's resident blocks, and the spilled ones whose finished jobs are no later than these times. */
+  *expirable(sentMs: number, endedMs: number): Iterable<LedgerBlock> {
+    yield* this.#spilledUntil(this.#bySent, sentMs);
+    yield* this.#spilledUntil(this.#byEnded, endedMs);
+    yield* this.#partition().blocks.resident.values();
   }
 
   encode({ number, unfinished, lastEndedMs, firstSentMs, lastSentMs, keepsResults, bytes }: LedgerBlock): Uint8Array {
@@ -52,9 +54,16 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
     };
   }
 
-  moved({ index, unfinished, lastEndedMs, bytes }: LedgerBlock, sign: 1 | -1, pages: ScratchPages): void {
-    this.#withEndings ??= new PageTree(pages);
-    if (unfinished * entryBytes < bytes.length) this.#withEndings[sign > 0 ? "add" : "delete"](lastEndedMs, index);
+  moved({ index, unfinished, lastSentMs, lastEndedMs, bytes }: LedgerBlock, sign: 1 | -1, pages: ScratchPages): void {
+    this.#bySent ??= new PageTree(pages);
+    this.#byEnded ??= new PageTree(pages);
+    const [tree, timeMs] = lastSentMs > -Infinity ? [this.#bySent, lastSentMs] : [this.#byEnded, lastEndedMs];
+    if (unfinished * entryBytes < bytes.length) tree[sign > 0 ? "add" : "delete"](timeMs, index);
     this.#onMoved(bytes, sign);
+  }
+
+  *#spilledUntil(tree: PageTree | undefined, untilMs: number): Iterable<LedgerBlock> {
+    for (let key = tree?.ceiling(); key !== undefined && key[0] <= untilMs; key = tree!.ceiling(key[0], key[1] + 1))
+      yield this.#partition().blocks.peek(key[1])!;
   }
 }
