@@ -2,10 +2,10 @@
 
 import { Random } from "@varve/sim";
 import { afterEach, expect, test, vi } from "vitest";
+import { BlockMap } from "../../src/queues/collections/block-map.ts";
 import { storedStartOf } from "../../src/queues/coordinator/progress.ts";
 import { droppedJobsPerStep, queueLimits, stepJobs } from "../../src/queues/index.ts";
 import { decodeBlock } from "../../src/queues/partition/block-codec.ts";
-import { BlockMap } from "../../src/queues/partition/block-map.ts";
 import { StoredQueue, settingsOf } from "./stored-queue.ts";
 
 const monthMs = 30 * 86_400_000;

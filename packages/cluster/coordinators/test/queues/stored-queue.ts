@@ -1,8 +1,8 @@
 // A job queue with the blocks that a coordinator would store for it, and a clock that tests move.
 
 import { parseQueueConfig } from "@varve/model";
+import { BlockMap } from "../../src/queues/collections/block-map.ts";
 import { JobQueue, ReadyView } from "../../src/queues/index.ts";
-import { BlockMap } from "../../src/queues/partition/block-map.ts";
 
 const silent = { count() {}, finished() {}, admitted() {}, succeededBy() {} };
 

@@ -36,7 +36,7 @@ export interface StoredGroup {
 class SpilledBlocks implements SpillCodec<Uint8Array> {
   readonly chunkBytes = 112;
   count = 0;
-  /** Their total `blockCost`. */
+  /** The total `blockCost` of the spilled blocks. */
   bytes = 0;
 
   encode(bytes: Uint8Array): Uint8Array {

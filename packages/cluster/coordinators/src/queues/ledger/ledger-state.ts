@@ -18,42 +18,14 @@ import {
   ledgerBlockOffsets,
   readEntry,
 } from "./entries.ts";
+import type { EntryBlock } from "./entry-block.ts";
 import { isSameId } from "./id-hash.ts";
 import { runsPerIdMax } from "./limits.ts";
 import { SpilledEntries } from "./spilled-entries.ts";
 
 export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
 
-export interface LedgerBlock {
-  readonly partition: LedgerPartition;
-  readonly index: number;
-  /** Identifies this block in memory, so that the index of job ids can point to it. */
-  readonly number: number;
-  bytes: Uint8Array;
-  unfinished: number;
-  /**
-   * The latest Unix time at which a job in this block's range of offsets ended, including jobs that
-   * have since been deleted from the block.
-   */
-  lastEndedMs: number;
-  /**
-   * The earliest Unix time at which a finished job in this block's range of offsets was sent. Only jobs
-   * whose ids are used to detect duplicates count, including any deleted since. Cleanup uses this time
-   * to tell whether an unread record could still duplicate one of the jobs.
-   */
-  firstSentMs: number;
-  /**
-   * The latest Unix time at which a finished job in this block's range of offsets was sent. Only jobs
-   * whose ids are used to detect duplicates count, including any deleted since. Cleanup uses this time
-   * to tell whether an unread record could still duplicate one of the jobs.
-   */
-  lastSentMs: number;
-  /**
-   * Whether any finished job in this block of offsets has asked for its result to be kept. If so, the
-   * block's job outcomes are kept for at least `share.result.retention.ms`, unless memory runs short.
-   */
-  keepsResults: boolean;
-}
+export type LedgerBlock = EntryBlock<LedgerPartition>;
 
 export interface LedgerPartition {
   readonly key: PartitionKey;
@@ -61,7 +33,7 @@ export interface LedgerPartition {
   /** Identifies this partition in memory. */
   readonly number: number;
   readonly blocks: SpillBlockMap<LedgerBlock>;
-  readonly spilled: SpilledEntries;
+  readonly spilled: SpilledEntries<LedgerPartition>;
   /** The result or the error of each finished job, by offset, in the order in which they were stored. */
   readonly outcome: Map<number, Note>;
   readonly progress: Map<number, Note>;
@@ -182,7 +154,7 @@ export class LedgerState {
   }
 
   #addPartition(group: LedgerGroup, { groupId, topicId, partition: index }: PartitionKey): LedgerPartition {
-    const spilled = new SpilledEntries(
+    const spilled = new SpilledEntries<LedgerPartition>(
       () => partition,
       (bytes, sign) => this.#countResident(bytes, -sign),
     );

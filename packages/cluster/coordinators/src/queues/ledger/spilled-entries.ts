@@ -3,15 +3,17 @@
 import { bytesOfNumbers, numbersIn } from "../spill/codecs.ts";
 import { PageTree } from "../spill/page-tree.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
-import type { SpillCodec } from "../spill/spill-map.ts";
+import type { SpillCodec, SpillMap } from "../spill/spill-map.ts";
 import { entryBytes } from "./entries.ts";
-import type { LedgerBlock, LedgerPartition } from "./ledger-state.ts";
+import type { EntryBlock } from "./entry-block.ts";
 
 const summaryNumbers = 6;
 
-export class SpilledEntries implements SpillCodec<LedgerBlock> {
+export class SpilledEntries<Partition extends { readonly blocks: SpillMap<EntryBlock<Partition>> }>
+  implements SpillCodec<EntryBlock<Partition>>
+{
   readonly chunkBytes = 112;
-  readonly #partition: () => LedgerPartition;
+  readonly #partition: () => Partition;
   readonly #onMoved: (bytes: Uint8Array, sign: 1 | -1) => void;
   /**
    * The spilled blocks that have a finished job: those with ids for deduplication by `lastSentMs` and index, and the
@@ -20,26 +22,34 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
   #bySent: PageTree | undefined;
   #byEnded: PageTree | undefined;
 
-  constructor(partition: () => LedgerPartition, onMoved: (bytes: Uint8Array, sign: 1 | -1) => void) {
+  constructor(partition: () => Partition, onMoved: (bytes: Uint8Array, sign: 1 | -1) => void) {
     this.#partition = partition;
     this.#onMoved = onMoved;
   }
 
   /** Yields the partition's resident blocks, and the spilled ones whose finished jobs are no later than these times. */
-  *expirable(sentMs: number, endedMs: number): Iterable<LedgerBlock> {
+  *expirable(sentMs: number, endedMs: number): Iterable<EntryBlock<Partition>> {
     yield* this.#spilledUntil(this.#bySent, sentMs);
     yield* this.#spilledUntil(this.#byEnded, endedMs);
     yield* this.#partition().blocks.resident.values();
   }
 
-  encode({ number, unfinished, lastEndedMs, firstSentMs, lastSentMs, keepsResults, bytes }: LedgerBlock): Uint8Array {
+  encode({
+    number,
+    unfinished,
+    lastEndedMs,
+    firstSentMs,
+    lastSentMs,
+    keepsResults,
+    bytes,
+  }: EntryBlock<Partition>): Uint8Array {
     const encoded = new Uint8Array(8 * summaryNumbers + bytes.length);
     encoded.set(bytesOfNumbers([number, unfinished, lastEndedMs, firstSentMs, lastSentMs, Number(keepsResults)]));
     encoded.set(bytes, 8 * summaryNumbers);
     return encoded;
   }
 
-  decode(encoded: Uint8Array, index: number): LedgerBlock {
+  decode(encoded: Uint8Array, index: number): EntryBlock<Partition> {
     const summary = numbersIn(encoded.subarray(0, 8 * summaryNumbers));
     return {
       partition: this.#partition(),
@@ -54,7 +64,11 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
     };
   }
 
-  moved({ index, unfinished, lastSentMs, lastEndedMs, bytes }: LedgerBlock, sign: 1 | -1, pages: ScratchPages): void {
+  moved(
+    { index, unfinished, lastSentMs, lastEndedMs, bytes }: EntryBlock<Partition>,
+    sign: 1 | -1,
+    pages: ScratchPages,
+  ): void {
     this.#bySent ??= new PageTree(pages);
     this.#byEnded ??= new PageTree(pages);
     const [tree, timeMs] = lastSentMs > -Infinity ? [this.#bySent, lastSentMs] : [this.#byEnded, lastEndedMs];
@@ -62,7 +76,7 @@ export class SpilledEntries implements SpillCodec<LedgerBlock> {
     this.#onMoved(bytes, sign);
   }
 
-  *#spilledUntil(tree: PageTree | undefined, untilMs: number): Iterable<LedgerBlock> {
+  *#spilledUntil(tree: PageTree | undefined, untilMs: number): Iterable<EntryBlock<Partition>> {
     for (let key = tree?.ceiling(); key !== undefined && key[0] <= untilMs; key = tree!.ceiling(key[0], key[1] + 1))
       yield this.#partition().blocks.peek(key[1])!;
   }

@@ -1,10 +1,10 @@
 // The jobs that wait for an earlier job of their key, in delivery order. Entries may be stale or
 // repeated.
 
+import { OffsetHeap } from "../collections/offset-heap.ts";
 import { bytesOfNumbers } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpillHeap } from "../spill/spill-heap.ts";
-import { OffsetHeap } from "./offset-heap.ts";
 
 /**
  * The earliest jobs of one record key, all locked by the same worker. They are kept apart from the key's

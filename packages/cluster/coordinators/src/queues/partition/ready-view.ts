@@ -1,10 +1,10 @@
 // The ready jobs that a worker's filter has not rejected yet. A view takes them from the table a few
 // thousand at a time, so it stays small whatever the backlog.
 
+import { OffsetHeap } from "../collections/offset-heap.ts";
 import type { Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { JobTable } from "./job-table.ts";
-import { OffsetHeap } from "./offset-heap.ts";
 
 const fillJobs = 4_096;
 /**

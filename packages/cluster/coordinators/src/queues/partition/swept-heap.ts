@@ -2,9 +2,9 @@
 // and both heaps serve meanwhile. One run of consecutive offsets that are their own ranks is kept as a range.
 
 import { invariant } from "@varve/model";
+import { OffsetHeap } from "../collections/offset-heap.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpilledOffsets } from "../spill/spill-heap.ts";
-import { OffsetHeap } from "./offset-heap.ts";
 import { OffsetMap } from "./offset-map.ts";
 
 const stepEntries = 4_096;

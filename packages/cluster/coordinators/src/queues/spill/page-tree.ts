@@ -45,7 +45,7 @@ export class PageTree {
   }
 
   /** The first key from this one on. */
-  ceiling(major = -Infinity, minor = -Infinity): readonly [major: number, minor: number] | undefined {
+  ceiling(major: number = -Infinity, minor: number = -Infinity): readonly [major: number, minor: number] | undefined {
     let key: [number, number] | undefined;
     this.scan(major, minor, (foundMajor, foundMinor) => {
       key = [foundMajor, foundMinor];

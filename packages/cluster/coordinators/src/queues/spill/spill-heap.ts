@@ -1,7 +1,7 @@
 // Min-heaps of offsets whose entries can move to scratch pages. Equal entries become one there.
 
+import { OffsetHeap, precedes } from "../collections/offset-heap.ts";
 import { spilledEntriesPerStep } from "../limits.ts";
-import { OffsetHeap, precedes } from "../partition/offset-heap.ts";
 import { PageTree, type TreeRoot } from "./page-tree.ts";
 import type { ScratchPages } from "./scratch.ts";
 

@@ -1,7 +1,7 @@
 // Maps by number whose entries can move to scratch pages. Each entry is either resident or spilled.
 
+import { BlockMap } from "../collections/block-map.ts";
 import { spilledBytesPerStep } from "../limits.ts";
-import { BlockMap } from "../partition/block-map.ts";
 import { PageTree } from "./page-tree.ts";
 import type { ScratchPages } from "./scratch.ts";
 
