@@ -104,7 +104,7 @@ export class Product implements ApplicationHost {
         ...plan.events.map(({ config }) => config),
       ];
       const routes = parts.flatMap((part) => part?.["gateway.routes"] ?? []);
-      return Object.assign({}, ...parts, { "gateway.routes": routes, "feature.level.max": featureLevelMax });
+      return Object.assign({}, ...parts, { "gateway.routes": routes, "feature.level.max": this.featureLevelMax });
     };
     const nodeCounts = plan.events.find((event) => event.nodeCounts !== undefined)?.nodeCounts;
     const budgetBytes = plan.events.find((event) => event.budgetBytes !== undefined)?.budgetBytes ?? usualBudgetBytes;
