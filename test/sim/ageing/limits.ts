@@ -3,6 +3,7 @@
 import { erasedIdLimits } from "@varve/api";
 import { ledgerLimits, queueLimits } from "@varve/coordinators";
 import { scheduleLimits } from "@varve/model";
+import { earlyCompactionLimits } from "../../../packages/broker/src/coordinators/compaction-advice.ts";
 import type { EventNeeds } from "../product/product.ts";
 import { scaled } from "../scaled-limits.ts";
 
@@ -22,5 +23,7 @@ export function scaleLimitsDown(): Disposable {
   stack.use(scaled(queueLimits, { uncountedBytesMax: 2_000, keyLineObjectsMax: 1 }));
   stack.use(scaled(scheduleLimits, { schedulesMax: 32, bytesMax: 65_536 }));
   stack.use(scaled(erasedIdLimits, { idsPerPage: 1, pagesMax: 2 }));
+  // At full size, the garbage that a quiet coordinator may keep would fill 16 of a seed's small segments.
+  stack.use(scaled(earlyCompactionLimits, { logBytesMin: 4_096 }));
   return stack;
 }

@@ -1,12 +1,15 @@
 // Decides when a coordinator's log is compacted early, so that its load time stays in proportion to the live state.
 
-/** The smallest coordinator log that is compacted early. Loading a smaller one takes a few milliseconds. */
-const logBytesMin = 262_144;
-/**
- * The most that a log may grow between two checks and still count as quiet. A busier log closes its segments by
- * itself.
- */
-const quietBytesMax = 65_536;
+/** When a coordinator's log may be compacted early. Tests scale these sizes down with its segments. */
+export const earlyCompactionLimits = {
+  /** The smallest log that is compacted early. Loading a smaller one takes a few milliseconds. */
+  logBytesMin: 262_144,
+  /**
+   * The most that a log may grow between two checks and still count as quiet. A busier log closes its segments by
+   * itself.
+   */
+  quietBytesMax: 65_536,
+} as const;
 
 /**
  * Decides when a coordinator's log should be compacted although its dirty ratio is low. The ratio misses two kinds
@@ -29,6 +32,7 @@ export class CompactionAdvice {
    * @param liveBytes the approximate size of the coordinator's state.
    */
   shouldCompact(logBytes: number, liveBytes: number): boolean {
+    const { logBytesMin, quietBytesMax } = earlyCompactionLimits;
     const isQuiet = logBytes - this.#checkedLogBytes < quietBytesMax;
     this.#checkedLogBytes = logBytes;
     this.#logBytesLow = Math.min(this.#logBytesLow, logBytes);
