@@ -9,19 +9,24 @@ import { repeatInBackground, tcpSocketOf, writeQueueBytes } from "@varve/runtime
  * so that a stall of this process blames no peer.
  */
 const quietChecksMax = 20;
+/** The number of checks without input, or without output, after which a ping is sent. */
+const checksPerPing = quietChecksMax / 2;
 
 export interface Watched {
   /** Returns the connection's socket, or undefined once it is closed, which ends the watch. */
   socket(): Socket | undefined;
   /** Whether pings are being sent, so that a live peer cannot be silent. */
   isPinged(): boolean;
-  /** Sends a ping, twice per timeout. Omitted if a library sends them. */
+  /**
+   * Sends a ping. It asks a silent peer for a sign of life, or gives one to a peer that has been sent nothing, whose
+   * own ping may be waiting behind its data. Omitted if a library sends the pings.
+   */
   ping?(): void;
   drop(): void;
 }
 
 export function watchLiveness(watched: Watched, silenceMsMax: number): void {
-  let [read, queued, quietChecks, checks] = [0, 0, 0, 0];
+  let [read, written, queued, quietChecks, muteChecks] = [0, 0, 0, 0, 0];
   const timer = repeatInBackground(silenceMsMax / quietChecksMax, () => {
     const watchedSocket = watched.socket();
     if (watchedSocket === undefined) return timer.cancel();
@@ -32,9 +37,13 @@ export function watchLiveness(watched: Watched, silenceMsMax: number): void {
     const queuedNow = writeQueueBytes(socket) ?? 0;
     if (socket.bytesRead !== read || (queued > 0 && queuedNow !== queued)) quietChecks = 0;
     else if (watched.isPinged()) quietChecks += 1;
-    [read, queued] = [socket.bytesRead, queuedNow];
-    checks += 1;
-    if (quietChecks === quietChecksMax) watched.drop();
-    else if (checks % (quietChecksMax / 2) === 0 && watched.isPinged()) watched.ping?.();
+    // The latest write may be almost a check old.
+    muteChecks = watchedSocket.bytesWritten === written ? muteChecks + 1 : 1;
+    [read, written, queued] = [socket.bytesRead, watchedSocket.bytesWritten, queuedNow];
+    if (quietChecks === quietChecksMax) return watched.drop();
+    if ((quietChecks === checksPerPing || muteChecks >= checksPerPing) && watched.isPinged()) {
+      watched.ping?.();
+      muteChecks = 0;
+    }
   });
 }
