@@ -1,63 +1,45 @@
-// Counts the system calls of running processes with strace.
+// Counts the system calls of running processes with the kernel's tracepoints, through `perf stat`. A tracer such as
+// strace stops threads while they hold locks, which adds futex calls, and not the same number in each run.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createReadStream, readlinkSync, rmSync } from "node:fs";
-import { join } from "node:path";
-import { createInterface } from "node:readline";
+import type { Duplex } from "node:stream";
+import { text } from "node:stream/consumers";
 
-/** The number of calls by name. A read or a write also names what it was for, as in "write socket". */
-export type SystemCalls = Readonly<Record<string, number>>;
-
-const transfers = new Set(["read", "write", "writev", "sendfile"]);
-
-/**
- * Counts the calls that all threads of the processes make while `work` runs.
- * @param directory holds the traces meanwhile.
- */
-export async function countSystemCalls(
-  directory: string,
-  pids: readonly number[],
-  work: () => Promise<unknown>,
-): Promise<SystemCalls> {
-  const traceOf = (pid: number) => join(directory, `varve-trace-${pid}`);
-  await using tracers = new AsyncDisposableStack();
-  for (const pid of pids) tracers.defer(await startTracing(pid, traceOf(pid)));
-  await work();
-  await tracers.disposeAsync();
-  const calls: Record<string, number> = {};
-  for (const pid of pids) {
-    for await (const line of createInterface(createReadStream(traceOf(pid)))) {
-      const [, name, argument] = /^\d+ +(\w+)\((\w*)/.exec(line) ?? [];
-      if (name === undefined) continue;
-      const key = transfers.has(name) ? `${name} ${kindOf(pid, Number(argument))}` : name;
-      calls[key] = (calls[key] ?? 0) + 1;
-    }
-    rmSync(traceOf(pid));
-  }
-  return calls;
+export interface SystemCalls {
+  readonly all: number;
+  readonly socketWrites: number;
 }
 
-/** Resolves once the process is traced, with a function that ends the tracing. */
-async function startTracing(pid: number, path: string): Promise<() => Promise<void>> {
-  const tracer = spawn("strace", ["-f", "-e", "raw=all", "-o", path, "-p", String(pid)], {
-    stdio: ["ignore", "ignore", "pipe"],
-  });
-  const exit = once(tracer, "exit");
-  const [message] = await Promise.race([once(tracer.stderr, "data"), exit]);
-  if (!String(message).includes("attached")) throw new Error(`strace cannot trace process ${pid}: ${message}`);
-  tracer.stderr.resume();
-  return async () => {
-    tracer.kill("SIGINT");
-    await exit;
+/** Files are written with `pwrite64`. A `write` of 8 bytes wakes an event loop, and is shorter than any frame. */
+const events = [
+  ["--event", "raw_syscalls:sys_enter"],
+  ["--event", "syscalls:sys_enter_write", "--filter", "count != 8"],
+  ["--event", "syscalls:sys_enter_writev"],
+];
+
+/** Counts the calls that all threads of the processes make while `work` runs. It needs Linux, `perf` and root. */
+export async function countSystemCalls(pids: readonly number[], work: () => Promise<unknown>): Promise<SystemCalls> {
+  const options = ["--field-separator=,", "--delay=-1", "--control=fd:3,3", `--pid=${pids.join()}`];
+  const perf = spawn("perf", ["stat", ...options, ...events.flat()], { stdio: ["ignore", "ignore", "pipe", "pipe"] });
+  const control = perf.stdio[3] as Duplex;
+  const output = Promise.all([text(perf.stderr!), once(perf, "exit")]).then(([printed]) => printed);
+  // If perf fails, its output says why.
+  control.on("error", () => {});
+  const command = async (name: string) => {
+    control.write(`${name}\n`);
+    const printed = await Promise.race([new Promise<void>((resolve) => control.once("data", () => resolve())), output]);
+    if (printed !== undefined) throw new Error(`perf cannot count system calls: ${printed}`);
   };
-}
-
-function kindOf(pid: number, descriptor: number): string {
   try {
-    return /socket|eventfd|pipe/.exec(readlinkSync(`/proc/${pid}/fd/${descriptor}`))?.[0] ?? "file";
-  } catch {
-    // The descriptor has been closed since. Sockets stay open during a count.
-    return "file";
+    await command("enable");
+    await work();
+    await command("disable");
+  } finally {
+    perf.kill("SIGINT");
   }
+  const counts = Array.from((await output).matchAll(/^(\d+),/gm), ([, count]) => Number(count));
+  if (counts.length !== events.length) throw new Error(`perf did not count every event: ${await output}`);
+  const [all, writes, vectoredWrites] = counts as [number, number, number];
+  return { all, socketWrites: writes + vectoredWrites };
 }

@@ -9,7 +9,7 @@ const paced = `per event at ${pacedPerSecond}/s`;
 export const smallWritesCounts: Row = rowOfPairs(
   {
     name: "small-writes-counts",
-    about: "one keyed event of 300 B on three brokers, from its send to its delivery to a group; needs strace",
+    about: "one keyed event of 300 B on three brokers, from its send to its delivery to a group; needs perf",
     pairs: 2,
     measures: {
       "system calls": { unit: paced, goal: { kind: "at most", value: 55 } },
@@ -26,10 +26,10 @@ export const smallWritesCounts: Row = rowOfPairs(
   async ({ directory, isQuick }) => {
     const size = isQuick ? { events: 100, idleSeconds: 1 } : { events: 3_000, idleSeconds: 10 };
     const counts = await countEvents({ directory, ...size, countsSystemCalls: true });
-    const { perEvent: event, perIdleSecond: idle, systemCalls = {} } = counts;
+    const { perEvent: event, perIdleSecond: idle, systemCalls } = counts;
     return {
-      "system calls": { value: Object.values(systemCalls).reduce((sum, calls) => sum + calls) },
-      messages: { value: (systemCalls["write socket"] ?? 0) + (systemCalls["writev socket"] ?? 0) },
+      "system calls": { value: systemCalls!.all },
+      messages: { value: systemCalls!.socketWrites },
       "function calls": { value: event.calls },
       allocation: { value: event.bytes / 1_000 },
       promises: { value: event.promises },

@@ -29,7 +29,7 @@ export interface CountOptions {
   /** How many events each count covers. */
   readonly events: number;
   readonly idleSeconds: number;
-  /** Needs strace. */
+  /** Needs `perf`. */
   readonly countsSystemCalls: boolean;
 }
 
@@ -62,18 +62,14 @@ export async function countEvents({
 
   await load.run(events, quickPerSecond);
   const optimized = await count();
-  const traced = countsSystemCalls
-    ? await countSystemCalls(readings, pids, () => load.run(events, pacedPerSecond))
-    : undefined;
+  const paced = countsSystemCalls ? await countSystemCalls(pids, () => load.run(events, pacedPerSecond)) : undefined;
   for (const pid of pids) startCountingCalls(pid);
   await load.run(events / 10, quickPerSecond);
   const { perEvent, perIdleSecond } = await count();
   return {
     perEvent: { ...optimized.perEvent, calls: perEvent.calls },
     perIdleSecond: { ...optimized.perIdleSecond, calls: perIdleSecond.calls },
-    ...(traced && {
-      systemCalls: Object.fromEntries(Object.entries(traced).map(([name, calls]) => [name, calls / events])),
-    }),
+    ...(paced && { systemCalls: { all: paced.all / events, socketWrites: paced.socketWrites / events } }),
   };
 }
 
