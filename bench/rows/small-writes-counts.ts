@@ -5,6 +5,9 @@ import { countEvents, pacedPerSecond } from "../small-writes/counts.ts";
 
 const perEvent = { unit: "per event", goal: shown };
 const paced = `per event at ${pacedPerSecond}/s`;
+/** Some background work runs once a minute, so system calls are counted over whole minutes. */
+const fullSize = { events: 3_000, idleSeconds: 10, pacedSeconds: 120 };
+const quickSize = { events: 100, idleSeconds: 1, pacedSeconds: 1 };
 
 export const smallWritesCounts: Row = rowOfPairs(
   {
@@ -24,8 +27,7 @@ export const smallWritesCounts: Row = rowOfPairs(
     },
   },
   async ({ directory, isQuick }) => {
-    const size = isQuick ? { events: 100, idleSeconds: 1 } : { events: 3_000, idleSeconds: 10 };
-    const counts = await countEvents({ directory, ...size, countsSystemCalls: true });
+    const counts = await countEvents({ directory, ...(isQuick ? quickSize : fullSize) });
     const { perEvent: event, perIdleSecond: idle, systemCalls } = counts;
     return {
       "system calls": { value: systemCalls!.all },

@@ -26,11 +26,11 @@ export interface EventCounts {
 export interface CountOptions {
   /** On the disk under test; empty for the system's temporary directory. */
   readonly directory: string;
-  /** How many events each count covers. */
+  /** How many events each count but that of system calls covers. */
   readonly events: number;
   readonly idleSeconds: number;
-  /** Needs `perf`. */
-  readonly countsSystemCalls: boolean;
+  /** For how long to count system calls, which needs `perf`. With 0 they are not counted. */
+  readonly pacedSeconds: number;
 }
 
 export const pacedPerSecond = 100;
@@ -44,7 +44,7 @@ export async function countEvents({
   directory,
   events,
   idleSeconds,
-  countsSystemCalls,
+  pacedSeconds,
 }: CountOptions): Promise<EventCounts> {
   await using resources = new AsyncDisposableStack();
   const readings = directory || tmpdir();
@@ -62,15 +62,20 @@ export async function countEvents({
 
   await load.run(events, quickPerSecond);
   const optimized = await count();
-  const paced = countsSystemCalls ? await countSystemCalls(pids, () => load.run(events, pacedPerSecond)) : undefined;
+  const systemCalls = pacedSeconds > 0 ? await countPaced(pids, load, pacedSeconds * pacedPerSecond) : undefined;
   for (const pid of pids) startCountingCalls(pid);
   await load.run(events / 10, quickPerSecond);
   const { perEvent, perIdleSecond } = await count();
   return {
     perEvent: { ...optimized.perEvent, calls: perEvent.calls },
     perIdleSecond: { ...optimized.perIdleSecond, calls: perIdleSecond.calls },
-    ...(paced && { systemCalls: { all: paced.all / events, socketWrites: paced.socketWrites / events } }),
+    ...(systemCalls && { systemCalls }),
   };
+}
+
+async function countPaced(pids: readonly number[], load: LockStep, events: number): Promise<SystemCalls> {
+  const { all, socketWrites } = await countSystemCalls(pids, () => load.run(events, pacedPerSecond));
+  return { all: all / events, socketWrites: socketWrites / events };
 }
 
 /** Counts a run of events and an idle time, and takes the idle work out of the run. */
