@@ -2,6 +2,7 @@
 // TigerBeetle's liveness mode does. Then it heals the node, and checks its return.
 
 import type { Varve } from "@varve/client";
+import type { BrokerImage } from "@varve/metadata";
 import { type NodeId, nodeOfBroker } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Random, SimPorts, World } from "@varve/sim";
@@ -145,10 +146,14 @@ class Episode {
   /** Notes the first demotion of a healthy node, which is likeliest as the fault begins or ends. */
   #watchDemotions(): Disposable {
     const { world, observer } = this.#host;
-    const allowed = [...this.#suspects, this.#plan.secondVictim?.nodeId];
+    const secondId = this.#plan.secondVictim?.nodeId;
+    const allowed = [...this.#suspects, secondId];
+    // Probes to the second victim fail, and failing links are blamed on all brokers of a node.
+    const sharesFailingLinks = ({ id, demotion }: BrokerImage) =>
+      demotion?.cause === "link" && secondId !== undefined && nodeOfBroker(id) === nodeOfBroker(secondId);
     const look = () => {
       const brokers = [...observer.committed!.image.brokers.values()];
-      const wrong = brokers.find(({ id, demotion }) => demotion !== undefined && !allowed.includes(id));
+      const wrong = brokers.find((one) => one.demotion && !allowed.includes(one.id) && !sharesFailingLinks(one));
       if (wrong === undefined) timer = world.after(pollMs, look);
       else this.#note(`the healthy node ${wrong.id} is demoted at ${this.#nowMs} ms: ${wrong.demotion!.evidence}`);
     };
