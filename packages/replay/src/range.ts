@@ -154,7 +154,7 @@ export async function withoutExpired(
     if (start === from || maySkip) return { partition, from: start, until };
     throw new ReplayError(
       "expired",
-      `offsets ${from} to ${start - 1} of ${range.topic}-${partition} have been deleted, probably by retention`,
+      `offsets ${from} to ${start - 1} of ${range.topic}-${partition} have been deleted, by retention or deleteRecords`,
     );
   });
   return { ...range, partitions };

@@ -87,7 +87,7 @@ export function coordinatorLog(
  */
 export function belowMinInSync({ topicName, id }: Partition, { tooFewInSync }: Leadership): Failure | undefined {
   if (tooFewInSync === undefined) return undefined;
-  const advice = `start the brokers that are down, or run \`varve topic alter ${topicName} --set min.insync.replicas=1\``;
+  const advice = `start the brokers that are down; if they cannot return, \`varve topic alter ${topicName} --set min.insync.replicas=1\` acks with a single copy until you raise it again`;
   return {
     ...tooFewInSync,
     message: `${topicName}-${id.partition} is below min.insync.replicas (${tooFewInSync.message}); ${advice}`,
