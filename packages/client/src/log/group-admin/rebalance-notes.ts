@@ -6,7 +6,7 @@ import { assignmentText } from "./assignment-text.ts";
 const advice: ReadonlyMap<RebalanceCause, string> = new Map([
   [
     "member-disconnected",
-    "a connection closed without a leave. Look for a crash or a kill, and close consumers on shutdown.",
+    "a connection closed without a leave. Look for a crash, a kill or a blocked event loop, and close consumers on shutdown.",
   ],
   [
     "session-timeout",

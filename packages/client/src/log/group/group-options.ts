@@ -58,7 +58,7 @@ export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   readonly sessionTimeoutMs?: number | undefined;
   /**
    * A dynamic member loses its partitions this long after its connection closes, unless it
-   * reconnects. Default 1,000.
+   * reconnects. A node closes the connection of a process that is blocked for 20 s. Default 1,000.
    */
   readonly disconnectTimeoutMs?: number | undefined;
   /** Time limit for one loop body, handler call or callback. Default 300,000. */

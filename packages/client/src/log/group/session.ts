@@ -21,6 +21,7 @@ import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { HeartbeatLease } from "../../connection/brokers/heartbeat-connections.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
+import { BlockDetector } from "./block-detector.ts";
 import type { MemberIdentity } from "./group-options.ts";
 
 /** A heartbeat response this late suggests a stalled coordinator. */
@@ -59,6 +60,7 @@ export class Session {
   readonly #ended = new AbortController();
   readonly #expiry: Alarm;
   readonly #heartbeatWait: Wait;
+  readonly #blocks: BlockDetector;
   readonly #restores = new Set<() => PartitionRestore>();
   /**
    * The member's settings with its new topic list, if its subscription has changed since it joined. Every
@@ -107,6 +109,7 @@ export class Session {
     this.#memberId = uuidToText(entropy.bytes(16));
     this.#expiry = new Alarm(clock, () => this.checkExpiry());
     this.#heartbeatWait = this.#newWait();
+    this.#blocks = new BlockDetector(clock);
   }
 
   /** Aborts, with the cause, when the session ends. */
@@ -174,6 +177,7 @@ export class Session {
    * `leave`, to tell the coordinator.
    */
   end(reason: unknown): void {
+    if (!this.signal.aborted && isFencing(reason)) this.#warnOfBlock();
     this.#sequence += 1;
     this.#timer?.cancel();
     this.#expiry.cancel();
@@ -196,6 +200,16 @@ export class Session {
       this.#lease.release();
       this.#provenLease?.release();
     }
+  }
+
+  #warnOfBlock(): void {
+    this.#blocks.settled();
+    const { blockedMs } = this.#blocks;
+    if (blockedMs === undefined) return;
+    const cause = `the event loop was blocked or the process frozen for up to ${Math.round(blockedMs)} ms`;
+    const effect = `so a member of group ${this.groupId} lost its partitions, and uncommitted records will run again`;
+    const advice = "Raise both sessionTimeoutMs and disconnectTimeoutMs, or move the work to a worker thread";
+    this.#context.warn(`${cause}, ${effect}. ${advice}`, { group: this.groupId });
   }
 
   #newWait(): Wait {
@@ -232,7 +246,9 @@ export class Session {
     const waitMsMax = this.#restores.size > 0 ? restoringWaitMsMax : Number.POSITIVE_INFINITY;
     const waitMs = Math.floor(Math.max(0, Math.min(spareMs, sessionTimeoutMs / 3, waitMsMax)));
     const overdueMs = Math.min(overdueMsMax, sessionTimeoutMs / 8) * Math.min(this.#failures + 1, 4);
-    const overdue = ports.clock.setTimer(waitMs + overdueMs + this.#lateMs, () =>
+    const timeoutMs = waitMs + overdueMs + this.#lateMs;
+    this.#blocks.sent(sentMs, sentMs + timeoutMs);
+    const overdue = ports.clock.setTimer(timeoutMs, () =>
       this.#failed(new ClusterError("REQUEST_TIMED_OUT", "the heartbeat is overdue")),
     );
     // A retry may reach a hung coordinator just before it is replaced, and outlast the session there.
@@ -253,6 +269,8 @@ export class Session {
     if (this.#failures > 0) lease.reinstate();
     if (sequence !== this.#sequence) return;
     this.#failures = 0;
+    this.#blocks.settled();
+    this.#blocks.succeeded(sentMs);
     this.#provenLease?.release();
     this.#provenLease = lease;
     this.heartbeat();
@@ -269,6 +287,7 @@ export class Session {
 
   #failed(error: unknown): void {
     const { coordinators, ports } = this.#context;
+    this.#blocks.settled();
     if (!this.#awaitsPredecessor(error) && !isTransient(error)) return this.end(error);
     if (this.#lease !== undefined) coordinators.forget(this.groupId, this.#lease.connection.address);
     if (error.code === "NETWORK_EXCEPTION" || error.code === "REQUEST_TIMED_OUT") this.#lease?.retire();
