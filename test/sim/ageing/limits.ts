@@ -1,9 +1,8 @@
 // The limits of an ageing seed. They are scaled down to what a few generations would fill if nothing were forgotten.
 
 import { erasedIdLimits } from "@varve/api";
-import { ledgerLimits, queueLimits } from "@varve/coordinators";
+import { earlyCompactionLimits, ledgerLimits, queueLimits } from "@varve/coordinators";
 import { scheduleLimits } from "@varve/model";
-import { earlyCompactionLimits } from "../../../packages/broker/src/coordinators/compaction-advice.ts";
 import type { EventNeeds } from "../product/product.ts";
 import { scaled } from "../scaled-limits.ts";
 

@@ -2,7 +2,7 @@
 // loads it on election, unloads it when the leadership ends, and tells it about metadata changes.
 
 import type { CoordinatorAddress } from "@varve/api";
-import { type CoordinatorLog, partitionForId } from "@varve/coordinators";
+import { CompactionAdvice, type CoordinatorLog, partitionForId } from "@varve/coordinators";
 import { brokerAddress, type MetadataImage, stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type ListenerId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
@@ -21,7 +21,6 @@ import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health-sources.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { closedFailure } from "../partitions.ts";
-import { CompactionAdvice } from "./compaction-advice.ts";
 import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
 import { unloadableFinding } from "./state-findings.ts";
 import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";

@@ -1,7 +1,7 @@
 // When a coordinator has its log compacted early.
 
 import { expect, test } from "vitest";
-import { CompactionAdvice } from "../src/coordinators/compaction-advice.ts";
+import { CompactionAdvice } from "../../src/shard/compaction-advice.ts";
 
 /** The advice at each check. A check is the size of the log and of the live state, in MB. */
 function adviceAt(...checks: [number, number][]): boolean[] {
