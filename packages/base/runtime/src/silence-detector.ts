@@ -106,6 +106,8 @@ export class SilenceDetector {
   #quietMs = 0;
   /** The time since the first liveness request that the peer has not responded to; undefined if there is none. */
   #silentMs: number | undefined;
+  /** How much earlier than this detector another observer noticed the current silence, at least. */
+  #missedMs = 0;
   /** The duration of the last liveness request, if it was overdue; otherwise 0. */
   #latencyMs = 0;
 
@@ -133,6 +135,15 @@ export class SilenceDetector {
   }
 
   /**
+   * Records that another observer already finds the peer silent. A detector that starts late, like that of a new
+   * active controller, would otherwise take the end of a long hang for a short pause, and extend other timeouts.
+   */
+  noteSilentElsewhere(): void {
+    if (this.#silentMs === undefined) return;
+    this.#missedMs = Math.max(this.#missedMs, this.#options.timeoutMs - this.#silentMs);
+  }
+
+  /**
    * Advances the detector's time, and sends the peer a liveness request if one is due.
    * @param awakeMs from `tickWhileAwake`.
    */
@@ -157,7 +168,11 @@ export class SilenceDetector {
   }
 
   #endSilence(): void {
-    this.#options.pauses.record(this.#silentMs ?? 0, this.#options.peer);
+    const { pauses, peer, timeoutMs } = this.#options;
+    const silentMs = this.#silentMs ?? 0;
+    // Another observer's link may be broken, so its report alone proves no pause.
+    if (silentMs >= timeoutMs) pauses.record(silentMs + this.#missedMs, peer);
+    this.#missedMs = 0;
     this.#isHeard = false;
     this.#quietMs = 0;
     this.#silentMs = undefined;

@@ -8,10 +8,11 @@ function watchedPeer() {
   let pending: { readonly sentMs: number; readonly resolve: () => void } | undefined;
   const peer = { responseMs: 0, probes: 0 };
   const clock = { monotonicMs: () => nowMs } as Clock;
+  const pauses = new PauseHistory(clock, 1_000);
   const detector = new SilenceDetector({
     clock,
     peer: 2,
-    pauses: new PauseHistory(clock, 1_000),
+    pauses,
     timeoutMs: 1_000,
     timeoutMsMax: 6_000,
     probe: () =>
@@ -32,7 +33,7 @@ function watchedPeer() {
     }
     return [...states];
   }
-  return { peer, detector, run };
+  return { peer, detector, pauses, run };
 }
 
 test("a peer that sends messages is not probed, and an idle one about once per timeout", async () => {
@@ -51,6 +52,22 @@ test("silence counts from the first probe, and any message ends it", async () =>
   expect(await run(100)).toEqual(["silent"]);
   detector.heard();
   expect(detector.state).toBe("responsive");
+});
+
+test.each([
+  { seenMs: 2_500, isReported: false, backoffMs: 5_000 },
+  { seenMs: 2_500, isReported: true, backoffMs: 0 },
+  { seenMs: 1_500, isReported: true, backoffMs: 5_000 },
+  { seenMs: 500, isReported: true, backoffMs: 0 },
+])("a pause includes the time that only another observer saw: %j", async ({ seenMs, isReported, backoffMs }) => {
+  const { peer, detector, pauses, run } = watchedPeer();
+  peer.responseMs = Number.POSITIVE_INFINITY;
+  await run(100);
+  if (isReported) detector.noteSilentElsewhere();
+  await run(seenMs);
+  detector.heard();
+  await run(100);
+  expect(pauses.backoffMs(3)).toBe(backoffMs);
 });
 
 test("a stall of the observer takes back as much silence as it lasted", async () => {

@@ -140,7 +140,8 @@ export class BrokerReports {
   }
 
   #tick(awakeMs: number): void {
-    const reports = [...this.#heartbeats.keys()].flatMap((reporter) => this.#reportedBy(reporter));
+    const reporters = [...this.#heartbeats.keys()];
+    const reports = reporters.flatMap((reporter) => this.#reportedBy(reporter));
     const reported = new Map(reports.map((broker) => [broker.id, broker]));
     for (const [id, { epoch, detector, closing }] of this.#probes) {
       if (reported.get(id)?.epoch === epoch) continue;
@@ -150,6 +151,8 @@ export class BrokerReports {
     }
     for (const [id, broker] of reported)
       (this.#probes.get(id) ?? this.#probe(broker)).detector.tick(awakeMs, "awaited");
+    for (const id of reporters.flatMap((reporter) => this.#silenceReportOf(reporter)?.silentBrokers ?? []))
+      this.#probes.get(id)?.detector.noteSilentElsewhere();
     if (reported.size > 0) return;
     this.#ticking?.cancel();
     this.#ticking = undefined;
