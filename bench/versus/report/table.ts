@@ -37,11 +37,8 @@ const tables: readonly Table[] = [
   { title: operations, columns: [kafkajsOnVarve, kafkajsOnKafka] },
 ];
 
-/** The conditions of the measurement, then the tables. */
+/** The tables of results, then the conditions of their measurement. */
 export function renderReport(rows: readonly MeasuredRow[]): string {
-  const conditions = [...Map.groupBy(rows, conditionsOf)].map(([text, group]) =>
-    group.length === rows.length ? text : `${group.map(({ name }) => `\`${name}\``).join(", ")}: ${text}`,
-  );
   const sections = tables.flatMap(({ title, columns }) => {
     const shown = rows.filter(
       (row) => columns.every((one) => row.contenders.includes(one)) && seriesOf(row, columns[0]!) !== undefined,
@@ -49,7 +46,7 @@ export function renderReport(rows: readonly MeasuredRow[]): string {
     return shown.length === 0 ? [] : [`## ${title}\n\n${renderTable(shown, columns)}`];
   });
   const notes = rows.some(({ series }) => series.some(coldMark)) ? [coldNote] : [];
-  return [...conditions, ...sections, ...notes].join("\n\n");
+  return ["Each cell has the median and the range of its runs.", ...sections, ...notes, renderConditions(rows)].join("\n\n");
 }
 
 /** @param columns Varve first. */
@@ -69,9 +66,17 @@ export function renderTable(rows: readonly MeasuredRow[], columns: readonly Cont
   return markdownTable(["Workload", "Measure", ...headings], lines);
 }
 
-function conditionsOf({ at, machine, series, seconds }: MeasuredRow): string {
+function renderConditions(rows: readonly MeasuredRow[]): string {
+  const lines = [...Map.groupBy(rows, (row) => conditionsOf(row).join()).values()].map((group) => [
+    group.map(({ name }) => `\`${name}\``).join(", "),
+    ...conditionsOf(group[0]!),
+  ]);
+  return `## Machines\n\n${markdownTable(["Rows", "Runs", "`--seconds`", "Date", "Machine"], lines)}`;
+}
+
+function conditionsOf({ at, machine, series, seconds }: MeasuredRow): readonly string[] {
   const hardware = `${machine.processors} cores of ${machine.processor}, ${machine.memoryGib} GiB, ${machine.fileSystem}, Node ${machine.node}`;
-  return `Median and range of ${series[0]!.samples.length} runs with \`--seconds ${seconds}\`, on ${at.slice(0, 10)}; ${hardware}.`;
+  return [String(series[0]!.samples.length), String(seconds), at.slice(0, 10), hardware];
 }
 
 function cell(series: Series | undefined, metric: Metric): string {
