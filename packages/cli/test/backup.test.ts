@@ -21,7 +21,7 @@ function emptyDirectory(): string {
 async function follow(heading: string, address: string, url: string): Promise<string[]> {
   const [, block] = new RegExp(`^## ${heading}\n[^]*?^\`\`\`sh\n([^]*?)\n\`\`\``, "m").exec(guide)!;
   const printed: string[] = [];
-  for (const line of block!.split("\n")) {
+  for (const line of block!.replaceAll(/\\\n */g, "").split("\n")) {
     const words = line.replace("s3://backups/varve", url).split(" ").slice(1);
     const { code, out, err } = await varveWith({ VARVE_BOOTSTRAP: address }, ...words);
     expect({ line, code, err }).toEqual({ line, code: 0, err: "" });

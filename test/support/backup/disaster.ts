@@ -64,7 +64,8 @@ export async function restoreAfterDisaster(store: BackupStore, signal: AbortSign
 /** The arguments of each `varve` command under a heading of the guide. */
 function commandsUnder(heading: string, { location }: BackupStore): string[][] {
   const section = guide.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? "";
-  const lines = [...section.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, block]) => block!.split("\n"));
+  const blocks = [...section.matchAll(/^```sh\n(.*?)\n```$/gms)];
+  const lines = blocks.flatMap(([, block]) => block!.replaceAll(/\\\n */g, "").split("\n"));
   expect(lines, `commands under "${heading}"`).not.toEqual([]);
   return lines.map((line) =>
     line
