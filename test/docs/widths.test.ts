@@ -10,24 +10,13 @@ const columns = 83;
 /** Code that a reader follows or copies. Output, data and diagrams cannot always be broken. */
 const codeBlock = /^```(?:ts|js|java|python|sh|console)\n(.*?)^```$/gms;
 
-/** Pages that still have longer lines. Remove a page once it fits. */
-const widePages = [
-  // Its tests run each line as one command.
-  "docs/backup.md",
-  "docs/bench.md",
-  "docs/reference/bench-kafka.md",
-  "docs/reference/work.md",
-  "docs/replay.md",
-  "docs/test-suite.md",
-];
-
 function longLinesOf(page: string): string[] {
   const lines = [...readPage(page).matchAll(codeBlock)].flatMap(([, code]) => code!.split("\n"));
   return lines.filter((line) => line.length > columns).map((line) => `${page}: ${line}`);
 }
 
 test(`no line of a code example in the manual has more than ${columns} characters`, () => {
-  const checked = pages.filter((page) => !page.startsWith("packages/") && !widePages.includes(page));
+  const checked = pages.filter((page) => !page.startsWith("packages/"));
   expect(checked.length).toBeGreaterThan(100);
   expect(checked.flatMap(longLinesOf)).toEqual([]);
 });
