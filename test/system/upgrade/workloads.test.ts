@@ -74,6 +74,8 @@ test.for([
 
     const stopping = new AbortController();
     const client = await clientOf(settings, stopping.signal);
+    // After a failure, the workloads would retry on the closed client for ever, and block the event loop.
+    onTestFinished(() => stopping.abort(new Error("the test has failed")));
     const runs = workloads.map((workload) => ({ workload, run: runOf(workload) }));
     await Promise.all(runs.map(({ workload, run }) => succeeds(`creating ${workload.name}`, () => run.setUp(client))));
     const failures: string[] = [];

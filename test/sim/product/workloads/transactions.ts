@@ -40,7 +40,7 @@ export const longTransaction: Workload = {
         while (!client.signal.aborted) await holdOpen(client).catch(() => {});
         // A fault can defeat the abort, and a clean promotion would wait for the timeout.
         const abort = () => client.varve.transaction((tx) => tx.send(topic, []), { id: context.name }).then(() => true);
-        while (!(await abort().catch(() => false)));
+        while (!client.varve.isClosed && !(await abort().catch(() => false)));
       },
       check: async (client) => [
         ...(await run.check(client)),
