@@ -219,6 +219,29 @@ test.each([
   await expect((await storeOn(s3)).list("")).rejects.toMatchObject({ ...outage, throttleMs });
 });
 
+test.each([
+  [500, "InternalError", true],
+  [502, "BadGateway", true],
+  [503, "SlowDown", true],
+  [400, "RequestTimeout", true],
+  [301, "PermanentRedirect", false],
+  [403, "AccessDenied", false],
+  [404, "NoSuchBucket", false],
+  [501, "NotImplemented", false],
+])("status %i %s is transient: %s", async (status, code, isTransient) => {
+  await using s3 = await startFakeS3();
+  s3.proxy = (_, response) => sendError(response, status, code, "no");
+  await expect((await storeOn(s3)).list("")).rejects.toMatchObject({ ...outage, isTransient });
+});
+
+test("a broken connection is transient, and a failed TLS handshake is not", async () => {
+  await using s3 = await startFakeS3();
+  s3.proxy = (request) => request.socket.destroy();
+  await expect((await storeOn(s3)).list("")).rejects.toMatchObject({ ...outage, isTransient: true });
+  const overTls = await storeOn({ endpoint: s3.endpoint.replace("http:", "https:") });
+  await expect(overTls.list("")).rejects.toMatchObject({ ...outage, isTransient: false });
+});
+
 test("an error has S3's message, without secrets", async () => {
   await using s3 = await startFakeS3();
   s3.proxy = (_, response) => sendError(response, 400, "InvalidRequest", "Object Lock\nrejects hunter2");

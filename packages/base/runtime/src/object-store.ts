@@ -13,6 +13,7 @@ export type ObjectStoreErrorKind = "not-found" | "unavailable";
 export interface ObjectStoreErrorOptions {
   readonly cause?: unknown;
   readonly throttleMs?: number | undefined;
+  readonly isTransient?: boolean | undefined;
 }
 
 export class ObjectStoreError extends Error {
@@ -22,12 +23,18 @@ export class ObjectStoreError extends Error {
   readonly key: string;
   /** Set if the store has throttled the request: how long it asks clients to wait, or 0 if it does not say. */
   readonly throttleMs: number | undefined;
+  /**
+   * Whether the failure may end by itself: throttling, a server error, a timeout or a broken connection. False for
+   * one that needs an operator, such as denied credentials, a missing bucket or an untrusted certificate.
+   */
+  readonly isTransient: boolean;
 
   constructor(kind: ObjectStoreErrorKind, key: string, message: string, options?: ObjectStoreErrorOptions) {
     super(`object ${key}: ${message}`, options);
     this.kind = kind;
     this.key = key;
     this.throttleMs = options?.throttleMs;
+    this.isTransient = this.throttleMs !== undefined || options?.isTransient === true;
   }
 }
 

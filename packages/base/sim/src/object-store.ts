@@ -162,12 +162,16 @@ export class SimObjectStore {
         if (fate === "late") this.#after(this.#random.fraction() * this.faults.lateMsMax, apply);
         if (fate === "lost-response" || (fate === "stall" && this.#random.chance(0.5))) apply();
         if (fate === "stall" || fate === "silent") return;
-        const result = fate === "served" ? apply() : new ObjectStoreError("unavailable", key, "simulated failure");
+        const result = fate === "served" ? apply() : this.#failure(key);
         const settle = () => (result instanceof ObjectStoreError ? reject(result) : resolve(result));
         scheduler.after(this.#oneWayMs(), () => incarnation.deliver(settle));
       });
     });
     return untilAborted(response, signal);
+  }
+
+  #failure(key: string): ObjectStoreError {
+    return new ObjectStoreError("unavailable", key, "simulated failure", { isTransient: true });
   }
 
   /** Schedules work inside the simulated store. The work must settle no promise. */

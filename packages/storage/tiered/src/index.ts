@@ -4,7 +4,7 @@ export { type ArchiveOptions, BucketArchive } from "./archive/bucket-archive.ts"
 export { corruptObject, EnvelopeReader, EnvelopeWriter } from "./archive/envelope.ts";
 export { Layout } from "./archive/layout.ts";
 export { decodeManifest, encodeManifest } from "./archive/manifest-codec.ts";
-export { type ArchivePorts, StoreClient } from "./archive/store-client.ts";
+export { type ArchivePorts, type Patience, StoreClient, type StoreClientOptions } from "./archive/store-client.ts";
 export { surveyBucket } from "./bucket-survey.ts";
 export { ClaimedManifest } from "./claimed-manifest.ts";
 export * from "./cleanup.ts";

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { bucketWorld, signal } from "./bucket.ts";
 
 /** A client of a store whose deletions fail with `throttleMs` until the time `untilMs`. */
-function throttledClient(world, untilMs: number, throttleMs: number | undefined) {
+function throttledClient(world, untilMs: number, throttleMs: number | undefined, { isTransient, patience } = {}) {
   const ports = world.node("a").boot();
   const startMs = world.nowMs;
   const requestsMs: number[] = [];
@@ -14,10 +14,11 @@ function throttledClient(world, untilMs: number, throttleMs: number | undefined)
     url: "s3://bucket",
     async delete(key: string) {
       requestsMs.push(world.nowMs - startMs);
-      if (world.nowMs - startMs < untilMs) throw new ObjectStoreError("unavailable", key, "slow down", { throttleMs });
+      if (world.nowMs - startMs < untilMs)
+        throw new ObjectStoreError("unavailable", key, "slow down", { throttleMs, isTransient });
     },
   };
-  return { client: new StoreClient({ ...ports, objectStore }), requestsMs };
+  return { client: new StoreClient({ ...ports, objectStore }, { patience }), requestsMs };
 }
 
 test("a request outlasts 40 s of throttling, with few attempts", async () => {
@@ -45,4 +46,46 @@ test("all requests wait for as long as the store asks", async () => {
   await world.runFor(1_000);
   await world.run(Promise.all([first, client.delete("b", signal)]));
   expect(requestsMs.map((ms) => ms >= 90_000)).toEqual([false, true, true]);
+});
+
+function patienceOf(outageMs: number) {
+  const waits: { message: string; waitMs: number }[] = [];
+  return { waits, patience: { outageMs, onWait: ({ message }, waitMs) => void waits.push({ message, waitMs }) } };
+}
+
+test("a patient request outlasts server errors, and reports each wait", async () => {
+  using world = bucketWorld();
+  const { patience, waits } = patienceOf(300_000);
+  const { client, requestsMs } = throttledClient(world, 200_000, undefined, { isTransient: true, patience });
+  await world.run(client.delete("a", signal));
+  expect(waits).toHaveLength(requestsMs.length - 1);
+  expect(waits[0]).toEqual({ message: "object a: slow down", waitMs: expect.closeTo(requestsMs[1]!, 0) });
+});
+
+test("a patient request fails once its time is up", async () => {
+  using world = bucketWorld();
+  const { patience } = patienceOf(300_000);
+  const { client, requestsMs } = throttledClient(world, Infinity, undefined, { isTransient: true, patience });
+  await expect(world.run(client.delete("a", signal))).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+  expect(requestsMs.at(-1)).toBeGreaterThanOrEqual(300_000);
+  expect(requestsMs.at(-1)).toBeLessThan(307_000);
+});
+
+test("a patient request does not wait for an error that no retry can cure", async () => {
+  using world = bucketWorld();
+  const { patience, waits } = patienceOf(300_000);
+  const { client, requestsMs } = throttledClient(world, Infinity, undefined, { patience });
+  await expect(world.run(client.delete("a", signal))).rejects.toThrow("slow down");
+  expect(requestsMs).toHaveLength(4);
+  expect(waits).toEqual([]);
+});
+
+test("patient requests report the pause that the store asks for", async () => {
+  using world = bucketWorld();
+  const { patience, waits } = patienceOf(60_000);
+  const { client } = throttledClient(world, 1, 90_000, { patience });
+  const first = client.delete("a", signal);
+  await world.runFor(1_000);
+  await world.run(Promise.all([first, client.delete("b", signal)]));
+  expect(waits.map(({ waitMs }) => Math.round(waitMs))).toEqual([90_000, 89_000]);
 });

@@ -19,10 +19,11 @@ export interface S3ConnectionOptions {
 
 export type S3Call<Output> = (client: S3Client, options: { abortSignal?: AbortSignal }) => Promise<Output>;
 
-interface ErrorResponse {
-  readonly status: number;
-  readonly code: string | undefined;
-  readonly throttleMs: number | undefined;
+interface ErrorDetails {
+  readonly status?: number;
+  readonly code?: string | undefined;
+  readonly throttleMs?: number | undefined;
+  readonly isTransient: boolean;
 }
 
 export class S3Error extends ObjectStoreError {
@@ -31,10 +32,10 @@ export class S3Error extends ObjectStoreError {
   /** S3's error code, such as `NoSuchKey`. */
   readonly code: string | undefined;
 
-  constructor(key: string, message: string, response?: ErrorResponse) {
-    super("unavailable", key, message, { throttleMs: response?.throttleMs });
-    this.status = response?.status;
-    this.code = response?.code;
+  constructor(key: string, message: string, details?: ErrorDetails) {
+    super("unavailable", key, message, { throttleMs: details?.throttleMs, isTransient: details?.isTransient });
+    this.status = details?.status;
+    this.code = details?.code;
   }
 }
 
@@ -43,6 +44,10 @@ type ClientError = Error & Partial<Pick<S3ServiceException, "$metadata" | "$resp
 const rejectedKeyCodes = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)$/;
 /** S3 responds with 503 while it scales a prefix, and R2 and Google's store with 429 above their request rates. */
 const throttlingStatuses: readonly number[] = [429, 503];
+const transientStatuses: readonly number[] = [408, 500, 502, 504];
+/** S3 sends the first with status 200 if a multipart upload fails to complete, and the second with status 400. */
+const transientCodes = /^(InternalError|RequestTimeout)$/;
+const brokenConnectionCodes = /^(ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|EAI_AGAIN)$/;
 const messageLengthMax = 300;
 const ignore = (): void => {};
 
@@ -101,8 +106,8 @@ export class S3Connection {
     }
   }
 
-  unavailable(key: string, reason: string, response?: ErrorResponse): S3Error {
-    return new S3Error(key, `${this.#options.url} is unavailable: ${reason}`, response);
+  unavailable(key: string, reason: string, details?: ErrorDetails): S3Error {
+    return new S3Error(key, `${this.#options.url} is unavailable: ${reason}`, details);
   }
 
   /**
@@ -113,15 +118,24 @@ export class S3Connection {
     const status = error.$metadata?.httpStatusCode ?? error.$response?.statusCode;
     if (status === undefined) {
       const reason = error.message || String((error as NodeJS.ErrnoException).code);
-      return this.unavailable(key, reason.replace(/^@smithy\S+ - .*timed out after (\d+ ms).*/, "no progress for $1"));
+      const text = reason.replace(/^@smithy\S+ - .*timed out after (\d+ ms).*/, "no progress for $1");
+      // Without keys, the error comes from their source and not from the store.
+      return this.unavailable(key, text, { isTransient: keys !== undefined && isBrokenConnection(error) });
     }
     const code = typeof error.Code === "string" && /^\w{1,64}$/.test(error.Code) ? error.Code : undefined;
     const message = code === undefined || /^Unknown(Error)?$/.test(error.message) ? "" : `: ${quote(error, keys)}`;
     const reason = `status ${status}${code === undefined ? "" : ` ${code}`}${message}${adviceFor(status)}`;
     const retryAfterMs = parseRetryAfterMs(error.$response?.headers["retry-after"], Date.now());
     const throttleMs = throttlingStatuses.includes(status) ? retryAfterMs : undefined;
-    return this.unavailable(key, reason, { status, code, throttleMs });
+    const isTransient = transientStatuses.includes(status) || transientCodes.test(code ?? "");
+    return this.unavailable(key, reason, { status, code, throttleMs, isTransient });
   }
+}
+
+/** Whether a connection was refused, was lost or has stalled. An unknown host or a TLS failure does not count. */
+function isBrokenConnection({ name, code, message }: NodeJS.ErrnoException): boolean {
+  if (name === "TimeoutError" || brokenConnectionCodes.test(code ?? "")) return true;
+  return /^(the connection was closed|no progress for )/.test(message);
 }
 
 function quote({ message }: Error, keys: Credentials | undefined): string {

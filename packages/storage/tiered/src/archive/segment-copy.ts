@@ -48,7 +48,7 @@ export async function copySegment(options: SegmentCopyOptions, segment: RemoteSe
     const chunks = readBlocks({ client, signal, onBytes: reportOnce }, source.layout.data(source.id, segment), blocks);
     return client.putStream(target.layout.data(target.id, segment), { length: segment.bytes, chunks }, signal);
   };
-  await client.outlastThrottling(copyData, signal);
+  await client.outlastOutage(copyData, signal);
   await client.put(target.layout.sidecar(target.id, segment), bytes, signal);
 }
 

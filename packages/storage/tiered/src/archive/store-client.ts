@@ -31,6 +31,19 @@ export type ArchivePorts = Pick<Ports, "clock" | "entropy" | "compression" | "me
   readonly objectStore: ObjectStore;
 };
 
+/** Makes calls wait for a store that is throttling, responds with server errors or cannot be reached. */
+export interface Patience {
+  /** For how long a call is repeated. A pause that the store asks for within this time is waited out in full. */
+  readonly outageMs: number;
+  /** Called before each wait of each call, with the error that causes it. */
+  readonly onWait: (error: ClusterError, waitMs: number) => void;
+}
+
+export interface StoreClientOptions {
+  /** By default, a call outlasts a minute of throttling, and fails after four attempts at any other failure. */
+  readonly patience?: Patience | undefined;
+}
+
 type Operation = "put" | "get" | "list" | "delete";
 
 /**
@@ -65,19 +78,21 @@ export class StoreClient {
   readonly #store: ObjectStore;
   readonly #clock: Clock;
   readonly #backoff: Backoff;
-  readonly #throttleBackoff: Backoff;
-  /** The monotonic time until which the store has asked for no requests. */
-  #resumeMs = Number.NEGATIVE_INFINITY;
+  readonly #outageBackoff: Backoff;
+  readonly #patience: Patience | undefined;
+  /** The monotonic time until which the store has asked for no requests, and the response that asked. */
+  #pause: { readonly untilMs: number; readonly cause: ObjectStoreError } | undefined;
   readonly #requests: Counter<"operation" | "outcome">;
   readonly #bytes: Counter<"operation">;
 
-  constructor({ objectStore, clock, entropy, compression, metrics }: ArchivePorts) {
+  constructor({ objectStore, clock, entropy, compression, metrics }: ArchivePorts, options: StoreClientOptions = {}) {
     this.compression = compression;
     this.url = objectStore.url;
     this.#store = objectStore;
     this.#clock = clock;
     this.#backoff = new Backoff(entropy, 50, 1_000);
-    this.#throttleBackoff = new Backoff(entropy, 250, 5_000);
+    this.#outageBackoff = new Backoff(entropy, 250, 5_000);
+    this.#patience = options.patience;
     this.#requests = metrics.counter({
       name: "varve_object_store_requests_total",
       help: "Requests to the object store, including retries.",
@@ -190,18 +205,39 @@ export class StoreClient {
   }
 
   /**
-   * Repeats work for up to a minute while the store throttles it. Every call but `putStream` does this by itself.
+   * Repeats work while the store throttles it, or with `patience` during any transient failure. Every call but
+   * `putStream` does this by itself.
    */
-  outlastThrottling<Value>(work: () => Promise<Value>, signal: AbortSignal): Promise<Value> {
+  async outlastOutage<Value>(work: () => Promise<Value>, signal: AbortSignal): Promise<Value> {
     const clock = this.#clock;
-    const untilMs = clock.monotonicMs() + throttledMsMax;
-    const shouldRetry = (error: unknown) =>
-      error instanceof ClusterError && isThrottled(error.cause) && clock.monotonicMs() < untilMs;
-    return retry(work, { clock, signal, backoff: this.#throttleBackoff, shouldRetry });
+    const untilMs = clock.monotonicMs() + (this.#patience?.outageMs ?? throttledMsMax);
+    for (let failures = 1; ; failures++) {
+      try {
+        return await work();
+      } catch (error) {
+        if (!(error instanceof ClusterError && this.#waitsFor(error.cause)) || clock.monotonicMs() >= untilMs)
+          throw error;
+        signal.throwIfAborted();
+        const waitMs = Math.max(this.#pausedMs, this.#outageBackoff.delayMs(failures));
+        this.#patience?.onWait(error, waitMs);
+        await sleep(clock, waitMs, signal);
+      }
+    }
   }
 
   delete(key: string, signal: AbortSignal): Promise<void> {
     return this.#retry("delete", key, signal, (deadline) => this.#store.delete(key, deadline));
+  }
+
+  /** What remains of the pause that the store has asked for, or 0. */
+  get #pausedMs(): number {
+    return Math.max(0, (this.#pause?.untilMs ?? Number.NEGATIVE_INFINITY) - this.#clock.monotonicMs());
+  }
+
+  /** Whether `outlastOutage` repeats a call after this error of the store. */
+  #waitsFor(error: unknown): boolean {
+    if (!(error instanceof ObjectStoreError)) return false;
+    return this.#patience === undefined ? error.throttleMs !== undefined : error.isTransient;
   }
 
   /**
@@ -248,11 +284,13 @@ export class StoreClient {
     signal: AbortSignal,
     call: (deadline: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    const attempt = (failures: number) => this.#attempt(operation, key, firstDeadlineMs * 2 ** failures, signal, call);
-    const shouldRetry = (error: unknown, failures: number) =>
-      (isOutage(error) && failures < attemptsMax) || translate(error);
+    let failures = 0;
+    const attempt = () =>
+      this.#attempt(operation, key, firstDeadlineMs * 2 ** Math.min(failures, attemptsMax - 1), signal, call);
+    const shouldRetry = (error: unknown) =>
+      (isOutage(error) && ++failures < attemptsMax && !this.#waitsFor(error)) || translate(error);
     const policy = { clock: this.#clock, signal, backoff: this.#backoff, shouldRetry };
-    return this.outlastThrottling(() => retry(attempt, policy), signal);
+    return this.outlastOutage(() => retry(attempt, policy), signal);
   }
 
   async #attempt<Value>(
@@ -262,13 +300,14 @@ export class StoreClient {
     signal: AbortSignal,
     call: (deadline: AbortSignal, extend: () => void) => Promise<Value>,
   ): Promise<Value> {
-    while (this.#clock.monotonicMs() < this.#resumeMs)
-      await sleep(this.#clock, this.#resumeMs - this.#clock.monotonicMs(), signal);
     signal.throwIfAborted();
+    if (this.#pause !== undefined && this.#pausedMs > 0) throw this.#pause.cause;
     const deadline = new AbortController();
     const abort = () => deadline.abort(signal.reason);
-    const expire = () =>
-      deadline.abort(new ObjectStoreError("unavailable", key, `${this.url} did not respond in ${deadlineMs} ms`));
+    const expire = () => {
+      const problem = `${this.url} did not respond in ${deadlineMs} ms`;
+      deadline.abort(new ObjectStoreError("unavailable", key, problem, { isTransient: true }));
+    };
     let timer: Timer | undefined = this.#clock.setTimer(deadlineMs, expire);
     const extend = () => {
       timer?.cancel();
@@ -282,7 +321,9 @@ export class StoreClient {
     } catch (error) {
       if (error instanceof ObjectStoreError) {
         this.#requests.add(1, { operation, outcome: error.kind });
-        if (error.throttleMs) this.#resumeMs = Math.max(this.#resumeMs, this.#clock.monotonicMs() + error.throttleMs);
+        const { throttleMs = 0 } = error;
+        if (throttleMs > this.#pausedMs)
+          this.#pause = { untilMs: this.#clock.monotonicMs() + throttleMs, cause: error };
       }
       throw error;
     } finally {
