@@ -4,13 +4,14 @@
 
 import type { ExportedTopic } from "@varve/api";
 import { ClusterError, featureLevels } from "@varve/model";
+import { nextBackupId } from "./backup-id.ts";
 import { type Cluster, ClusterView } from "./cluster-view.ts";
 import { Copies } from "./copies.ts";
 import { isBackedUp, takeCut } from "./cut.ts";
 import { findPreviousBackup } from "./listing.ts";
 import { Lock } from "./lock.ts";
 import type { Manifest } from "./manifest.ts";
-import { newBackupId, type Repository } from "./repository.ts";
+import type { Repository } from "./repository.ts";
 import { Selection } from "./selection.ts";
 import { isBeingRestored, isCompacted, isInternalTopic } from "./topic-kinds.ts";
 import { Transfer, type TransferOptions } from "./transfer.ts";
@@ -51,7 +52,7 @@ export async function createBackup(
   options: CreateOptions,
 ): Promise<CreatedBackup> {
   const { signal, isFull = false } = options;
-  const { clock, entropy } = repository.ports;
+  const { clock } = repository.ports;
   const selection = new Selection(options.topics);
   const view = new ClusterView(cluster, repository.ports, options, selection);
   const { clusterId, installationId, topics } = await view.metadata();
@@ -71,6 +72,7 @@ export async function createBackup(
   const checks = options.trustsStore ? undefined : new Transfer(clock, unthrottled, "verifying");
   const context = { view, repository, transfer, checks, clusterId, isFull, signal, uploadedBytes: 0 };
   const series = { clusterId, installationId, partial: selection.describe(topics) };
+  const earlierIds = await repository.backupIds(signal);
   const copies = await Copies.load(context, await findPreviousBackup(repository, series, signal));
   const catchUp = async (isChosen: (topic: ExportedTopic) => boolean) =>
     copies.copy(await view.measure((await view.topics()).filter(isChosen)));
@@ -95,7 +97,7 @@ export async function createBackup(
   if (latest.installationId !== installationId)
     throw new ClusterError("INCONSISTENT_CLUSTER_ID", "the cluster was replaced during its backup");
   const { featureLevel, nextProducerId, clusterSettings, records } = latest;
-  const id = newBackupId(timeMs, entropy);
+  const { id, clockWarnings } = await nextBackupId(repository, earlierIds, { installationId, timeMs }, signal);
   const manifest = {
     id,
     clusterId,
@@ -108,12 +110,7 @@ export async function createBackup(
     topics: copies.describe(cut.topics),
     partial: selection.describe(latest.topics),
   };
-  // The lock may have lapsed while the store was unreachable.
-  await lock.renew(signal);
-  await lock.awaitRemovals(options);
-  const [missing] = await missingChunks(repository, manifest, signal);
-  if (missing !== undefined) throw new ClusterError("KAFKA_STORAGE_ERROR", `${missing}; repeat the backup`);
-  await repository.putManifest(manifest, signal);
+  await publish(repository, manifest, lock, options);
   const unrecorded = await record(view, manifest, signal);
   const leftOut = latest.topics
     .filter((topic) => selection.has(topic) && isBeingRestored(topic))
@@ -121,8 +118,37 @@ export async function createBackup(
   return {
     manifest,
     uploadedBytes: context.uploadedBytes,
-    warnings: [...unmatched, ...leftOut, ...cut.warnings, ...copies.warnings(cut.topics), ...unrecorded],
+    warnings: [
+      ...unmatched,
+      ...leftOut,
+      ...cut.warnings,
+      ...copies.warnings(cut.topics),
+      ...clockWarnings,
+      ...unrecorded,
+    ],
   };
+}
+
+/**
+ * Writes the manifest, and resolves only if the store then has all of the backup's chunks. The lock can lapse while
+ * the store is unreachable or throttles, and a removal may then delete chunks that no manifest names yet.
+ */
+async function publish(repository: Repository, manifest: Manifest, lock: Lock, options: CreateOptions): Promise<void> {
+  const { signal } = options;
+  const findLoss = async () => {
+    await lock.renew(signal);
+    await lock.awaitRemovals(options);
+    const [missing] = await missingChunks(repository, manifest, signal);
+    return missing && new ClusterError("KAFKA_STORAGE_ERROR", `${missing}; repeat the backup`);
+  };
+  const earlyLoss = await findLoss();
+  if (earlyLoss) throw earlyLoss;
+  await repository.putManifest(manifest, signal);
+  // Any removal that starts from now on sees the manifest, so one more check is enough.
+  const lateLoss = lock.isFresh ? undefined : await findLoss();
+  if (!lateLoss) return;
+  await repository.deleteManifest(manifest.id, signal);
+  throw lateLoss;
 }
 
 /**

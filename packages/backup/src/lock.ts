@@ -2,7 +2,7 @@
 // store has conditional writes, so each side writes its own lock, and then looks for those of the other.
 
 import { ClusterError, failureOf, uuidToText } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import type { Repository } from "./repository.ts";
 import type { TransferOptions } from "./transfer.ts";
 
@@ -64,7 +64,19 @@ export class Lock implements AsyncDisposable {
    * the wall clock, which keeps running while this machine is suspended.
    */
   get isFresh(): boolean {
-    return this.#repository.ports.clock.wallMs() - this.#renewedMs < lockLapseMs / 2;
+    return this.#freshMs > 0;
+  }
+
+  /**
+   * Runs a request that is safe only under the lock. A store can hold a request back for longer than the lock lasts,
+   * so the request is aborted when the lock's last renewal ceases to be fresh.
+   * @throws `lost` if the lock is not fresh, or ceases to be.
+   */
+  async whileFresh(request: (signal: AbortSignal) => Promise<void>, lost: Error, signal: AbortSignal): Promise<void> {
+    if (!this.isFresh) throw lost;
+    const lapse = new AbortController();
+    const timer = this.#repository.ports.clock.setTimer(this.#freshMs, () => lapse.abort(lost));
+    await request(anySignal([signal, lapse.signal])).finally(() => timer.cancel());
   }
 
   async renew(signal: AbortSignal): Promise<void> {
@@ -112,6 +124,11 @@ export class Lock implements AsyncDisposable {
     await store.delete(this.#key, deadline.signal).catch(failureOf);
     if (this.#doubtfulWrites > 0) await store.put(releasedKeyOf(this.#key), content, deadline.signal).catch(failureOf);
     timer.cancel();
+  }
+
+  /** For how much longer the lock counts as fresh without another renewal. */
+  get #freshMs(): number {
+    return this.#renewedMs + lockLapseMs / 2 - this.#repository.ports.clock.wallMs();
   }
 
   async #renewPeriodically(): Promise<never> {

@@ -55,11 +55,8 @@ export async function removeBackups(
   for (const id of stored.filter((one) => ids.includes(one))) await repository.deleteManifest(id, signal);
   const unused = [];
   for await (const object of repository.listChunks(undefined, signal)) if (!needed.has(object.key)) unused.push(object);
-  for (const { key } of unused) {
-    if (!lock.isFresh)
-      throw new ClusterError("REQUEST_TIMED_OUT", "the removal lost its lock; the next one deletes the rest");
-    await repository.store.delete(key, signal);
-  }
+  const lost = new ClusterError("REQUEST_TIMED_OUT", "the removal lost its lock; the next one deletes the rest");
+  for (const { key } of unused) await lock.whileFresh((within) => repository.store.delete(key, within), lost, signal);
   return { freedBytes: unused.reduce((sum, { size }) => sum + size, 0) };
 }
 

@@ -1,14 +1,16 @@
 // The manifests and chunks in an object store. It may hold the backups of several clusters.
 
-import { ClusterError, logTimeOf, type PartitionId } from "@varve/model";
-import { type Entropy, type ListedObject, release } from "@varve/runtime";
-import { type ArchivePorts, StoreClient } from "@varve/tiered";
+import { ClusterError, type PartitionId } from "@varve/model";
+import { type ListedObject, release } from "@varve/runtime";
+import { type ArchivePorts, type Patience, StoreClient } from "@varve/tiered";
 import { type Chunk, nameOf, parseChunk } from "./chunk.ts";
 import { decodeManifest, encodeManifest, type Manifest } from "./manifest.ts";
 
 const manifestPrefix = "backups/";
 const idPattern = /^\d{8}T\d{9}Z-[\da-f]{4}$/;
 const chunkPrefix = "chunks/";
+/** For how long a request is repeated while the store throttles it or fails. S3 takes tens of seconds to scale. */
+const outageMs = 60_000;
 
 /**
  * Reads and writes backups in an object store. A backup consists of objects that hold record batches
@@ -19,9 +21,10 @@ export class Repository {
   readonly ports: ArchivePorts;
   readonly store: StoreClient;
 
-  constructor(ports: ArchivePorts) {
+  /** @param onWait called before each wait for a store that throttles or fails. */
+  constructor(ports: ArchivePorts, onWait: Patience["onWait"] = () => {}) {
     this.ports = ports;
-    this.store = new StoreClient(ports);
+    this.store = new StoreClient(ports, { patience: { outageMs, onWait } });
   }
 
   async list(prefix: string, signal: AbortSignal): Promise<ListedObject[]> {
@@ -94,12 +97,6 @@ export class Repository {
       return error.message;
     }
   }
-}
-
-/** Builds a backup's id from its time and a random suffix, so that ids sort by time. */
-export function newBackupId(timeMs: number, entropy: Entropy): string {
-  const suffix = Array.from(entropy.bytes(2), (byte) => byte.toString(16).padStart(2, "0")).join("");
-  return `${logTimeOf(timeMs, 0).slice(0, 23).replace(/[-:.]/g, "")}Z-${suffix}`;
 }
 
 export function partitionPrefix(clusterId: string, { topicId, partition }: PartitionId): string {

@@ -13,6 +13,8 @@ export class MemoryStore implements ObjectStore {
   nowMs = () => 0;
   /** Runs before each put, and may throw or wait. */
   onPut: ((key: string) => unknown) | undefined;
+  /** Runs before each deletion, and may throw. */
+  onDelete: ((key: string) => void) | undefined;
 
   async put(key, body) {
     const bytes = new Uint8Array(Buffer.concat(await Array.fromAsync(checkedChunks(key, body))));
@@ -40,6 +42,7 @@ export class MemoryStore implements ObjectStore {
   }
 
   async delete(key) {
+    this.onDelete?.(key);
     this.objects.delete(key);
   }
 
@@ -74,7 +77,9 @@ export async function site(store: MemoryStore, { config = {}, superUser = undefi
   const connect = (more = {}) => cluster.connect({ onWarning() {}, ...more });
   const varve = await connect();
   const { clock, entropy, compression } = varve.raw.ports;
-  const repository = new Repository({ clock, entropy, compression, metrics: nodeMetrics(), objectStore: store });
+  const openRepository = (ports = {}) =>
+    new Repository({ clock, entropy, compression, metrics: nodeMetrics(), objectStore: store, ...ports });
+  const repository = openRepository();
   const run = <T>(promise: Promise<T>) => cluster.run(promise);
   store.nowMs = () => clock.wallMs();
   const startBackup = (more = {}) => createBackup(varve.admin.backupCalls, repository, { signal, ...more });
@@ -84,6 +89,7 @@ export async function site(store: MemoryStore, { config = {}, superUser = undefi
     varve,
     admin: varve.admin,
     repository,
+    openRepository,
     connect,
     run,
     prepare,
