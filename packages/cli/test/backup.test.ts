@@ -5,8 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { connect } from "@varve/client";
+import { ClusterError } from "@varve/model";
+import { ObjectStoreError } from "@varve/runtime";
 import { expect, onTestFinished, test } from "vitest";
-import { TransferReport } from "../src/commands/backup/reporting.ts";
+import { TransferReport, withStoreAdvice } from "../src/commands/backup/reporting.ts";
 import { server, startServer, varve, varveWith } from "./in-process.ts";
 
 const guide = readFileSync(join(import.meta.dirname, "../../../docs/backup.md"), "utf8");
@@ -106,4 +108,23 @@ test.each([
   report.options.onProgress?.({ step: "restoring", bytes: 3_000_000, totalBytes: 12_000_000 });
   report.clear();
   expect(written.join("")).toBe(expected);
+});
+
+test("a long wait for the store is announced at once, and only once", () => {
+  const lines: string[] = [];
+  const context = { flags: {}, say: (line) => lines.push(line), signal: new AbortController().signal };
+  const report = new TransferReport(context);
+  const error = new ClusterError("KAFKA_STORAGE_ERROR", "status 429");
+  for (const waitMs of [250, 300_000, 300_000]) report.onStoreWait(error, waitMs);
+  expect(lines).toEqual(["varve: waiting 5 minutes, as the store has asked: status 429"]);
+});
+
+test.each([
+  [{ throttleMs: 0 }, "keeps throttling"],
+  [{ isTransient: true }, "keeps failing"],
+  [{}, "the credentials"],
+])("the advice fits the store's failure: %j", async (options, advice) => {
+  const cause = new ObjectStoreError("unavailable", "key", "failed", options);
+  const failing = Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", cause.message, { cause }));
+  await expect(failing.catch(withStoreAdvice)).rejects.toMatchObject({ help: expect.stringContaining(advice) });
 });

@@ -127,6 +127,25 @@ describe("the S3 store", () => {
     expect(s3.requests).toHaveLength(5);
   });
 
+  test("an https URL for a plain port says so", async () => {
+    await using s3 = await startFakeS3();
+    const store = s3Store({ ...s3, endpoint: s3.endpoint.replace("http:", "https:") });
+    await expect(store.list("")).rejects.toMatchObject({
+      message: expect.stringMatching(/does not use TLS on this port; should the URL start with http:\?$/),
+      isTransient: false,
+    });
+  });
+
+  test("a refused connection is transient only at an endpoint that has responded before", async () => {
+    const s3 = await startFakeS3();
+    const [used, unused] = [s3Store(s3), s3Store(s3)];
+    await used.list("");
+    await s3[Symbol.asyncDispose]();
+    for (const _ of ["the old connection", "a new one"])
+      await expect(used.list("")).rejects.toMatchObject({ isTransient: true });
+    await expect(unused.list("")).rejects.toMatchObject({ isTransient: false });
+  });
+
   test("a stalled, truncated, oversized or misplaced response is an outage", async () => {
     await using s3 = await startFakeS3();
     const store = s3Store(s3);
@@ -136,7 +155,7 @@ describe("the S3 store", () => {
       response.writeHead(200, { "content-length": 9 }).write("a", () => response.destroy());
     await expect(store.get("a", 0, 9)).rejects.toMatchObject({ kind: "unavailable" });
     s3.override = (_, response) => response.writeHead(200).end("0123456789");
-    await expect(store.get("a", 0, 9)).rejects.toThrow("longer than 9 bytes");
+    await expect(store.get("a", 0, 9)).rejects.toThrow(/longer than 9 bytes; .* ignores the Range header/);
     await expect(store.list("")).rejects.toMatchObject({ kind: "unavailable" });
     s3.override = (_, response) => response.writeHead(206, { "content-range": "bytes 0-0/9" }).end("0");
     await expect(store.get("a", 5, 1)).rejects.toMatchObject({ kind: "unavailable" });

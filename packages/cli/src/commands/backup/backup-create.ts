@@ -24,16 +24,17 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, say, signal } = invocation;
   const problem = flags.topics === undefined ? undefined : topicPatternProblem(flags.topics);
   if (problem !== undefined) throw new UsageError([`--topics: ${problem}`]);
-  const repository = await openRepository("--to", flags.to, invocation);
+  const report = new TransferReport(invocation);
+  const repository = await openRepository("--to", flags.to, invocation, report);
   let startMs = performance.now();
   // The first failure ends the command, since it is most likely a mistake in it.
-  const exitCode = await backUp(invocation, repository);
+  const exitCode = await backUp(invocation, repository, report);
   if (flags.every === undefined) return exitCode;
   for (;;) {
     await sleep(Math.max(0, startMs + flags.every - performance.now()), undefined, { signal }).catch(() => {});
     if (signal.aborted) return exitCodes.ok.code;
     startMs = performance.now();
-    await backUp(invocation, repository).catch((error: unknown) => {
+    await backUp(invocation, repository, report).catch((error: unknown) => {
       const failure = signal.aborted ? undefined : failureOf(error, "backup create");
       if (failure === undefined) throw error;
       say(`varve: error: this backup failed, and the next one continues it: ${printable(failure.message)}`);
@@ -41,9 +42,9 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   }
 }
 
-async function backUp(invocation: Invocation<Flags>, repository: Repository): Promise<number> {
+async function backUp(invocation: Invocation<Flags>, repository: Repository, report: TransferReport): Promise<number> {
   const { flags, output, say, signal } = invocation;
-  const report = new TransferReport(invocation);
+  report.restart();
   const options = {
     ...report.options,
     topics: flags.topics,

@@ -6,13 +6,13 @@ import type { formatFlags } from "../../definition/flag-tables.ts";
 import { sized, table } from "../../terminal/table.ts";
 import type { sourceFlags, storeFlags } from "./flags.ts";
 import { openRepository } from "./open-repository.ts";
-import { withStoreAdvice } from "./reporting.ts";
+import { TransferReport, withStoreAdvice } from "./reporting.ts";
 
 export async function run(
   invocation: Invocation<typeof formatFlags & typeof sourceFlags & typeof storeFlags>,
 ): Promise<number> {
   const { flags, output, signal } = invocation;
-  const repository = await openRepository("--from", flags.from, invocation);
+  const repository = await openRepository("--from", flags.from, invocation, new TransferReport(invocation));
   const backups = await listBackups(repository, signal).catch(withStoreAdvice);
   const rows = backups.map((backup) => {
     if (backup.problem !== undefined) return [backup.id, "?", "?", "?", backup.problem];

@@ -9,13 +9,13 @@ import type { changeFlags } from "../group/flags.ts";
 import { exitOfPlan, isApproved } from "../plan.ts";
 import type { sourceFlags, storeFlags } from "./flags.ts";
 import { openRepository } from "./open-repository.ts";
-import { withStoreAdvice } from "./reporting.ts";
+import { TransferReport, withStoreAdvice } from "./reporting.ts";
 
 type Flags = typeof formatFlags & typeof sourceFlags & typeof storeFlags & typeof changeFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
-  const repository = await openRepository("--from", flags.from, invocation);
+  const repository = await openRepository("--from", flags.from, invocation, new TransferReport(invocation));
   const ids = [...new Set(args)];
   const stored = await repository.backupIds(signal).catch(withStoreAdvice);
   const unknown = ids.find((id) => !stored.includes(id));

@@ -42,7 +42,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     replicationFactor,
     config: parseTopicSettings("--config", flags.config),
   };
-  const repository = await openRepository("--from", flags.from, invocation);
+  const repository = await openRepository("--from", flags.from, invocation, report);
   const restored = isApproved(flags);
   const { manifest, plan, bytes } = await withCluster(invocation, async ({ admin }) => {
     const restore = await Restore.prepare(admin.backupCalls, repository, options);

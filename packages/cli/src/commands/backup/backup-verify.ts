@@ -13,9 +13,9 @@ type Flags = typeof formatFlags & typeof sourceFlags & typeof storeFlags & typeo
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
-  const repository = await openRepository("--from", flags.from, invocation);
-  const manifest = await findBackup(repository, args[0], signal).catch(withStoreAdvice);
   const report = new TransferReport(invocation);
+  const repository = await openRepository("--from", flags.from, invocation, report);
+  const manifest = await findBackup(repository, args[0], signal).catch(withStoreAdvice);
   const problems = await verifyBackup(repository, manifest, report.options)
     .finally(report.clear)
     .catch(withStoreAdvice);

@@ -7,6 +7,7 @@ import { ConfigError, objectStoreProblems } from "@varve/server";
 import { loadObjectStore } from "@varve/server/node";
 import { type CommandPorts, UsageError } from "../../definition/command.ts";
 import { parseTopicSettings } from "../../parsing/topic-settings.ts";
+import type { TransferReport } from "./reporting.ts";
 
 interface StoreContext {
   readonly flags: { readonly store: readonly string[] };
@@ -33,6 +34,7 @@ export async function openRepository(
   flag: string,
   url: string | undefined,
   { flags, environment, ports }: StoreContext,
+  { onStoreWait }: TransferReport,
 ): Promise<Repository> {
   if (!url) throw new UsageError([`${flag} is required: s3://bucket/prefix, or file:///directory`]);
   const values: Record<string, unknown> = { ...defaults(serverConfigTable), "data.dir": "", "remote.storage.url": url };
@@ -50,16 +52,11 @@ export async function openRepository(
     new UsageError(all.map((problem) => problem.replaceAll(`${prefix}url`, flag).replaceAll(prefix, "--store ")));
   problems.push(...objectStoreProblems(config));
   if (problems.length > 0) throw usageError(problems);
-  if (ports !== undefined) return new Repository({ ...ports.client, objectStore: ports.objectStore });
+  if (ports !== undefined) return new Repository({ ...ports.client, objectStore: ports.objectStore }, onStoreWait);
   const objectStore = await loadObjectStore(config, Object.fromEntries(environment)).catch((error: unknown) => {
     throw error instanceof ConfigError ? usageError([error.message]) : error;
   });
   keepSlabs(unusedSlabBytesMax);
-  return new Repository({
-    objectStore,
-    clock: nodeClock,
-    entropy: nodeEntropy(),
-    compression: nodeCompression,
-    metrics: nodeMetrics(),
-  });
+  const nodePorts = { clock: nodeClock, entropy: nodeEntropy(), compression: nodeCompression, metrics: nodeMetrics() };
+  return new Repository({ ...nodePorts, objectStore }, onStoreWait);
 }

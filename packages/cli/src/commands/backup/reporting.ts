@@ -2,14 +2,15 @@
 
 import process from "node:process";
 import type { TransferOptions, TransferProgress } from "@varve/backup";
-import { ClusterError } from "@varve/model";
+import { ClusterError, roundedDuration } from "@varve/model";
+import { ObjectStoreError } from "@varve/runtime";
 import { exitOf } from "../../failures/exit-codes.ts";
 import { CommandError } from "../../failures/failure.ts";
 import { progressBar } from "../../terminal/progress-bar.ts";
 import { printable, sized } from "../../terminal/table.ts";
 
 interface ReportContext {
-  readonly flags: { readonly throttle: number | undefined; readonly format?: string };
+  readonly flags: { readonly throttle?: number | undefined; readonly format?: string };
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 }
@@ -28,18 +29,36 @@ export class TransferReport {
   readonly options: TransferOptions;
   readonly #say: ReportContext["say"];
   readonly #terminal: Terminal;
+  readonly #isSilent: boolean;
   #reportedMs = performance.now();
+  /** The end of the last wait for the store that was announced. */
+  #announcedUntilMs = 0;
   /** When the progress bar was last drawn. Undefined while it is not on the screen. */
   #drawnMs: number | undefined;
 
   constructor({ flags, say, signal }: ReportContext, terminal: Terminal = process.stderr) {
     this.#say = say;
     this.#terminal = terminal;
+    this.#isSilent = flags.format === "json";
     const reports = {
       onProgress: (progress: TransferProgress) => this.#show(progress),
       onWait: (cause: string) => this.#report(`still trying: ${printable(cause)}`),
     };
-    this.options = { signal, bytesPerSecond: flags.throttle, ...(flags.format !== "json" && reports) };
+    this.options = { signal, bytesPerSecond: flags.throttle, ...(!this.#isSilent && reports) };
+  }
+
+  /** Reports a wait for the store. A long one is announced at once, since nothing else is printed until it ends. */
+  readonly onStoreWait = (error: ClusterError, waitMs: number): void => {
+    const nowMs = performance.now();
+    if (this.#isSilent || nowMs < this.#announcedUntilMs) return;
+    if (waitMs <= lineIntervalMs) return this.#report(`still trying: ${printable(error.message)}`);
+    this.#announcedUntilMs = nowMs + waitMs;
+    this.#print(`waiting ${roundedDuration(waitMs)}, as the store has asked: ${printable(error.message)}`);
+  };
+
+  /** Starts the first interval again, for another transfer. */
+  restart(): void {
+    this.#reportedMs = performance.now();
   }
 
   /** Erases the progress bar. Call this before printing anything. */
@@ -59,7 +78,10 @@ export class TransferReport {
   }
 
   #report(line: string): void {
-    if (performance.now() - this.#reportedMs < lineIntervalMs) return;
+    if (performance.now() - this.#reportedMs >= lineIntervalMs) this.#print(line);
+  }
+
+  #print(line: string): void {
     this.#reportedMs = performance.now();
     this.clear();
     this.#say(`varve: ${line}`);
@@ -72,7 +94,7 @@ export class TransferReport {
  */
 export function withStoreAdvice(error: unknown): never {
   if (!(error instanceof ClusterError)) throw error;
-  const help = advice[error.code];
+  const help = error.cause instanceof ObjectStoreError ? adviceFor(error.cause) : advice[error.code];
   throw help === undefined ? error : new CommandError(exitOf(error.code), error.message, { cause: error, help });
 }
 
@@ -88,11 +110,17 @@ export function withCreateAdvice(error: unknown): never {
   throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
 }
 
+function adviceFor({ throttleMs, isTransient }: ObjectStoreError): string {
+  if (throttleMs !== undefined) return "The store keeps throttling. Repeat the command later; it continues the work.";
+  if (isTransient) return "The store keeps failing. Repeat the command once it works again; it continues the work.";
+  return "Check that the bucket or directory exists, the settings in --store, and the credentials with their permissions.";
+}
+
 const advice: Partial<Record<ClusterError["code"], string>> = {
   CORRUPT_MESSAGE:
     "`varve backup verify` lists the bad objects of a backup, and `varve backup restore --allow-gaps` restores the rest. `varve cluster health` lists the corrupt logs.",
   KAFKA_STORAGE_ERROR:
-    "Check that the bucket or directory exists, its credentials, and the brokers' disks. The same command continues the work.",
+    "Check the store, and the brokers' disks with `varve cluster health`. The same command continues the work.",
   RESOURCE_NOT_FOUND: "`varve backup ls` lists the backups.",
   TOPIC_ALREADY_EXISTS: "Restore the topic under another name, with --topic NAME --as NEW.",
   POLICY_VIOLATION: "To restore one topic into a cluster that is in use, add --topic.",

@@ -4,6 +4,7 @@
 import { S3Client, type S3ServiceException } from "@aws-sdk/client-s3";
 import type { NodeHttpHandlerOptions } from "@smithy/node-http-handler";
 import { ObjectStoreError, parseRetryAfterMs, untilAborted } from "@varve/runtime";
+import { explainHttpsFailure } from "@varve/runtime/node";
 import type { CredentialCache, Credentials } from "./credential-cache.ts";
 import { s3Handler } from "./s3-handler.ts";
 
@@ -54,6 +55,8 @@ const ignore = (): void => {};
 export class S3Connection {
   readonly #options: S3ConnectionOptions;
   readonly #client: S3Client;
+  /** Whether the endpoint has ever responded. Until then, a refused connection most likely means a wrong address. */
+  #hasResponded = false;
 
   constructor(options: S3ConnectionOptions) {
     const { bucketUrl, region, credentials, http } = options;
@@ -94,7 +97,9 @@ export class S3Connection {
       try {
         signal?.throwIfAborted();
         keys = await untilAborted(credentials.get(), signal);
-        return await call(this.#client, signal === undefined ? {} : { abortSignal: signal });
+        const output = await call(this.#client, signal === undefined ? {} : { abortSignal: signal });
+        this.#hasResponded = true;
+        return output;
       } catch (error) {
         signal?.throwIfAborted();
         const failure = this.#translate(key, error as ClientError, keys);
@@ -117,11 +122,15 @@ export class S3Connection {
   #translate(key: string, error: ClientError, keys: Credentials | undefined): S3Error {
     const status = error.$metadata?.httpStatusCode ?? error.$response?.statusCode;
     if (status === undefined) {
-      const reason = error.message || String((error as NodeJS.ErrnoException).code);
+      const { code } = error as NodeJS.ErrnoException;
+      const reason = explainHttpsFailure(error) ?? (error.message || String(code));
       const text = reason.replace(/^@smithy\S+ - .*timed out after (\d+ ms).*/, "no progress for $1");
       // Without keys, the error comes from their source and not from the store.
-      return this.unavailable(key, text, { isTransient: keys !== undefined && isBrokenConnection(error) });
+      const isTransient =
+        keys !== undefined && isBrokenConnection(error) && (this.#hasResponded || code !== "ECONNREFUSED");
+      return this.unavailable(key, text, { isTransient });
     }
+    this.#hasResponded = true;
     const code = typeof error.Code === "string" && /^\w{1,64}$/.test(error.Code) ? error.Code : undefined;
     const message = code === undefined || /^Unknown(Error)?$/.test(error.message) ? "" : `: ${quote(error, keys)}`;
     const reason = `status ${status}${code === undefined ? "" : ` ${code}`}${message}${adviceFor(status)}`;

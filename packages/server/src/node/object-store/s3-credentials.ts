@@ -19,6 +19,8 @@ export interface StsOptions {
 
 const metadataTimeoutMs = 3_000;
 const fileKey = "remote.storage.credentials.file";
+/** What errors call a file that no setting of Varve names. */
+const awsFile = "AWS's file";
 /** The keys by which an AWS profile names a source of credentials. */
 const providerKeys = ["aws_access_key_id", "role_arn", "credential_process", "sso_account_id", "login_session"];
 
@@ -41,7 +43,7 @@ export async function findCredentials(
   }
   const profile = environment.AWS_PROFILE || "default";
   const path = configured || environment.AWS_SHARED_CREDENTIALS_FILE || join(homedir(), ".aws", "credentials");
-  const fromFile = () => readKeys(path, profile);
+  const fromFile = () => readKeys(path, profile, configured === "" ? awsFile : fileKey);
   try {
     await fromFile();
     return fromFile;
@@ -122,8 +124,8 @@ function named(where: string, source: CredentialSource): CredentialSource {
   };
 }
 
-async function readKeys(path: string, profile: string): Promise<Credentials> {
-  const values = await readSection(path, profile);
+async function readKeys(path: string, profile: string, label: string): Promise<Credentials> {
+  const values = await readSection(path, profile, label);
   const [id, secret, token] = ["access_key_id", "secret_access_key", "session_token"].map((name) =>
     values.get(`aws_${name}`),
   );
@@ -134,10 +136,10 @@ async function readKeys(path: string, profile: string): Promise<Credentials> {
  * Reads one profile of an AWS credentials file. Unlike in AWS's parser, lines before the first section belong to
  * the default profile.
  */
-async function readSection(path: string, wanted: string): Promise<ReadonlyMap<string, string>> {
+async function readSection(path: string, wanted: string, label = awsFile): Promise<ReadonlyMap<string, string>> {
   const values = new Map<string, string>();
   let section = "default";
-  for (const line of (await readSettingFile(fileKey, path)).split("\n").map((each) => each.trim())) {
+  for (const line of (await readSettingFile(label, path)).split("\n").map((each) => each.trim())) {
     section = /^\[(.*)\]/.exec(line)?.[1]?.trim() ?? section;
     const [, name, value] = /^(\w+)\s*=\s*(\S*)/.exec(line) ?? [];
     if (section === wanted && name !== undefined && value !== undefined) values.set(name.toLowerCase(), value);

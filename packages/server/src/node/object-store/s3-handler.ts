@@ -47,7 +47,8 @@ export function s3Handler(options: NodeHttpHandlerOptions): S3Handler {
       const isSuccess = response.statusCode < 300;
       const body = await readBody(message, isSuccess ? bodyBytesMax(request) : otherBytesMax).catch((error) => {
         message.destroy();
-        throw error;
+        const ignoresRange = error instanceof RangeError && response.statusCode === 200 && rangeOf(request);
+        throw ignoresRange ? new Error(`${error.message}; the store, or a proxy, ignores the Range header`) : error;
       });
       // The server responded before it had the whole body.
       if (request.body instanceof Readable && !request.body.readableEnded) message.socket?.destroy();
@@ -93,7 +94,7 @@ export function isObjectRange({ statusCode, headers }: ResponseHead, position: n
 
 function readBody(response: IncomingMessage, bytesMax: number): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    const tooLong = () => reject(new Error(`the response is longer than ${bytesMax} bytes`));
+    const tooLong = () => reject(new RangeError(`the response is longer than ${bytesMax} bytes`));
     response.on("error", reject);
     if (response.destroyed) return reject(response.errored ?? new Error("the connection was closed"));
     const declared = Number(response.headers["content-length"] ?? 0);

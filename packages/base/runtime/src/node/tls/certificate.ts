@@ -38,6 +38,11 @@ export function isVerifyError(code: unknown): boolean {
   return Object.hasOwn(verifyErrors, String(code));
 }
 
+/** Whether an error's code says that no trusted CA has signed the peer's certificate. */
+export function isUntrusted(code: unknown): boolean {
+  return verifyErrors[String(code)] === untrusted;
+}
+
 /**
  * Explains why a peer's certificate failed verification.
  * @param error a socket's `authorizationError`, which is a code despite its declared type.

@@ -5,7 +5,7 @@ import { connect, isIP, type Socket } from "node:net";
 import type { PeerCertificate as NodeCertificate, SecureContext, TLSSocket } from "node:tls";
 import type { ClientTls, TlsMaterial } from "../../tls.ts";
 import { recordTcpSocket } from "../unsupported/tls-parent.ts";
-import { describeVerifyError, isVerifyError, toPeerCertificate } from "./certificate.ts";
+import { describeVerifyError, isUntrusted, isVerifyError, toPeerCertificate } from "./certificate.ts";
 import { contextOptions, loadTls, opensslReason } from "./context.ts";
 
 /** A failure of TLS itself, as opposed to one of the network. */
@@ -114,10 +114,23 @@ function checkName(name: string, certificate: NodeCertificate): string | undefin
   return `the server's certificate is not for the host name ${name}; it has ${names}`;
 }
 
+/** Explains the TLS failure of a request to an `https:` URL, with a remedy. Undefined for any other error. */
+export function explainHttpsFailure(error: Error): string | undefined {
+  const problem = describeTlsError(error);
+  if (problem === noTls) return `${problem}; should the URL start with http:?`;
+  const { code } = error as NodeJS.ErrnoException;
+  return isUntrusted(code) ? `${problem}; for a private CA, set NODE_EXTRA_CA_CERTS` : problem;
+}
+
 /** Explains a failed TLS handshake. Undefined for a network error. */
 function describeFailure(socket: TLSSocket, error: Error): string | undefined {
   if (socket.authorizationError) return describeVerifyError("server", socket.authorizationError);
   // Deno does not set `authorizationError`.
+  return describeTlsError(error);
+}
+
+/** Explains the error of a client's TLS handshake, also one from `node:https` or `fetch`. Undefined for any other. */
+export function describeTlsError(error: Error): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
   if (isVerifyError(code)) return describeVerifyError("server", code);
   const reason = opensslReason(error);
