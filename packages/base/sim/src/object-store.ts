@@ -85,8 +85,8 @@ export interface SimObject {
 
 export type ObjectOperation = "put" | "get" | "list" | "delete";
 
-/** The kind of an object store outage: requests fail at once, or get no response. */
-export type Outage = "failing" | "silent";
+/** The kind of an object store outage: requests fail at once, get no response, or are throttled. */
+export type Outage = "failing" | "silent" | "throttling";
 
 interface Request<Value> {
   readonly operation: ObjectOperation;
@@ -96,13 +96,17 @@ interface Request<Value> {
   apply(): Value | ObjectStoreError;
 }
 
-type Fate = "served" | "error" | "lost-response" | "stall" | "silent" | "late";
+type Fate = "served" | "error" | "lost-response" | "stall" | "silent" | "throttled" | "late";
+
+const outageFates: Readonly<Record<Outage, Fate>> = { failing: "error", silent: "silent", throttling: "throttled" };
 
 export class SimObjectStore {
   /** The stored objects by key. Tests may inspect, corrupt and remove them. */
   readonly objects: Map<string, SimObject> = new Map();
   faults: ObjectStoreFaults = healthyObjectStore;
   outage: Outage | undefined;
+  /** The pause that a throttling store asks for, as with `Retry-After`. With 0 it asks for none. */
+  retryAfterMs = 0;
   /** Called just before a request takes effect. */
   onRequest: ((operation: ObjectOperation, key: string, node: string) => void) | undefined;
   readonly #scheduler: Scheduler;
@@ -162,7 +166,7 @@ export class SimObjectStore {
         if (fate === "late") this.#after(this.#random.fraction() * this.faults.lateMsMax, apply);
         if (fate === "lost-response" || (fate === "stall" && this.#random.chance(0.5))) apply();
         if (fate === "stall" || fate === "silent") return;
-        const result = fate === "served" ? apply() : this.#failure(key);
+        const result = fate === "served" ? apply() : this.#failure(key, fate);
         const settle = () => (result instanceof ObjectStoreError ? reject(result) : resolve(result));
         scheduler.after(this.#oneWayMs(), () => incarnation.deliver(settle));
       });
@@ -170,8 +174,9 @@ export class SimObjectStore {
     return untilAborted(response, signal);
   }
 
-  #failure(key: string): ObjectStoreError {
-    return new ObjectStoreError("unavailable", key, "simulated failure", { isTransient: true });
+  #failure(key: string, fate: Fate): ObjectStoreError {
+    const throttleMs = fate === "throttled" ? this.retryAfterMs : undefined;
+    return new ObjectStoreError("unavailable", key, "simulated failure", { isTransient: true, throttleMs });
   }
 
   /** Schedules work inside the simulated store. The work must settle no promise. */
@@ -187,7 +192,7 @@ export class SimObjectStore {
   }
 
   #drawFate(operation: ObjectOperation): Fate {
-    if (this.outage !== undefined) return this.outage === "silent" ? "silent" : "error";
+    if (this.outage !== undefined) return outageFates[this.outage];
     const { errorRate, lostResponseRate, stallRate, lateRate } = this.faults;
     if (this.#random.chance(errorRate)) return "error";
     if (this.#random.chance(lostResponseRate)) return "lost-response";

@@ -75,6 +75,7 @@ export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFin
 export function purgeFinding(nodeId: NodeId, { action, failure }: RetriedTask): LocalFinding | undefined {
   if (failure === undefined) return undefined;
   // The failure is left out, since its object key names a topic that no ACL covers any more.
-  const what = `broker ${nodeId} cannot ${action} from remote storage (${failure.code})`;
+  const reason = failure.throttling === undefined ? "" : `: ${failure.throttling}`;
+  const what = `broker ${nodeId} cannot ${action} from remote storage (${failure.code})${reason}`;
   return { kind: "remote-storage-failing", severity: "warning", what, next: checkStore, resources: [] };
 }

@@ -2,6 +2,7 @@
 
 import { type Failure, failureOf } from "@varve/model";
 import { Backoff, type Logger } from "@varve/runtime";
+import { StoreThrottledError } from "@varve/tiered";
 import type { TieringContext } from "./context.ts";
 
 const backoffMsMin = 250;
@@ -14,13 +15,18 @@ export interface RetriedTaskOptions extends Pick<TieringContext, "clock" | "entr
   readonly signal: AbortSignal;
 }
 
+export interface TaskFailure extends Failure {
+  /** Set if the store has throttled the task: what the store asks for, in words that name no object. */
+  readonly throttling: string | undefined;
+}
+
 export class RetriedTask {
   /** What the task does, as the words that follow "cannot" in a message, such as "upload segments". */
   readonly action: string;
   readonly #options: RetriedTaskOptions;
   readonly #step: () => Promise<unknown>;
   #isRunning = false;
-  #failing: { failure: Failure; count: number; sinceMs: number; retryAtMs: number; isLogged: boolean } | undefined;
+  #failing: { failure: TaskFailure; count: number; sinceMs: number; retryAtMs: number; isLogged: boolean } | undefined;
 
   /**
    * Creates a background task that is retried with a backoff.
@@ -33,11 +39,13 @@ export class RetriedTask {
   }
 
   /** The latest failure, if the task has not succeeded for a while. */
-  get failure(): Failure | undefined {
-    const failing = this.#failing;
-    return failing && this.#options.clock.monotonicMs() - failing.sinceMs >= reportAfterMs
-      ? failing.failure
-      : undefined;
+  get failure(): TaskFailure | undefined {
+    if (this.#failing === undefined) return undefined;
+    const { failure, sinceMs, isLogged } = this.#failing;
+    // A burst of throttling is routine, and may have ended during the backoff. So it counts only once an attempt has
+    // failed after `reportAfterMs`, which is also when it is logged.
+    if (failure.throttling !== undefined && !isLogged) return undefined;
+    return this.#options.clock.monotonicMs() - sinceMs >= reportAfterMs ? failure : undefined;
   }
 
   /** Starts a step, unless one is running or the task is backing off. */
@@ -57,19 +65,20 @@ export class RetriedTask {
         this.#failing = undefined;
       } catch (error) {
         hasMore = false;
-        this.#noteFailure(failureOf(error), startedMs);
+        const throttling = error instanceof StoreThrottledError ? error.summary : undefined;
+        this.#noteFailure({ ...failureOf(error), throttling }, startedMs);
       }
     }
     this.#isRunning = false;
   }
 
-  #noteFailure(failure: Failure, startedMs: number): void {
+  #noteFailure(failure: TaskFailure, startedMs: number): void {
     const { clock, entropy, logger, signal } = this.#options;
     if (signal.aborted) return;
     const { count, sinceMs, isLogged } = this.#failing ?? { count: 0, sinceMs: startedMs, isLogged: false };
     const retryAtMs = clock.monotonicMs() + new Backoff(entropy, backoffMsMin, backoffMsMax).delayMs(count + 1);
     this.#failing = { failure, count: count + 1, sinceMs, retryAtMs, isLogged };
-    if (isLogged || this.failure === undefined) return;
+    if (isLogged || clock.monotonicMs() - sinceMs < reportAfterMs) return;
     this.#failing.isLogged = true;
     logger.warn(`tiered storage cannot ${this.action}; retrying`, { code: failure.code, reason: failure.message });
   }

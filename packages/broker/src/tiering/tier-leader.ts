@@ -25,13 +25,12 @@ import { BucketGate } from "./bucket-gate.ts";
 import { BucketUpkeep } from "./bucket-upkeep.ts";
 import type { TieringContext } from "./context.ts";
 import { LocalRetention } from "./local-retention.ts";
+import { ReadStatus } from "./read-status.ts";
 import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
 
 /** Health reports a backlog of segments to upload that has lasted this long, and either is large or does not move. */
 const backlogMsMax = 30_000;
 const backlogSegmentsMax = 4;
-/** Health reports a failed read from the object store for this long. */
-const readFailureMs = 60_000;
 
 export class TierLeader {
   readonly history: TieredHistory;
@@ -42,17 +41,18 @@ export class TierLeader {
   readonly #upkeep: BucketUpkeep;
   readonly #localRetention: LocalRetention;
   readonly #gate: BucketGate;
+  readonly #reads: ReadStatus;
   #retentionDueMs = 0;
   /** When the backlog of segments to upload was last empty. `#progressMs` is when it last was empty or shrank. */
   #caughtUpMs: number;
   #progressMs: number;
-  #readFailure: { readonly failure: ReadFailure; readonly atMs: number } | undefined;
 
   constructor(context: TieringContext, partition: Partition, tier: Tier, taskOptions: RetriedTaskOptions) {
     this.#context = context;
     this.#partition = partition;
     this.#tier = tier;
-    this.history = new TieredHistory(tier, (failure) => this.#noteRead(failure));
+    this.#reads = new ReadStatus(context.clock, taskOptions.logger);
+    this.history = new TieredHistory(tier, (failure) => this.#reads.note(failure));
     this.#gate = new BucketGate(context, tier);
     const checkStore = () => this.#gate.pass();
     this.#upkeep = new BucketUpkeep(context, tier, checkStore);
@@ -104,8 +104,7 @@ export class TierLeader {
   }
 
   get readFailure(): ReadFailure | undefined {
-    const last = this.#readFailure;
-    return last && this.#context.clock.monotonicMs() - last.atMs < readFailureMs ? last.failure : undefined;
+    return this.#reads.failure;
   }
 
   /**
@@ -129,15 +128,6 @@ export class TierLeader {
     const { log, manifest, clock } = this.#tier;
     const tailBytes = this.pendingBytes + log.tiering.activeBytes;
     return { manifest: manifest.current, config: this.#partition.config, nowMs: deletionTimeMs(clock), tailBytes };
-  }
-
-  /**
-   * Records the outcome of a remote read, for health. A success clears an earlier failure, but only time clears a
-   * corrupt object.
-   */
-  #noteRead(failure: ReadFailure | undefined): void {
-    if (failure !== undefined) this.#readFailure = { failure, atMs: this.#context.clock.monotonicMs() };
-    else if (this.#readFailure?.failure.code !== "CORRUPT_MESSAGE") this.#readFailure = undefined;
   }
 
   async #upload(): Promise<"more" | undefined> {

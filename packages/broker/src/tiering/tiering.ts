@@ -139,8 +139,12 @@ export class Tiering {
       sum(({ leader }) => leader?.pendingBytes),
     );
     metrics.gauge(
-      { name: "varve_remote_failing_partitions", help: "Tiered partitions whose background work keeps failing." },
-      sum(({ tasks }) => Number(tasks.some(({ failure }) => failure !== undefined))),
+      { name: "varve_remote_failing_partitions", help: "Tiered partitions whose background work or reads fail." },
+      sum(({ tasks, leader }) =>
+        Number(
+          tasks.some(({ failure }) => failure !== undefined) || leader?.readFailure?.code === "KAFKA_STORAGE_ERROR",
+        ),
+      ),
     );
     metrics.gauge(
       {

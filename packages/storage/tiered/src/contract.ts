@@ -3,7 +3,8 @@
 // key-value store. The bucket also holds a copy of it, for a restore.
 
 import type { AbortedRange, EpochStart } from "@varve/log";
-import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varve/model";
+import { ClusterError, type Offset, type PartitionId, roundedDuration, type TopicId } from "@varve/model";
+import type { ObjectStoreError } from "@varve/runtime";
 
 export type { EpochStart };
 
@@ -92,6 +93,22 @@ export interface BucketManifest {
 export class RemoteObjectError extends ClusterError {
   constructor(message: string) {
     super("CORRUPT_MESSAGE", message);
+  }
+}
+
+/** The error for a call that the store has throttled, or that was not sent because the store has asked for a pause. */
+export class StoreThrottledError extends ClusterError {
+  /** The end of the message, which says what the store asks for. It names no object. */
+  readonly summary: string;
+  /** What remained of the pause when the call failed, or 0. */
+  readonly pauseLeftMs: number;
+
+  constructor(cause: ObjectStoreError, pauseLeftMs: number) {
+    const pause = cause.throttleMs ? `, and has asked for a pause of ${roundedDuration(cause.throttleMs)}` : "";
+    const summary = `the store is throttling requests${pause}`;
+    super("KAFKA_STORAGE_ERROR", `${cause.message}; ${summary}`, { cause });
+    this.summary = summary;
+    this.pauseLeftMs = pauseLeftMs;
   }
 }
 

@@ -5,7 +5,7 @@ import { type CommittedReadResult, type EpochEnd, type ReadResult, withAborted }
 import { ClusterError, type Failure, failureOf, type Offset, type ReadMemory } from "@varve/model";
 import { baseOffsetOf, batchSize, stampBatch } from "@varve/record";
 import { releaseAll } from "@varve/runtime";
-import { type RemoteBatches, RemoteObjectError, type RemoteSegment } from "./contract.ts";
+import { type RemoteBatches, RemoteObjectError, type RemoteSegment, StoreThrottledError } from "./contract.ts";
 import { adoptedEpoch, endOfRemoteEpoch, indexAfter } from "./manifest.ts";
 import type { Tier } from "./tier.ts";
 
@@ -27,6 +27,8 @@ export class RemoteRangeError extends ClusterError {
 export interface ReadFailure extends Failure {
   /** Whether the read failed because no remote segment is listed for its offsets. */
   readonly isGap: boolean;
+  /** For how much longer the store has asked for no requests, or 0. */
+  readonly pauseLeftMs: number;
 }
 
 /**
@@ -161,7 +163,8 @@ export class TieredHistory {
   }
 
   #reported(error: unknown, isGap = false): unknown {
-    this.#onRead({ ...failureOf(error), isGap });
+    const pauseLeftMs = error instanceof StoreThrottledError ? error.pauseLeftMs : 0;
+    this.#onRead({ ...failureOf(error), isGap, pauseLeftMs });
     return error;
   }
 

@@ -1,9 +1,9 @@
 // Requests to a store that throttles its clients, in simulated time.
 
 import { ObjectStoreError } from "@varve/runtime";
-import { StoreClient } from "@varve/tiered";
+import { BucketArchive, StoreClient } from "@varve/tiered";
 import { expect, test } from "vitest";
-import { bucketWorld, signal } from "./bucket.ts";
+import { archiveOf, blockBytes, bucketWorld, id, signal, uploadSegment } from "./bucket.ts";
 
 /** A client of a store whose deletions fail with `throttleMs` until the time `untilMs`. */
 function throttledClient(world, untilMs: number, throttleMs: number | undefined, { isTransient, patience } = {}) {
@@ -88,4 +88,49 @@ test("patient requests report the pause that the store asks for", async () => {
   await world.runFor(1_000);
   await world.run(Promise.all([first, client.delete("b", signal)]));
   expect(waits.map(({ waitMs }) => Math.round(waitMs))).toEqual([90_000, 89_000]);
+});
+
+test("a broker's calls fail at once during a long pause, which a restore's calls wait out", async () => {
+  using world = bucketWorld();
+  const { client, restoreClient } = archiveOf(world, "a");
+  const startMs = world.nowMs;
+  Object.assign(world.objectStore, { outage: "throttling", retryAfterMs: 240_000 });
+  await expect(world.run(client.delete("first", signal))).rejects.toThrow("a pause of 4 minutes");
+  world.objectStore.outage = undefined;
+  await expect(world.run(client.delete("second", signal))).rejects.toMatchObject({
+    code: "KAFKA_STORAGE_ERROR",
+    message:
+      "object second: no request was sent to sim://bucket; the store is throttling requests, and has asked for a pause of 4 minutes",
+  });
+  expect(world.nowMs - startMs).toBeLessThan(100);
+  await world.run(restoreClient.delete("third", signal));
+  expect(world.nowMs - startMs).toBeGreaterThan(240_000);
+});
+
+test("a broker verifies a segment of many blocks while the store throttles every third request", async () => {
+  using world = bucketWorld();
+  const ports = world.node("a").boot();
+  const store = world.node("a").objectStore;
+  const archive = new BucketArchive({ ...ports, objectStore: store }, { clusterId: "a", blockBytes, closed: signal });
+  const segment = await world.run(uploadSegment(archive, 0));
+  const get = store.get.bind(store);
+  let requests = 0;
+  store.get = async (key, ...rest) => {
+    if (++requests % 3 === 0) throw new ObjectStoreError("unavailable", key, "slow down", { throttleMs: 0 });
+    return get(key, ...rest);
+  };
+  expect(await world.run(archive.isIntact(id, segment, signal))).toBe(true);
+  expect(requests).toBeGreaterThan(20);
+});
+
+test("a request outlasts a long pause that the response to a concurrent request extends", async () => {
+  using world = bucketWorld();
+  const client = archiveOf(world, "a").restoreClient;
+  Object.assign(world.objectStore, { outage: "throttling", retryAfterMs: 240_000 });
+  const first = client.delete("first", signal);
+  await world.runFor(10);
+  const both = Promise.all([first, client.delete("second", signal)]);
+  await world.runFor(1_000);
+  world.objectStore.outage = undefined;
+  await expect(world.run(both)).resolves.toHaveLength(2);
 });

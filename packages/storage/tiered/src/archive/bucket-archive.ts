@@ -20,6 +20,7 @@ import { encodeManifest } from "./manifest-codec.ts";
 import { isSegmentIntact } from "./segment-copy.ts";
 import { encodeSidecar, maxTimestampOf } from "./sidecar.ts";
 import { type ArchivePorts, StoreClient } from "./store-client.ts";
+import { StoreRequests } from "./store-requests.ts";
 
 export interface ArchiveOptions {
   readonly clusterId: string;
@@ -32,18 +33,28 @@ export interface ArchiveOptions {
 }
 
 const concurrentDeletes = 8;
+/**
+ * How long a broker's call waits for a throttling store. Its callers report a failure and retry, so a longer wait
+ * would only hide the stall. Without any wait, a step of many requests would never finish while the store rejects a
+ * few of them. This covers one `Retry-After: 5`.
+ */
+const waitMsMax = 6_000;
 
 /** Stores and reads this cluster's tiered segments in an object store. Each node has one instance. */
 export class BucketArchive implements Archive {
   readonly reader: BlockReader;
   readonly client: StoreClient;
+  /** The client for `varve topic restore`, which waits for a throttling store, since no caller retries for it. */
+  readonly restoreClient: StoreClient;
   readonly layout: Layout;
   readonly #view: ClusterView;
   readonly #blockBytes: number;
 
   constructor(ports: ArchivePorts, options: ArchiveOptions) {
     const { clusterId, cacheBytes = 67_108_864, blockBytes = 1_048_576, closed } = options;
-    this.client = new StoreClient(ports);
+    const requests = new StoreRequests(ports, ports.objectStore.url);
+    this.client = new StoreClient(ports, { requests, waitMsMax });
+    this.restoreClient = new StoreClient(ports, { requests });
     this.layout = new Layout(clusterDirectory(clusterId));
     this.reader = new BlockReader(this.client, this.layout, cacheBytes, closed);
     this.#view = new ClusterView(this.client, this.layout);

@@ -6,7 +6,6 @@ import {
   Backoff,
   bodyOf,
   type Clock,
-  type Counter,
   type ListedObject,
   type ObjectBody,
   type ObjectPage,
@@ -20,12 +19,12 @@ import {
   retain,
   retry,
   sleep,
-  type Timer,
 } from "@varve/runtime";
-import { RemoteObjectError } from "../contract.ts";
+import { RemoteObjectError, StoreThrottledError } from "../contract.ts";
 import { corruptObject, envelopeBytesMax } from "./envelope.ts";
 import { type CheckedRange, PutDigest } from "./put-digest.ts";
 import type { Block } from "./sidecar.ts";
+import { type Operation, StoreRequests } from "./store-requests.ts";
 
 export type ArchivePorts = Pick<Ports, "clock" | "entropy" | "compression" | "metrics"> & {
   readonly objectStore: ObjectStore;
@@ -42,9 +41,14 @@ export interface Patience {
 export interface StoreClientOptions {
   /** By default, a call outlasts a minute of throttling, and fails after four attempts at any other failure. */
   readonly patience?: Patience | undefined;
+  /**
+   * The longest that a call waits for a throttling store, for a caller that reports failures and retries by itself.
+   * A call fails at once if the store has asked for a pause that ends later.
+   */
+  readonly waitMsMax?: number | undefined;
+  /** For clients of one store that must share its pauses and metrics. */
+  readonly requests?: StoreRequests | undefined;
 }
-
-type Operation = "put" | "get" | "list" | "delete";
 
 /**
  * The timeout of the first attempt at an object store request. Each retry doubles it, so that a slow link still
@@ -70,7 +74,7 @@ class UnverifiedPutError extends ClusterError {}
 
 /**
  * Calls the object store with deadlines, retries and checksums. Calls throw `RemoteObjectError`,
- * KAFKA_STORAGE_ERROR or the signal's reason.
+ * KAFKA_STORAGE_ERROR such as `StoreThrottledError`, or the signal's reason.
  */
 export class StoreClient {
   readonly compression: Compression;
@@ -80,12 +84,11 @@ export class StoreClient {
   readonly #backoff: Backoff;
   readonly #outageBackoff: Backoff;
   readonly #patience: Patience | undefined;
-  /** The monotonic time until which the store has asked for no requests, and the response that asked. */
-  #pause: { readonly untilMs: number; readonly cause: ObjectStoreError } | undefined;
-  readonly #requests: Counter<"operation" | "outcome">;
-  readonly #bytes: Counter<"operation">;
+  readonly #waitMsMax: number | undefined;
+  readonly #requests: StoreRequests;
 
-  constructor({ objectStore, clock, entropy, compression, metrics }: ArchivePorts, options: StoreClientOptions = {}) {
+  constructor(ports: ArchivePorts, options: StoreClientOptions = {}) {
+    const { objectStore, clock, entropy, compression } = ports;
     this.compression = compression;
     this.url = objectStore.url;
     this.#store = objectStore;
@@ -93,16 +96,8 @@ export class StoreClient {
     this.#backoff = new Backoff(entropy, 50, 1_000);
     this.#outageBackoff = new Backoff(entropy, 250, 5_000);
     this.#patience = options.patience;
-    this.#requests = metrics.counter({
-      name: "varve_object_store_requests_total",
-      help: "Requests to the object store, including retries.",
-      labels: ["operation", "outcome"],
-    });
-    this.#bytes = metrics.counter({
-      name: "varve_object_store_bytes_total",
-      help: "Bytes put into and read from the object store.",
-      labels: ["operation"],
-    });
+    this.#waitMsMax = options.waitMsMax;
+    this.#requests = options.requests ?? new StoreRequests(ports, objectStore.url);
   }
 
   /**
@@ -116,19 +111,24 @@ export class StoreClient {
     signal: AbortSignal,
     checksumOf?: (chunk: Uint8Array) => number,
   ): Promise<void> {
+    const translate = (error: unknown) => this.#translate(error);
+    const checkPause = async () => this.#requests.throwIfPaused(key);
+    if (this.#requests.pauseLeftMs > 0) await this.outlastOutage(() => checkPause().catch(translate), signal);
     const digest = new PutDigest(this.compression);
-    const receipt = await this.#attempt("put", key, uploadStallMs, signal, (deadline, extend) => {
-      async function* watched(): AsyncGenerator<Uint8Array> {
-        for await (const chunk of chunks) {
-          deadline.throwIfAborted();
-          extend();
-          digest.add(chunk, checksumOf?.(chunk));
-          yield chunk;
+    const receipt = await this.#requests
+      .send("put", key, uploadStallMs, signal, (deadline, extend) => {
+        async function* watched(): AsyncGenerator<Uint8Array> {
+          for await (const chunk of chunks) {
+            deadline.throwIfAborted();
+            extend();
+            digest.add(chunk, checksumOf?.(chunk));
+            yield chunk;
+          }
         }
-      }
-      return this.#store.put(key, { length, chunks: watched(), onProgress: extend }, deadline);
-    }).catch(translate);
-    this.#bytes.add(length, { operation: "put" });
+        return this.#store.put(key, { length, chunks: watched(), onProgress: extend }, deadline);
+      })
+      .catch(translate);
+    this.#requests.bytes.add(length, { operation: "put" });
     await this.#verifyPut(key, digest, receipt, signal);
   }
 
@@ -142,7 +142,7 @@ export class StoreClient {
     for (const [at, part] of partsOf(bytes).entries()) digest.add(part, checksums?.[at]);
     for (let attempt = 1; ; attempt++) {
       const receipt = await this.#retry("put", key, signal, (deadline) => this.#store.put(key, body, deadline));
-      this.#bytes.add(body.length, { operation: "put" });
+      this.#requests.bytes.add(body.length, { operation: "put" });
       try {
         return await this.#verifyPut(key, digest, receipt, signal);
       } catch (error) {
@@ -210,28 +210,30 @@ export class StoreClient {
    */
   async outlastOutage<Value>(work: () => Promise<Value>, signal: AbortSignal): Promise<Value> {
     const clock = this.#clock;
-    const untilMs = clock.monotonicMs() + (this.#patience?.outageMs ?? throttledMsMax);
+    const untilMs = clock.monotonicMs() + (this.#waitMsMax ?? this.#patience?.outageMs ?? throttledMsMax);
     for (let failures = 1; ; failures++) {
       try {
         return await work();
       } catch (error) {
-        if (!(error instanceof ClusterError && this.#waitsFor(error.cause)) || clock.monotonicMs() >= untilMs)
-          throw error;
+        if (!(error instanceof ClusterError && this.#waitsFor(error.cause))) throw error;
+        const { pauseLeftMs } = this.#requests;
+        const leftMs = untilMs - clock.monotonicMs();
+        const allowedMs = this.#waitMsMax === undefined ? Number.POSITIVE_INFINITY : leftMs;
+        if (leftMs <= 0 || pauseLeftMs > allowedMs) throw error;
         signal.throwIfAborted();
-        const waitMs = Math.max(this.#pausedMs, this.#outageBackoff.delayMs(failures));
-        this.#patience?.onWait(error, waitMs);
-        await sleep(clock, waitMs, signal);
+        let waitMs = Math.max(pauseLeftMs, Math.min(this.#outageBackoff.delayMs(failures), allowedMs));
+        do {
+          this.#patience?.onWait(error, waitMs);
+          await sleep(clock, waitMs, signal);
+          // The response to another call may have extended the pause, which must not cost this one its last attempt.
+          waitMs = this.#requests.pauseLeftMs;
+        } while (waitMs > 0 && this.#waitMsMax === undefined);
       }
     }
   }
 
   delete(key: string, signal: AbortSignal): Promise<void> {
     return this.#retry("delete", key, signal, (deadline) => this.#store.delete(key, deadline));
-  }
-
-  /** What remains of the pause that the store has asked for, or 0. */
-  get #pausedMs(): number {
-    return Math.max(0, (this.#pause?.untilMs ?? Number.NEGATIVE_INFINITY) - this.#clock.monotonicMs());
   }
 
   /** Whether `outlastOutage` repeats a call after this error of the store. */
@@ -266,7 +268,7 @@ export class StoreClient {
       const bytes = await this.#retry("get", key, signal, (deadline) =>
         this.#store.get(key, position, length, deadline),
       );
-      this.#bytes.add(bytes.length, { operation: "get" });
+      this.#requests.bytes.add(bytes.length, { operation: "get" });
       try {
         return verify(bytes);
       } catch (error) {
@@ -286,51 +288,18 @@ export class StoreClient {
   ): Promise<Value> {
     let failures = 0;
     const attempt = () =>
-      this.#attempt(operation, key, firstDeadlineMs * 2 ** Math.min(failures, attemptsMax - 1), signal, call);
+      this.#requests.send(operation, key, firstDeadlineMs * 2 ** Math.min(failures, attemptsMax - 1), signal, call);
     const shouldRetry = (error: unknown) =>
-      (isOutage(error) && ++failures < attemptsMax && !this.#waitsFor(error)) || translate(error);
+      (isOutage(error) && ++failures < attemptsMax && !this.#waitsFor(error)) || this.#translate(error);
     const policy = { clock: this.#clock, signal, backoff: this.#backoff, shouldRetry };
     return this.outlastOutage(() => retry(attempt, policy), signal);
   }
 
-  async #attempt<Value>(
-    operation: Operation,
-    key: string,
-    deadlineMs: number,
-    signal: AbortSignal,
-    call: (deadline: AbortSignal, extend: () => void) => Promise<Value>,
-  ): Promise<Value> {
-    signal.throwIfAborted();
-    if (this.#pause !== undefined && this.#pausedMs > 0) throw this.#pause.cause;
-    const deadline = new AbortController();
-    const abort = () => deadline.abort(signal.reason);
-    const expire = () => {
-      const problem = `${this.url} did not respond in ${deadlineMs} ms`;
-      deadline.abort(new ObjectStoreError("unavailable", key, problem, { isTransient: true }));
-    };
-    let timer: Timer | undefined = this.#clock.setTimer(deadlineMs, expire);
-    const extend = () => {
-      timer?.cancel();
-      timer &&= this.#clock.setTimer(deadlineMs, expire);
-    };
-    signal.addEventListener("abort", abort, { once: true });
-    try {
-      const value = await call(deadline.signal, extend);
-      this.#requests.add(1, { operation, outcome: "ok" });
-      return value;
-    } catch (error) {
-      if (error instanceof ObjectStoreError) {
-        this.#requests.add(1, { operation, outcome: error.kind });
-        const { throttleMs = 0 } = error;
-        if (throttleMs > this.#pausedMs)
-          this.#pause = { untilMs: this.#clock.monotonicMs() + throttleMs, cause: error };
-      }
-      throw error;
-    } finally {
-      timer.cancel();
-      timer = undefined;
-      signal.removeEventListener("abort", abort);
-    }
+  #translate(error: unknown): never {
+    if (!(error instanceof ObjectStoreError)) throw error;
+    if (error.kind === "not-found") throw new RemoteObjectError(error.message);
+    if (isThrottled(error)) throw new StoreThrottledError(error, this.#requests.pauseLeftMs);
+    throw new ClusterError("KAFKA_STORAGE_ERROR", error.message, { cause: error });
   }
 }
 
@@ -340,10 +309,4 @@ function isThrottled(error: unknown): boolean {
 
 function isOutage(error: unknown): boolean {
   return error instanceof ObjectStoreError && error.kind === "unavailable" && !isThrottled(error);
-}
-
-function translate(error: unknown): never {
-  if (!(error instanceof ObjectStoreError)) throw error;
-  if (error.kind === "not-found") throw new RemoteObjectError(error.message);
-  throw new ClusterError("KAFKA_STORAGE_ERROR", error.message, { cause: error });
 }

@@ -5,6 +5,7 @@ import type { ArchivedPartition, RestoreRequest } from "@varve/api";
 import { ClusterError, type PartitionId } from "@varve/model";
 import type { Semaphore } from "@varve/runtime";
 import type { BucketArchive } from "../archive/bucket-archive.ts";
+import { ClusterView } from "../archive/cluster-view.ts";
 import type { Layout } from "../archive/layout.ts";
 import { encodeManifest } from "../archive/manifest-codec.ts";
 import { copySegment } from "../archive/segment-copy.ts";
@@ -48,9 +49,13 @@ export class PartitionCopy {
     const { id, source, allowGaps } = request;
     const view = browser.viewOf(source);
     if ((await view.partitions(source.topicId, signal)).length === 0)
-      throw new ClusterError("UNKNOWN_TOPIC_ID", `${archive.client.url} has no manifest of topic ${source.topicId}`);
+      throw new ClusterError(
+        "UNKNOWN_TOPIC_ID",
+        `${archive.restoreClient.url} has no manifest of topic ${source.topicId}`,
+      );
     await this.#claimSource();
-    const earlier = await archive.readManifest(id, signal);
+    const readOwnManifest = () => new ClusterView(archive.restoreClient, archive.layout).readManifest(id, signal);
+    const earlier = await readOwnManifest();
     if (earlier !== undefined) return summaryOf(id.partition, earlier);
 
     const found = await browser.manifestOf(view, this.#sourceId, signal).catch(keepObjectError);
@@ -64,12 +69,12 @@ export class PartitionCopy {
     const segments = await this.#copySegments(view.layout, contents.segments);
 
     // Another broker may have finished first, and the leader may have moved on from there.
-    const other = await archive.readManifest(id, signal);
+    const other = await readOwnManifest();
     const { startOffset } = contents;
     const endOffset = segments.at(-1)?.endOffset ?? startOffset;
     const manifest = other ?? { ...topic, leaderEpoch: 0, startOffset, endOffset, segments };
     if (other === undefined) {
-      const { client, layout } = archive;
+      const { restoreClient: client, layout } = archive;
       await client.put(layout.manifest(id, manifest), encodeManifest(manifest, client.compression), signal);
     }
     return summaryOf(id.partition, manifest);
@@ -82,14 +87,14 @@ export class PartitionCopy {
     const own = `${request.source.clusterId}/${request.source.topicId}`;
     for (;;) {
       let isClaimed = false;
-      for await (const { key } of archive.client.list(prefix, signal)) {
+      for await (const { key } of archive.restoreClient.list(prefix, signal)) {
         isClaimed = true;
         if (key === prefix + own) continue;
         const problem = `is being restored from ${key.slice(prefix.length)}; continue with that, or delete the topic`;
         throw new ClusterError("INVALID_REQUEST", `${topic.topicName} ${problem}`);
       }
       if (isClaimed) return;
-      await archive.client.put(prefix + own, new Uint8Array(0), signal);
+      await archive.restoreClient.put(prefix + own, new Uint8Array(0), signal);
     }
   }
 
@@ -99,7 +104,7 @@ export class PartitionCopy {
    */
   async #copySegments(source: Layout, segments: readonly RemoteSegment[]): Promise<RemoteSegment[]> {
     const { archive, slots, request, signal } = this.#options;
-    const { client, layout } = archive;
+    const { restoreClient: client, layout } = archive;
     const existing = new Set<string>();
     for await (const { key } of client.list(layout.segments(request.id), signal)) existing.add(key);
     const onBytes = (bytes: number) => {

@@ -51,7 +51,7 @@ export class Restorer implements RestoreApi {
 
   constructor(options: RestorerOptions) {
     this.#options = options;
-    this.#browser = new ArchiveBrowser(options.archive.client);
+    this.#browser = new ArchiveBrowser(options.archive.restoreClient);
     options.closed.addEventListener("abort", () => {
       for (const [key, job] of this.#jobs) this.#end(key, job);
     });
@@ -128,7 +128,8 @@ export class Restorer implements RestoreApi {
   async #removeIfDeleted(topicId: TopicId, topic: string): Promise<void> {
     const { archive, logger, targetOf, closed } = this.#options;
     if (closed.aborted || targetOf(topicId) !== undefined) return;
-    await archive.deleteTopic(topicId, closed).catch((error: Error) => {
+    const remove = () => archive.deleteTopic(topicId, closed);
+    await archive.restoreClient.outlastOutage(remove, closed).catch((error: Error) => {
       logger.warn("objects of an abandoned restore remain", { topic, prefix: archive.layout.topic(topicId), error });
     });
   }
