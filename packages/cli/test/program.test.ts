@@ -21,6 +21,11 @@ test("every command shows help with its flags, their variables and an example", 
   }
 });
 
+test("a count of one has a singular noun", async () => {
+  await varve("topic", "create", "single", "--partitions", "1");
+  expect((await varve("topic", "desc", "single")).out).toContain(", 1 partition, 0 offsets in use");
+});
+
 test("topic alter changes what it names, and leaves the rest", async () => {
   const settings = async () => {
     const { out } = await varve("topic", "desc", "t", "--format", "json");

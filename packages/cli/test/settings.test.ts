@@ -56,6 +56,7 @@ test("nested, invalid and unknown settings are reported together", async () => {
 });
 
 test.each([
+  [21, "and 1 more error\n"],
   [100, "and 80 more errors"],
   [50_000, "50000 keys, of which 50000 are not settings"],
 ])("of %i unknown keys, the first few are named and the rest counted", async (length, count) => {

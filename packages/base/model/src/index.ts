@@ -56,6 +56,7 @@ export * from "./pipeline-topics.ts";
 export * from "./placement/input.ts";
 export * from "./placement/plan-placement.ts";
 export * from "./position.ts";
+export * from "./printable.ts";
 export * from "./protocols.ts";
 export * from "./pulsar-name.ts";
 export * from "./queues.ts";

@@ -1,5 +1,9 @@
 // Formats tables, counts and sizes.
 
+import { printable } from "@varve/model";
+
+export { printable };
+
 /** Aligns columns, numeric ones to the right. Each row must have one cell per heading. */
 export function table(heads: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
   const texts = rows.map((row) => row.map((cell) => printable(String(cell))));
@@ -13,17 +17,14 @@ export function table(heads: readonly string[], rows: readonly (readonly (string
   return [line(heads), ...texts.map(line)].join("\n");
 }
 
-/** Escapes control characters, so that text chosen by a client cannot drive the terminal. */
-export function printable(text: string): string {
-  return text.replaceAll(
-    /[\p{Cc}\p{Bidi_Control}]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-}
-
 /** Formats a count with its noun, as in `1 member` or `2 members`. */
 export function counted(count: number, noun: string): string {
   return `${grouped(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** Like `counted`, but without thousands separators. */
+export function plainCounted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** Formats a number with thousands separators, as in `1,234,567`. */

@@ -10,6 +10,7 @@ import { exitCodes } from "../../failures/exit-codes.ts";
 import { parseNodeId } from "../../parsing/ids.ts";
 import { listPartitions, type TopicPartitionDescription } from "../../queries/list-partitions.ts";
 import { pollUntil } from "../../queries/polling.ts";
+import { plainCounted } from "../../terminal/table.ts";
 import type { drainFlags } from "./cluster-flags.ts";
 import { stopObstacles } from "./stop-obstacles.ts";
 
@@ -46,7 +47,9 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const advice = led.some(({ replicas }) => replicas.length === 1)
     ? "`varve partition ls` shows which have one replica only, and `varve partition move` puts them on other nodes"
     : "`varve cluster health` has details";
-  say(`varve: node ${nodeId} still leads ${leads} partitions: they have no other in-sync replica; ${advice}`);
+  say(
+    `varve: node ${nodeId} still leads ${plainCounted(leads, "partition")}: ${leads === 1 ? "it has" : "they have"} no other in-sync replica; ${advice}`,
+  );
   return exitCodes.conditionNotMet.code;
 }
 

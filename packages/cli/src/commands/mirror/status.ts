@@ -48,7 +48,8 @@ export function problemLines({ name, problems, topics }: MirrorStatus): string[]
     ...problems,
     ...stopped.slice(0, 10).map((topic) => `topic ${topic.name}, ${topic.state}: ${topic.problem}`),
   ];
-  if (stopped.length > 10) lines.push(`${counted(stopped.length - 10, "more topic")} are not copied`);
+  if (stopped.length > 10)
+    lines.push(`${counted(stopped.length - 10, "more topic")} ${stopped.length === 11 ? "is" : "are"} not copied`);
   return lines.map((line) => printable(`${name}: ${line}`));
 }
 

@@ -13,6 +13,7 @@ import { inChunks, partitionsPerCall } from "../../queries/in-chunks.ts";
 import { listPartitions } from "../../queries/list-partitions.ts";
 import { pollUntil } from "../../queries/polling.ts";
 import { warnOfTinyRate } from "../../terminal/rate-hint.ts";
+import { plainCounted } from "../../terminal/table.ts";
 import type { partitionMoveFlags } from "../cluster/cluster-flags.ts";
 import { planEvacuation, runningEvacuation } from "./evacuation.ts";
 import { warnBelowMinInSync, warnOfFullDisks } from "./move-warnings.ts";
@@ -95,7 +96,10 @@ async function evacuate(invocation: Invocation<Flags>, nodeId: number): Promise<
   });
   const messages = failures.map(({ code, message }) => `${message} (${code})`);
   if (flags.format === "json") output.json({ nodeId, replicas: left, failures: messages });
-  else output.print(left === 0 ? `node ${nodeId} holds no replicas` : `node ${nodeId} still holds ${left} replicas`);
+  else
+    output.print(
+      left === 0 ? `node ${nodeId} holds no replicas` : `node ${nodeId} still holds ${plainCounted(left, "replica")}`,
+    );
   for (const message of messages) say(`varve: ${message}`);
   if (failures.some(({ code }) => exitOf(code) === "denied")) return exitOfItems(failures, moves.length, say);
   if (failures.length > 0) return failures.length < moves.length ? exitCodes.partial.code : exitCodes.failed.code;

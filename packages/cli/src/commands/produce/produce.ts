@@ -10,7 +10,7 @@ import type { connectionFlags, formatFlags } from "../../definition/flag-tables.
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { adviseOnDenials, rejectDirectory } from "../../failures/failure.ts";
 import { Progress } from "../../terminal/progress.ts";
-import { printable } from "../../terminal/table.ts";
+import { plainCounted, printable } from "../../terminal/table.ts";
 import type { Headers } from "./input-record.ts";
 import { jobOptionsOf, soleRecord } from "./job-flags.ts";
 import type { Outcome } from "./outcome.ts";
@@ -104,10 +104,12 @@ function reportStop(
   { flags, say, signal }: Invocation<Flags>,
 ): number {
   const cause = signal.aborted ? undefined : problem;
-  if (cause === undefined) say(`varve: interrupted; ${records} records are stored, ${failed} more were under way`);
+  const stored = `${plainCounted(records, "record")} ${records === 1 ? "is" : "are"} stored`;
+  if (cause === undefined)
+    say(`varve: interrupted; ${stored}, ${failed} more ${failed === 1 ? "was" : "were"} under way`);
   else
     say(
-      `varve: line ${cause.line}: ${printable(cause.message)}\n       ${records} records are stored, ${failed} failed, and reading stopped.`,
+      `varve: line ${cause.line}: ${printable(cause.message)}\n       ${stored}, ${failed} failed, and reading stopped.`,
     );
   if (unknown > 0)
     say(`       ${unknown} got no response and may be stored too; sending them again can duplicate them.`);

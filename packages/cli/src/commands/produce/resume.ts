@@ -5,6 +5,7 @@
 // and the 10th to 25th keyless ones. Keyless records have no fixed partition and are counted apart.
 
 import { UsageError } from "../../definition/command.ts";
+import { plainCounted } from "../../terminal/table.ts";
 
 /** Identifies an input record by number, in the same way in every run over the same input. */
 export interface Ticket {
@@ -61,7 +62,7 @@ export class ResumeTracker {
       const from = wanted.keyless.length > 0 ? 1 : Math.min(...wanted.fromByPartition.values());
       const advice = `--resume ${from} loses nothing, but stores some records twice`;
       throw new UsageError([
-        `the token is for ${wanted.partitionCount} partitions and the topic has ${partitionCount}; ${advice}`,
+        `the token is for ${plainCounted(wanted.partitionCount!, "partition")} and the topic has ${partitionCount}; ${advice}`,
       ]);
     }
     this.#wanted = wanted;

@@ -31,7 +31,7 @@ import type { formatFlags } from "../../definition/flag-tables.ts";
 import { variableOf } from "../../definition/flags.ts";
 import { packageVersion } from "../../package-version.ts";
 import { parsePath } from "../../parsing/paths.ts";
-import { printable } from "../../terminal/table.ts";
+import { plainCounted, printable } from "../../terminal/table.ts";
 import type { serverFlags } from "./server-flags.ts";
 import { serverSettingFlags } from "./server-flags.ts";
 
@@ -196,7 +196,8 @@ function withoutFlagVariables(environment: ReadonlyMap<string, string>): Readonl
 
 function reportInvalidConfig(problems: readonly string[], say: (line: string) => void): number {
   for (const problem of problems.slice(0, printedProblemsMax)) say(`varve: ${printable(problem)}`);
-  if (problems.length > printedProblemsMax) say(`varve: and ${problems.length - printedProblemsMax} more errors`);
+  if (problems.length > printedProblemsMax)
+    say(`varve: and ${plainCounted(problems.length - printedProblemsMax, "more error")}`);
   say(`       ${exitCodes.config.about} (exit code ${exitCodes.config.code})`);
   return exitCodes.config.code;
 }

@@ -6,6 +6,7 @@ import { type Invocation, UsageError } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { missingUnitWarnings } from "../../parsing/missing-units.ts";
 import { parseTopicSettings } from "../../parsing/topic-settings.ts";
+import { plainCounted } from "../../terminal/table.ts";
 import type { topicAlterFlags } from "./topic-flags.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicAlterFlags;
@@ -33,7 +34,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     output.json({ name, changed: !isDryRun, set, unset, partitions, ...(warnings.length > 0 && { warnings }) });
   else {
     const changes = [
-      ...(partitions === undefined ? [] : [`${partitions} partitions`]),
+      ...(partitions === undefined ? [] : [plainCounted(partitions, "partition")]),
       ...Object.entries(set).map(([key, value]) => `${key}=${value}`),
       ...unset.map((key) => `${key} at its default`),
     ];

@@ -6,7 +6,7 @@ import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { visibleConfig } from "../../queries/topic-config.ts";
-import { grouped, sized, table } from "../../terminal/table.ts";
+import { counted, plainCounted, sized, table } from "../../terminal/table.ts";
 import { sizedOrUnknown } from "./sizes.ts";
 
 export async function run(
@@ -55,7 +55,7 @@ export async function run(
   const remote = topic.remoteBytes === undefined ? "" : `, ${sized(topic.remoteBytes)} remote`;
   const isTiered = topic.partitions.some(({ tier }) => tier !== undefined);
   output.print(
-    `${name}  id ${topic.topicId}, ${topic.partitions.length} partitions, ${grouped(records)} offsets in use${size}${remote}\n`,
+    `${name}  id ${topic.topicId}, ${plainCounted(topic.partitions.length, "partition")}, ${counted(records, "offset")} in use${size}${remote}\n`,
   );
   if (topic.pipeline !== undefined)
     output.print(`This is ${pipelineTopicText(topic.pipeline)}. Only the pipeline should write to it.\n`);
