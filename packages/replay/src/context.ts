@@ -41,6 +41,8 @@ export interface ReplayOptions {
 export interface Context {
   readonly varve: Varve;
   readonly signal: AbortSignal;
+  /** See `RunOptions.onWait`. */
+  readonly onWait?: ((message: string) => void) | undefined;
 }
 
 export function createContext(varve: Varve, { signal }: ReplayOptions): Context {

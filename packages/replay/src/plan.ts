@@ -86,7 +86,7 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const targetPlan = await target.plan(range, saved?.step);
   const warnings = [...(checked?.notes ?? []), ...transactionWarnings(range), ...(saved?.warnings ?? [])];
   if (saved === undefined) warnings.push(...checkCandidate(replay));
-  warnings.push(...siblings.flatMap((sibling) => overlapWarnings(range, sibling)));
+  warnings.push(...siblings.flatMap((sibling) => overlapWarnings(replay, range, sibling)));
   warnings.push(...(targetPlan.warnings ?? []));
   const duration = spec.speed === undefined ? undefined : await describeDuration(replay, readable, spec.speed);
   if (duration?.isWarning) warnings.push(duration.text);

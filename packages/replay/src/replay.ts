@@ -81,5 +81,5 @@ function createTarget(
   if (to.name === undefined && stateDirectory !== undefined) {
     throw new ReplayError("invalid", "a handler needs a name to keep a checkpoint: { handler, name }");
   }
-  return handlerTarget(context, `handler ${to.name ?? "function"}`, to.handler);
+  return handlerTarget(context, `handler ${to.name ?? "function"}`, to.handler, null);
 }

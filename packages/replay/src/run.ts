@@ -19,6 +19,8 @@ export interface RunOptions extends ReplayOptions {
   readonly onPlan?: ((plan: ReplayPlan) => void) | undefined;
   /** Called after each checkpointed write to the target: at least once a second while records flow. */
   readonly onProgress?: ((progress: ReplayProgress) => void) | undefined;
+  /** Called with the cause and the length of a wait of 5 s or more, before a record is sent to a URL again. */
+  readonly onWait?: ((message: string) => void) | undefined;
 }
 
 export interface ReplayResult extends Readonly<ReplayCounts> {
@@ -57,7 +59,7 @@ export async function runReplay<T extends TopicRef>(
   const spec = untypedSpec(given);
   const failure = new AbortController();
   const signal = options.signal === undefined ? failure.signal : anySignal([failure.signal, options.signal]);
-  const replay = await identifyReplay({ varve, signal }, spec, options);
+  const replay = await identifyReplay({ varve, signal, onWait: options.onWait }, spec, options);
   const { ports, statePath, filter, target } = replay;
   let held: DiskLock | undefined;
   await using _unlock = { [Symbol.asyncDispose]: async () => held?.release() };

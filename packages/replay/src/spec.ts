@@ -53,7 +53,10 @@ export interface HttpTarget {
   readonly url: string;
   /** HTTP headers for every request. They are never stored in the checkpoint. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** The most requests for one record, including the first. Default 5. */
+  /**
+   * The most requests for one record, including the first. By default there are 5, and after a 429 or 503 as many
+   * more as it takes to wait for a minute.
+   */
   readonly attempts?: number | undefined;
   /** The time limit for one HTTP request. Default 10,000. */
   readonly timeoutMs?: number | undefined;

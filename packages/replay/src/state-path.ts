@@ -24,7 +24,10 @@ export interface StateLocation {
    * replay's or another's.
    */
   readonly candidate?: { readonly path: string; readonly isFinished: boolean } | undefined;
-  /** The unfinished replays of other selections between the same topics, if this replay has no checkpoint. */
+  /**
+   * The other unfinished replays from the same source to the same topic, or to a URL with the same origin and path.
+   * They are listed only if this replay has no checkpoint.
+   */
   readonly siblings?: readonly Sibling[];
 }
 
@@ -65,7 +68,8 @@ export async function locateState(replay: StateLookup, id: string): Promise<Stat
     if (saved === undefined) continue;
     if (saved.specId === specId && (await fitsCluster(saved))) return { statePath: path };
     const isIntoTopic = "topic" in to && (saved.step.state as Partial<TopicState> | null)?.topicId !== undefined;
-    if (isIntoTopic && !saved.isFinished && saved.counts.written > 0 && (await fitsCluster(saved)))
+    const mayShareTarget = isIntoTopic || target.isSameEndpoint?.(saved.step);
+    if (mayShareTarget && !saved.isFinished && saved.counts.written > 0 && (await fitsCluster(saved)))
       siblings.push({ path, range: saved.range, remaining: saved.remaining });
     if (saved.specId !== undefined || !isCopy || !isIntoTopic || candidate?.isFinished === false) continue;
     if (await fitsCluster(saved)) candidate = { path, isFinished: saved.isFinished };

@@ -4,7 +4,7 @@ import { ClusterError } from "@varve/client";
 import type { ReplayCounts } from "./checkpoint.ts";
 import type { Context } from "./context.ts";
 import { listStarts, logBounds, offsetCount, type TopicRange } from "./range.ts";
-import type { Sibling } from "./state-path.ts";
+import type { Sibling, StateLocation, StateLookup } from "./state-path.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
 
 export const orphanWarning: string =
@@ -24,8 +24,12 @@ export function transactionWarnings({ topic, withheld }: TopicRange): string[] {
   ];
 }
 
-/** Warns if an unfinished replay between the same topics has already read part of a new replay's range. */
-export function overlapWarnings({ topic, partitions }: TopicRange, { path, range, remaining }: Sibling): string[] {
+/** Warns if an unfinished replay with the same source and target has already read part of a new replay's range. */
+export function overlapWarnings(
+  { spec, statePath }: StateLookup & StateLocation,
+  { topic, partitions }: TopicRange,
+  { path, range, remaining }: Sibling,
+): string[] {
   const selected = new Map(partitions.map((each) => [each.partition, each]));
   const overlaps = range.partitions.some(({ partition, from }, at) => {
     const own = selected.get(partition);
@@ -33,10 +37,17 @@ export function overlapWarnings({ topic, partitions }: TopicRange, { path, range
   });
   if (!overlaps) return [];
   const unread = remaining.filter(({ from, until }) => from < until);
+  const isToUrl = "url" in spec.to;
+  const other = isToUrl
+    ? "to the same URL, with another query, range or filter"
+    : "between the same topics, with another range or filter";
   return [
-    `A replay between the same topics, with another range or filter, is unfinished (${path}). ` +
+    `A replay ${other}, is unfinished (${path}). ` +
       "This one does not continue it, so records that both select are written twice." +
-      (unread.length === 0 ? "" : ` The other has yet to read ${listStarts(topic, unread)}.`),
+      (unread.length === 0 ? "" : ` The other has yet to read ${listStarts(topic, unread)}.`) +
+      (isToUrl
+        ? ` If only the query differs, continue it by renaming its directory to ${statePath} before a run.`
+        : ""),
   ];
 }
 

@@ -3,7 +3,7 @@
 import { existsSync, statSync } from "node:fs";
 import { link } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
-import { nodeDisk } from "@varve/runtime/node";
+import { describeTlsError, nodeDisk } from "@varve/runtime/node";
 import type { ReplayPorts } from "../context.ts";
 import { ReplayError } from "../error.ts";
 
@@ -27,5 +27,12 @@ export const nodePorts: ReplayPorts = {
     if (existsSync(path) && !statSync(path).isFile()) throw new ReplayError("invalid", `${path} is not a regular file`);
     return { path, directory: nodeDisk(parent), name: basename(path) };
   },
-  fetch: (url, request) => fetch(url, request),
+  fetch: (url, request) => fetch(url, request).catch(explainFailure),
 };
+
+/** Rethrows an error of `fetch`, with a cause in plain words instead of OpenSSL's. */
+function explainFailure(error: Error): never {
+  const explanation = error.cause instanceof Error ? describeTlsError(error.cause) : undefined;
+  if (explanation === undefined) throw error;
+  throw new Error(explanation);
+}

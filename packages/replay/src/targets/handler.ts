@@ -4,7 +4,13 @@ import type { Context } from "../context.ts";
 import type { Handler } from "../spec.ts";
 import { rejected, type Target } from "./target.ts";
 
-export function handlerTarget({ signal }: Context, label: string, handler: Handler): Target<null> {
+/** @param state what each checkpoint stores about the target. */
+export function handlerTarget<State>(
+  { signal }: Context,
+  label: string,
+  handler: Handler,
+  state: State,
+): Target<State> {
   return {
     label,
     identity: label,
@@ -28,7 +34,7 @@ export function handlerTarget({ signal }: Context, label: string, handler: Handl
           throw rejected(record, `${label} failed: ${error instanceof Error ? error.message : String(error)}`, error);
         }
       },
-      seal: () => ({ state: null, chunks: [] }),
+      seal: () => ({ state, chunks: [] }),
     }),
   };
 }

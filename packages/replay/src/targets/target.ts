@@ -35,6 +35,8 @@ export interface Target<State = unknown> {
   readonly identity: string;
   /** Whether the target's topic or file has been deleted since the checkpoint `saved`. */
   isGone?(saved: Step<State>): Promise<boolean>;
+  /** Whether `saved`, the checkpoint of another replay, is for a URL with this target's origin and path. */
+  isSameEndpoint?(saved: Step<State>): boolean;
   /**
    * Checks that the replay's target still has what was written before `step`, the checkpoint's last group of
    * records.
