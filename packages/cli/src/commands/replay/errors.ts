@@ -3,8 +3,11 @@
 import { ClusterError } from "@varve/model";
 import { ReplayError, type ReplayErrorKind } from "@varve/replay";
 import { DiskError } from "@varve/runtime";
+import type { FlagValues } from "../../definition/flags.ts";
 import { type Exit, exitOf } from "../../failures/exit-codes.ts";
 import { CommandError } from "../../failures/failure.ts";
+import type { PlanFlags } from "./flags.ts";
+import { hidePathTokens } from "./url-secrets.ts";
 
 const outcomes: Readonly<Record<ReplayErrorKind, readonly [exit: Exit, help?: string]>> = {
   invalid: ["usage"],
@@ -38,6 +41,18 @@ export function rethrow(error: unknown): never {
   if (!(error instanceof ReplayError)) throw error;
   const [exit, help] = outcomes[error.kind];
   throw new CommandError(exit, error.message, help === undefined ? {} : { help });
+}
+
+const urlHelp =
+  "Fix the cause, and resume; --http-header may change. Another URL, even in its query only, another --where or " +
+  "another range starts a new replay, which sends the earlier records again. To continue at another URL, " +
+  "rename the checkpoint's directory to the one that `varve replay plan` shows for that URL.";
+
+/** Like `rethrow`, with the advice for --to-url if that is the target. */
+export function rethrowOfRun(error: unknown, flags: FlagValues<PlanFlags>): never {
+  if (!flags["to-url"] || !(error instanceof ReplayError) || error.kind !== "rejected") rethrow(error);
+  const message = hidePathTokens(error.message.replace("the option `attempts`", "--http-attempts"), flags);
+  throw new CommandError(outcomes.rejected[0], message, { help: urlHelp });
 }
 
 /** Rethrows the error that has interrupted a replay, unless running the same command again can resume after it. */

@@ -72,8 +72,7 @@ export const deliveryFlags = {
     value: "n",
     min: 1,
     max: 1_000,
-    default: 5,
-    about: "Attempts per record for --to-url",
+    about: "Attempts per record for --to-url; by default 5, or a minute of retries after a 429 or 503",
   },
   "http-timeout": {
     kind: "ms",

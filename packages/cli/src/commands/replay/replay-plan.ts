@@ -7,10 +7,11 @@ import { exitCodes } from "../../failures/exit-codes.ts";
 import { rethrow } from "./errors.ts";
 import type { PlanFlags } from "./flags.ts";
 import { printPlan } from "./print.ts";
-import { specOf } from "./spec.ts";
+import { specOf, warnOfRepeatedHeaders } from "./spec.ts";
 
 export async function run(invocation: Invocation<PlanFlags>): Promise<number> {
   const spec = await specOf(invocation);
+  warnOfRepeatedHeaders(invocation);
   printPlan(
     invocation,
     await withCluster(invocation, (varve) =>

@@ -8,11 +8,12 @@ import type { Invocation } from "../../definition/command.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { barOf } from "../../terminal/progress-bar.ts";
 import { counted, grouped, sized } from "../../terminal/table.ts";
-import { rethrow, throwUnlessResumable } from "./errors.ts";
+import { rethrowOfRun, throwUnlessResumable } from "./errors.ts";
 import type { PlanFlags, runFlags } from "./flags.ts";
 import { planSummary, progressLine } from "./print.ts";
 import { run as showPlan } from "./replay-plan.ts";
-import { specOf } from "./spec.ts";
+import { specOf, warnOfRepeatedHeaders } from "./spec.ts";
+import { hidePathTokens } from "./url-secrets.ts";
 
 type Flags = PlanFlags & typeof runFlags;
 
@@ -29,13 +30,16 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     say("varve: nothing was replayed; add --yes to run this plan");
     return exitCodes.conditionNotMet.code;
   }
-  const result = await withCluster(invocation, (varve) => runWithProgress(invocation, varve, spec)).catch(rethrow);
+  warnOfRepeatedHeaders(invocation);
+  const result = await withCluster(invocation, (varve) => runWithProgress(invocation, varve, spec)).catch(
+    (error: unknown) => rethrowOfRun(error, flags),
+  );
   if (result.filterWarning !== undefined) say(`varve: ${result.filterWarning}`);
   const { warnings = [], plan } = result;
   if (flags.format === "text") {
     for (const warning of warnings) if (!plan.warnings?.includes(warning)) say(`varve: ${warning}`);
   } else if (usesStdout && flags.quiet && warnings.length > 0) say(JSON.stringify({ warnings }));
-  const summary = flags.format === "json" ? JSON.stringify(result) : resultLine(result);
+  const summary = flags.format === "json" ? JSON.stringify(result) : hidePathTokens(resultLine(result), flags);
   if (!usesStdout) output.print(summary);
   else if (!flags.quiet) say(summary);
   return exitCodes.ok.code;
@@ -54,7 +58,7 @@ async function runWithProgress(
   let isResumable = false;
 
   function onPlan(plan: ReplayPlan): void {
-    if (isShown && isText) say(planSummary(plan));
+    if (isShown && isText) say(planSummary(plan, flags));
     else if (isText) for (const warning of plan.warnings ?? []) say(`varve: ${warning}`);
   }
 
@@ -67,8 +71,15 @@ async function runWithProgress(
     else say(isText ? progressLine(progress) : JSON.stringify({ progress }));
   }
 
+  function onWait(message: string): void {
+    redraw("");
+    say(isText ? `varve: warning: ${hidePathTokens(message, flags)}` : JSON.stringify({ warnings: [message] }));
+  }
+
   try {
-    return await runReplay(varve, spec, { signal, ports: ports?.replay, onPlan, onProgress }).finally(() => redraw(""));
+    return await runReplay(varve, spec, { signal, ports: ports?.replay, onPlan, onProgress, onWait }).finally(() =>
+      redraw(""),
+    );
   } catch (error) {
     if (isResumable) throwUnlessResumable(error);
     if (isResumable && isText)

@@ -8,6 +8,7 @@ import { type Invocation, UsageError } from "../../definition/command.ts";
 import { rejectDirectory } from "../../failures/failure.ts";
 import { parsePartitions } from "../../parsing/ids.ts";
 import { parsePosition } from "../../parsing/positions.ts";
+import { printable } from "../../terminal/table.ts";
 import type { checkpointFlags, PlanFlags, SelectionFlags } from "./flags.ts";
 
 /**
@@ -85,6 +86,16 @@ async function targetOf({ flags, output }: Invocation<PlanFlags>): Promise<Repla
       return output.flush();
     },
   };
+}
+
+/** Warns of each header name that --http-header gives more than once, since only one of the values is sent. */
+export function warnOfRepeatedHeaders({ flags, say }: Invocation<PlanFlags>): void {
+  if (!flags["to-url"]) return;
+  const names = [...new Set(flags["http-header"])].map((text) => parseHeader(text)[0].toLowerCase());
+  for (const name of new Set(names.filter((each, at) => names.indexOf(each) < at))) {
+    const warning = `--http-header repeats ${printable(name)}, and only one value is sent; join the values with commas`;
+    say(flags.format === "json" ? JSON.stringify({ warnings: [warning] }) : `varve: warning: ${warning}`);
+  }
 }
 
 function parseHeader(text: string): [string, string] {
