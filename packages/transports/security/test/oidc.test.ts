@@ -93,6 +93,21 @@ test("any node finishes a login, and the first matching rule gives the user", as
   expect(await logIn({ sub: "admin", groups: "dev" })).toMatchObject({ user: "developer", person: "admin" });
 });
 
+test.each([
+  [false, "bo@example.com (unverified, subject ada)"],
+  ["false", "bo@example.com (unverified, subject ada)"],
+  [true, "bo@example.com"],
+  [undefined, "bo@example.com"],
+])("with email_verified %j, the person is %s", async (email_verified, person) => {
+  const { logIn } = await setUp({}, { personClaim: "email" });
+  expect(await logIn({ email: "bo@example.com", email_verified })).toMatchObject({ user: "operator", person });
+});
+
+test("an unverified address does not mark a name from another claim", async () => {
+  const { logIn } = await setUp();
+  expect(await logIn({ email: "bo@example.com", email_verified: false })).toMatchObject({ person: "ada" });
+});
+
 test.each(tokenEndpointCases)(
   "the console logs in at a provider that $name, with the right secret",
   async (provider) => {

@@ -53,9 +53,7 @@ export class OidcClient implements OidcLogins {
     const claims = await this.#redeem(query, verifier).catch((error: Error) => {
       throw failureOf(error);
     });
-    const person = claimOf(claims, personClaim);
-    if (typeof person !== "string" || person === "" || person.length > userNameBytesMax)
-      throw missingClaim(personClaim, "console.oidc.person.claim.name");
+    const person = personOf(claims, personClaim);
     const groups = claimOf(claims, groupsClaim);
     if (groups === undefined) throw missingClaim(groupsClaim, "console.oidc.groups.claim.name");
     const names = new Set([groups].flat());
@@ -101,6 +99,20 @@ function claimOf(claims: Claims, name: string): unknown {
   return (
     claims[name] ?? name.split(".").reduce<unknown>((parent, key) => (parent as Claims | undefined)?.[key], claims)
   );
+}
+
+/**
+ * Names the person of a login. Many providers let people enter any address, and flag it with `email_verified` or
+ * `phone_number_verified` (OIDC Core, 5.1). Such a name is marked, and gets the subject, which cannot be chosen.
+ */
+function personOf(claims: Claims, personClaim: string): string {
+  const name = claimOf(claims, personClaim);
+  if (typeof name !== "string" || name === "" || name.length > userNameBytesMax)
+    throw missingClaim(personClaim, "console.oidc.person.claim.name");
+  const isVerified = claimOf(claims, `${personClaim}_verified`);
+  // Some providers send the flag as a string.
+  if (isVerified !== false && isVerified !== "false") return name;
+  return `${name} (unverified, subject ${String(claims.sub).slice(0, userNameBytesMax)})`;
 }
 
 function missingClaim(name: string, setting: string): ClusterError {
