@@ -6,14 +6,16 @@ import type { IncomingMessage } from "node:http";
 import type { Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { checkJson } from "@varve/gateway";
+import { loginMessageBytesMax } from "@varve/security";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { AppContext } from "./context.ts";
 import { jsonBodyBytesMax } from "./limits.ts";
 import type { Reservation } from "./memory-budget.ts";
 import { HttpError } from "./problem.ts";
 
-/** The largest request body that is accepted before a login. */
-const publicBodyBytesMax = 32_768;
+/** The largest request body that is accepted before a login: the largest token, and the JSON around it. */
+const publicBodyBytesMax = loginMessageBytesMax + 1_024;
+const largeLoginAdvice = `A login's credentials must fit ${loginMessageBytesMax} bytes. Have the identity provider put fewer groups or claims in a token.`;
 
 export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): void {
   app.removeAllContentTypeParsers();
@@ -26,7 +28,11 @@ export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): v
     const { readsBody, isPublic, hasSecret } = request.routeOptions.config;
     if (readsBody || request.is404) return undefined;
     using reservation = memory.reserve(request.holder);
-    const bytes = await readBody(request.raw, isPublic ? publicBodyBytesMax : jsonBodyBytesMax, reservation);
+    const bytesMax = isPublic ? publicBodyBytesMax : jsonBodyBytesMax;
+    const bytes = await readBody(request.raw, bytesMax, reservation).catch((error: unknown) => {
+      const isLargeLogin = hasSecret && isPublic && error instanceof HttpError && error.status === 413;
+      throw isLargeLogin ? tooLarge(bytesMax, largeLoginAdvice) : error;
+    });
     if (bytes.length === 0) return undefined;
     try {
       checkJson(bytes);
@@ -117,8 +123,7 @@ function notText(encoding: string): HttpError {
   return new HttpError(400, "INVALID_REQUEST", `the body is not valid ${encoding}`, { advice });
 }
 
-function tooLarge(bytesMax: number): HttpError {
-  const advice = "Split the data over several requests.";
+function tooLarge(bytesMax: number, advice = "Split the data over several requests."): HttpError {
   return new HttpError(413, "MESSAGE_TOO_LARGE", `the body has more than ${bytesMax} bytes, which is the limit`, {
     advice,
   });

@@ -29,7 +29,10 @@ export function schemaValidator(): FastifySchemaCompiler<Schema> {
   };
 }
 
-export function schemaError([error]: FastifySchemaValidationError[], part: string): ClusterError {
+export function schemaError(errors: FastifySchemaValidationError[], part: string): ClusterError {
+  // Each alternative of an `anyOf` has an error. The deepest is that of the alternative which the caller has meant.
+  const depthOf = ({ instancePath }: FastifySchemaValidationError) => instancePath.split("/").length;
+  const error = errors.reduce((deepest, each) => (depthOf(each) > depthOf(deepest) ? each : deepest));
   const { instancePath, keyword, message, params, parentSchema } = error as FastifySchemaValidationError & {
     readonly parentSchema?: Schema;
   };

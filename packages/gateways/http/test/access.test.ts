@@ -65,6 +65,13 @@ test("a rejected token gets a Bearer challenge", async () => {
   expect(headers["www-authenticate"]).toBe('Bearer realm="varve", error="invalid_token"');
 });
 
+test("a login with a token over the limit is told the limit", async () => {
+  const logIn = async (length: number) => (await anonymous("POST /v1/session", { token: "a".repeat(length) })).json;
+  expect(await logIn(32_761)).toMatchObject({ status: 401 });
+  expect(await logIn(32_762)).toMatchObject({ status: 400, detail: "token must NOT have more than 32761 characters" });
+  expect(await logIn(40_000)).toMatchObject({ status: 413, advice: expect.stringContaining("fit 32768 bytes") });
+});
+
 test("HEAD gives the headers of GET, except on streams", async () => {
   const call = httpClient(cluster.httpUrls[0]!, { headers: basic(admin) });
   for (const route of ["/", "/v1/topics", `${path}?format=csv`]) {

@@ -15,7 +15,7 @@ import {
   sessionSchema,
   text,
 } from "@varve/rest-api";
-import type { Principal } from "@varve/security";
+import { loginMessageBytesMax, type Principal } from "@varve/security";
 import { loginCookie, loginIdOf } from "../access/cookie.ts";
 import type { App, AppContext } from "../context.ts";
 import { HttpError } from "../problem.ts";
@@ -27,10 +27,16 @@ const ticketSchema = object({
 
 const checksMax = 200;
 
-const secret = text(undefined, { minLength: 1, maxLength: 16_384 });
+const bearerPrefix = "Bearer ";
+/** A token is verified as an authorization header, whose limit includes the scheme. */
+const tokenLengthMax = loginMessageBytesMax - bearerPrefix.length;
+
 const credentialsSchema = anyOf(
-  object({ username: text(undefined, { minLength: 1 }), password: secret }),
-  object({ token: secret }),
+  object({
+    username: text(undefined, { minLength: 1 }),
+    password: text(undefined, { minLength: 1, maxLength: 16_384 }),
+  }),
+  object({ token: text(undefined, { minLength: 1, maxLength: tokenLengthMax }) }),
 );
 
 export function sessionRoutes(app: App, { options, gateway, connections, logins, tickets }: AppContext): void {
@@ -147,7 +153,7 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
 }
 
 function authorizationOf(credentials: Static<typeof credentialsSchema>): string {
-  if ("token" in credentials) return `Bearer ${credentials.token.trim()}`;
+  if ("token" in credentials) return `${bearerPrefix}${credentials.token.trim()}`;
   const { username, password } = credentials;
   // Basic cannot carry such a name.
   if (username.includes(":"))

@@ -85,6 +85,12 @@ test.skipIf(!hasKcat)("kcat reads it too", async () => {
   expect(stdout).toBe('c42 {"total":19.90}\n');
 });
 
+test("a JWT of nearly 32 KiB logs in for a cookie", async () => {
+  const token = await cluster.pki.token("alice", { groups: "g".repeat(23_500) });
+  expect(token.length).toBeGreaterThan(31_000);
+  expect(await curl(`${urlOf(1)}/v1/session`, "-d", JSON.stringify({ token }))).toMatchObject({ user: "alice" });
+});
+
 test("a JWT and a client certificate reach every leader, with their user's rights", async () => {
   const { certFile, keyFile } = await cluster.pki.client("alice");
   const logins = [
