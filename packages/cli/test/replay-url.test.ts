@@ -81,5 +81,5 @@ test("a header that is not sent as given has a warning", async () => {
 test("https to a plain HTTP port names the cause", async () => {
   const url = await serve((_, response) => response.end());
   const { err } = await varve(...command, url.replace("http:", "https:"), "--http-attempts", "1");
-  expect(err).toContain("failed: the server does not use TLS on this port (attempt 1)");
+  expect(err).toContain("failed: the server does not use TLS on this port; should the URL start with http:?");
 });

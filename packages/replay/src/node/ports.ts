@@ -3,7 +3,7 @@
 import { existsSync, statSync } from "node:fs";
 import { link } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
-import { describeTlsError, nodeDisk } from "@varve/runtime/node";
+import { explainHttpsFailure, nodeDisk } from "@varve/runtime/node";
 import type { ReplayPorts } from "../context.ts";
 import { ReplayError } from "../error.ts";
 
@@ -32,7 +32,7 @@ export const nodePorts: ReplayPorts = {
 
 /** Rethrows an error of `fetch`, with a cause in plain words instead of OpenSSL's. */
 function explainFailure(error: Error): never {
-  const explanation = error.cause instanceof Error ? describeTlsError(error.cause) : undefined;
+  const explanation = error.cause instanceof Error ? explainHttpsFailure(error.cause) : undefined;
   if (explanation === undefined) throw error;
   throw new Error(explanation);
 }

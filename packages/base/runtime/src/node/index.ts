@@ -33,7 +33,7 @@ export { nodeStores } from "./store.ts";
 export { syncDirectory, syncDirectorySync } from "./sync-directory.ts";
 export { adoptSocket, nodeTcp } from "./tcp.ts";
 export { type TlsAcceptor, type TlsAcceptorOptions, tlsAcceptor } from "./tls/acceptor.ts";
-export { describeTlsError, explainHttpsFailure, startTls, TlsHandshakeError } from "./tls/client.ts";
+export { explainHttpsFailure, startTls, TlsHandshakeError } from "./tls/client.ts";
 export { onUncaughtError } from "./uncaught.ts";
 export { startBufferCollector } from "./unsupported/buffer-collector.ts";
 export { tuneHeapGrowth } from "./unsupported/heap-growth.ts";

@@ -130,7 +130,7 @@ function describeFailure(socket: TLSSocket, error: Error): string | undefined {
 }
 
 /** Explains the error of a client's TLS handshake, also one from `node:https` or `fetch`. Undefined for any other. */
-export function describeTlsError(error: Error): string | undefined {
+function describeTlsError(error: Error): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
   if (isVerifyError(code)) return describeVerifyError("server", code);
   const reason = opensslReason(error);
