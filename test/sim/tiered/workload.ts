@@ -55,10 +55,15 @@ export class TieredWorkload {
     const { storeFaults, outagePauseMs } = this.#plan;
     const store = world.objectStore;
     const random = world.random.stream("outages");
+    const throttling = world.random.stream("throttling");
     const toggleAfter = (delayMs: number) => {
       if (outagePauseMs === undefined || world.nowMs + delayMs >= faultsUntilMs) return;
       world.after(delayMs, () => {
         store.outage = store.outage === undefined ? random.pick(["failing", "silent"] as const) : undefined;
+        if (store.outage === "failing" && throttling.chance(0.5)) {
+          store.outage = "throttling";
+          store.retryAfterMs = throttling.pick([0, 2_000, 8_000]);
+        }
         if (store.outage !== undefined) world.trace.count("objects.fault.outage");
         toggleAfter(store.outage === undefined ? random.exponential(outagePauseMs) : random.below(outageMsMax));
       });

@@ -2,6 +2,7 @@
 
 import { topicByName } from "@varve/metadata";
 import type { TopicId } from "@varve/model";
+import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
 import { problem } from "../ledger.ts";
 import type { Product } from "../product.ts";
@@ -62,7 +63,7 @@ export const tiering: ProductEvent = {
   name: "tiering",
   cost: "nothing",
   config: { "remote.storage.url": "s3://simulated", "log.retention.check.interval.ms": 1_000 },
-  start: (product) => ({
+  start: (product, random) => ({
     // A cluster with tiered topics cannot return, so this waits until no cluster is about to.
     run: () =>
       product.succeed(() =>
@@ -74,10 +75,22 @@ export const tiering: ProductEvent = {
           await configure(product, topics, set);
           // Some segments leave the disks before the workloads are checked.
           await product.sleep(6_000);
+          if (random.chance(0.5)) await throttleStore(product, random);
         }),
       ),
   }),
 };
+
+/** Makes the object store throttle every request, for a burst or for long enough that the brokers' calls fail. */
+async function throttleStore(product: Product, random: Random): Promise<void> {
+  const store = product.world.objectStore;
+  store.outage = "throttling";
+  store.retryAfterMs = random.pick([0, 2_000, 8_000]);
+  product.note(`the object store throttles, and asks for pauses of ${store.retryAfterMs} ms`);
+  await product.sleep(random.pick([3_000, 10_000]));
+  store.outage = undefined;
+  await product.sleep(store.retryAfterMs);
+}
 
 async function configure(
   product: Product,
