@@ -1,7 +1,7 @@
 // Chooses a new backup's id. The order of the ids decides which backup is the latest, and which ones expire, so it
 // must not depend on the clocks of the machines that took them.
 
-import { ClusterError, logTimeOf, roundedDuration } from "@varve/model";
+import { ClusterError, epochDaysOf, logTimeOf, roundedDuration } from "@varve/model";
 import type { Manifest } from "./manifest.ts";
 import type { Repository } from "./repository.ts";
 
@@ -40,5 +40,9 @@ export async function nextBackupId(
 
 /** The Unix milliseconds in an id such as `20260301T020000000Z-5f3a`. */
 function timeOfId(id: string): number {
-  return Date.parse(id.replace(/^(....)(..)(..)T(..)(..)(..)(...)Z.*/, "$1-$2-$3T$4:$5:$6.$7Z"));
+  const field = (from: number, to: number) => Number(id.slice(from, to));
+  const days = epochDaysOf(field(0, 4), field(4, 6), field(6, 8));
+  const minutes = (days * 24 + field(9, 11)) * 60 + field(11, 13);
+  // The seconds and the milliseconds are adjacent.
+  return minutes * 60_000 + field(13, 18);
 }

@@ -30,6 +30,7 @@ test.each([
   const [first, second, last] = backups.map(({ manifest }) => manifest);
   expect(await source.run(findBackup(source.repository, undefined, signal))).toMatchObject({ id: last.id });
   expect(await source.run(expiredBackups(source.repository, last, 1, signal))).toEqual([first.id, second.id]);
+  expect(last.id.slice(0, 18)).toBe(new Date(first.timeMs + 2).toISOString().replaceAll(/[-:.Z]/g, ""));
   expect(backups.map(({ warnings }) => warnings.length > 0)).toEqual(warns);
   expect(backups[1].warnings[0]).toMatch(`${first.id} is dated ${dated} after this one`);
 });
