@@ -431,7 +431,7 @@ test("an unknown command prints the usage and exits with 2", () => {
   expect(launch(["serve"])).toMatchObject({
     status: 2,
     stdout: "",
-    stderr: expect.stringContaining("start|test|check|ci|soak|sim|bench|varve"),
+    stderr: expect.stringContaining("start|test|check|ci|soak|sim|bench|shop|varve"),
   });
 });
 
