@@ -66,6 +66,24 @@ test.each([
   }),
 );
 
+test("a store that never responds is reported without a break, and the reader is told", () =>
+  inTieredWorld({}, async (tiered) => {
+    const { world, written } = tiered;
+    await throttle(tiered, 0);
+    world.objectStore.outage = "silent";
+    const { warnings, values } = await startReader(tiered);
+    await world.runFor(80_000);
+    for (let checks = 0; checks < 16; checks++) {
+      expect((await reportsOf(tiered)).findings).toEqual([expect.stringContaining("did not respond")]);
+      await world.runFor(5_000);
+    }
+    expect(warnings[0]).toContain("did not respond");
+
+    world.objectStore.outage = undefined;
+    await world.runUntil(() => values.length === written.length, 60_000);
+    expect(values).toEqual(written);
+  }));
+
 test("health reports a pause until it ends, although the reader has given up", () =>
   inTieredWorld({}, async (tiered) => {
     const { world } = tiered;

@@ -3,8 +3,11 @@
 import type { Clock, Logger } from "@varve/runtime";
 import type { ReadFailure } from "@varve/tiered";
 
-/** Health reports a failed read for this long, or until the end of a pause that the store has asked for. */
-const reportMs = 60_000;
+/**
+ * Health reports a failed read for this long, or until the end of a pause that the store has asked for. It outlasts
+ * the 75 s that the next read takes to fail if the store does not respond.
+ */
+const reportMs = 90_000;
 
 export class ReadStatus {
   readonly #clock: Clock;

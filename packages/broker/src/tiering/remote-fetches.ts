@@ -5,7 +5,7 @@ import type { CommittedReadResult } from "@varve/log";
 import { ClusterError, type Offset, type PartitionId, partitionKey, type ReadMemory } from "@varve/model";
 import { batchSize, lastOffsetOf } from "@varve/record";
 import { type Allowance, type Clock, releaseAll, type Timer } from "@varve/runtime";
-import { StoreThrottledError, type TieredHistory } from "@varve/tiered";
+import type { TieredHistory } from "@varve/tiered";
 
 /** The most memory for reads from the object store that are running, or whose results wait for a fetch. */
 export const remoteFetchBytesMax = 134_217_728;
@@ -34,8 +34,8 @@ interface Slot {
   readonly reservedBytes: number;
   outcome: RemoteOutcome;
   expiry: Timer | undefined;
-  /** The throttled read that this one repeats. Fetches get that failure while this read is pending. */
-  readonly throttled: RemoteOutcome | undefined;
+  /** The failed read that this one repeats. Fetches get that failure while this read is pending. */
+  readonly failed: RemoteOutcome | undefined;
 }
 
 export class RemoteFetches {
@@ -59,11 +59,11 @@ export class RemoteFetches {
     const slot = this.#slots.get(key);
     if (slot === undefined) return this.#start(key, history, fetch);
     const { outcome } = slot;
-    if (outcome.kind === "pending") return slot.throttled ?? outcome;
+    if (outcome.kind === "pending") return slot.failed ?? outcome;
     this.#release(key, slot);
     // The next read may wait for seconds too. Empty responses meanwhile would tell the consumer that all is well, and
     // it would never warn.
-    if (outcome.kind === "failed" && outcome.error instanceof StoreThrottledError)
+    if (outcome.kind === "failed" && outcome.error.code === "KAFKA_STORAGE_ERROR")
       this.#start(key, history, fetch, outcome);
     return outcome.kind === "batches" ? trimmed(outcome, bytesMax) : outcome;
   }
@@ -73,7 +73,7 @@ export class RemoteFetches {
     for (const [key, slot] of this.#slots) this.#release(key, slot);
   }
 
-  #start(key: string, history: TieredHistory, fetch: RemoteFetch, throttled?: RemoteOutcome): RemoteOutcome {
+  #start(key: string, history: TieredHistory, fetch: RemoteFetch, failed?: RemoteOutcome): RemoteOutcome {
     const { from, maxBytes, isCommitted, memory } = fetch;
     const bytesMax = Math.min(maxBytes, remoteReadBytesMax);
     const reservedBytes = Math.max(bytesMax, reservedBytesMin);
@@ -89,7 +89,7 @@ export class RemoteFetches {
       if (!(error instanceof ClusterError)) throw error;
       settle({ kind: "failed", error });
     });
-    const slot: Slot = { reservedBytes, outcome: { kind: "pending", ready }, expiry: undefined, throttled };
+    const slot: Slot = { reservedBytes, outcome: { kind: "pending", ready }, expiry: undefined, failed };
     this.#slots.set(key, slot);
     this.#bytes.held += reservedBytes;
     return slot.outcome;
