@@ -31,8 +31,8 @@ export async function nextBackupId(
     if (earlier?.installationId !== installationId) continue;
     const aheadMs = earlier.timeMs - timeMs;
     const warning =
-      `the earlier backup ${id} is dated ${roundedDuration(aheadMs)} after this one, which still counts as the latest; ` +
-      "check the clocks of the machines that take backups";
+      `the earlier backup ${id} is dated ${roundedDuration(aheadMs)} after this one, so a clock is wrong; ` +
+      "this backup still counts as the latest";
     return { id: idAt(timeOfId(id) + 1), clockWarnings: aheadMs > 0 ? [warning] : [] };
   }
   return { id: idAt(timeMs), clockWarnings: [] };

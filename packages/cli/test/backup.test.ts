@@ -116,7 +116,7 @@ test("a long wait for the store is announced at once, and only once", () => {
   const report = new TransferReport(context);
   const error = new ClusterError("KAFKA_STORAGE_ERROR", "status 429");
   for (const waitMs of [250, 300_000, 300_000]) report.onStoreWait(error, waitMs);
-  expect(lines).toEqual(["varve: waiting 5 minutes, as the store has asked: status 429"]);
+  expect(lines).toEqual(["varve: waiting 5 minutes for the store: status 429"]);
 });
 
 test.each([

@@ -53,7 +53,7 @@ export class TransferReport {
     if (this.#isSilent || nowMs < this.#announcedUntilMs) return;
     if (waitMs <= lineIntervalMs) return this.#report(`still trying: ${printable(error.message)}`);
     this.#announcedUntilMs = nowMs + waitMs;
-    this.#print(`waiting ${roundedDuration(waitMs)}, as the store has asked: ${printable(error.message)}`);
+    this.#print(`waiting ${roundedDuration(waitMs)} for the store: ${printable(error.message)}`);
   };
 
   /** Starts the first interval again, for another transfer. */
