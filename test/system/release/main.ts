@@ -100,7 +100,8 @@ async function checkPublish(npm: Registry, oci: Registry): Promise<void> {
   ]);
   assert.deepEqual(uploadsIn(await publish()), []);
 
-  for (const file of [`varve-client-${version}.tgz`, `varve-chart-${version}.tgz`]) {
+  // A changed file stays changed, and the packages are looked up first, so the chart has to come before them.
+  for (const file of [`varve-chart-${version}.tgz`, `varve-client-${version}.tgz`]) {
     appendFileSync(clone.path(`release/${file}`), "changed");
     await assert.rejects(publish(), new RegExp(`do not match SHA256SUMS: ${file}\n`));
     await clone.run("sh", "-c", "cd release && sha256sum release.json varve-* >SHA256SUMS");

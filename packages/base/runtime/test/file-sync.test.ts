@@ -1,6 +1,6 @@
 // Concurrent fsyncs and synced writes of one file never hide a failure, and never skip unsynced data.
 
-import { constants, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { constants, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
@@ -67,6 +67,8 @@ test("syncs queued behind a running one coalesce, and a failure is permanent", a
   await file.close();
 });
 
+/** A file is opened again with `O_DSYNC` through /proc. */
+const hasSyncedWrites = existsSync("/proc/self/fd");
 const text = (value: string) => new TextEncoder().encode(value);
 
 /** Returns a file of eight bytes that has been synced once. */
@@ -78,7 +80,7 @@ async function syncedFile(name: string) {
   return file;
 }
 
-test.runIf(process.platform === "linux")("a write to a synced file needs no fsync, even if it is short", async () => {
+test.runIf(hasSyncedWrites)("a write to a synced file needs no fsync, even if it is short", async () => {
   const file = await syncedFile("b");
   let isDurable = false;
   const written = file.writeAndSync!(text("abcd"), 2).then(() => (isDurable = true));
@@ -103,7 +105,7 @@ test("a synced write also syncs the file's earlier writes", async () => {
   await file.close();
 });
 
-test.runIf(process.platform === "linux")("the failure of a synced write is permanent", async () => {
+test.runIf(hasSyncedWrites)("the failure of a synced write is permanent", async () => {
   const file = await syncedFile("d");
   const outcomes = Promise.allSettled([file.writeAndSync!(text("a"), 0), file.sync()]);
   writes.shift()!.fail(inputOutput);
