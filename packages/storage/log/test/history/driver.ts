@@ -20,6 +20,11 @@ import { beginRejections, endRejections, isRejecting } from "./transient-faults.
 
 /** Capacity checks before an append counts as hung. */
 const roomAsksMax = 200;
+/**
+ * After this many capacity checks, the next follows in the turn in which its wait ends, as a broker's does. A later
+ * one can always fail while descriptors are short, since a reopened file is kept for only that turn.
+ */
+const lateAsksMax = 100;
 /** How long `settle` waits for everything to be durable, in virtual time. */
 const settleMsMax = 60_000;
 const bytesPerStepMax = 20_000;
@@ -394,7 +399,7 @@ export class Driver {
       // A full disk can block a roll, and a failed one blocks everything.
       if (this.#machine.disk.capacityBytes < 1e12) this.#makeRoom();
       if (this.#state.hasFailed) return false;
-      await this.#orFail(awaitCapacity);
+      await this.#orFail(awaitCapacity, asked >= lateAsksMax);
       if ((model.pending !== undefined && !goesBesideAppends(model.pending)) || !model.exists) return false;
     }
     throw new Violation(`${model.name}: no capacity after ${roomAsksMax} waits`);
@@ -416,16 +421,17 @@ export class Driver {
   }
 
   /** Waits, unless something fails meanwhile. */
-  async #orFail(wait: Promise<unknown>): Promise<void> {
+  async #orFail(wait: Promise<unknown>, isPrompt = false): Promise<void> {
     let isOver = false;
-    wait.then(
+    const ended = wait.then(
       () => (isOver = true),
       () => (isOver = true),
     );
     while (!isOver) {
       if (this.#state.hasFailed) return;
       this.#check();
-      await sleep(this.#ports.clock, 1);
+      const tick = sleep(this.#ports.clock, 1);
+      await (isPrompt ? Promise.race([ended, tick]) : tick);
     }
     await wait;
   }
