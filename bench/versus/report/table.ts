@@ -46,7 +46,9 @@ export function renderReport(rows: readonly MeasuredRow[]): string {
     return shown.length === 0 ? [] : [`## ${title}\n\n${renderTable(shown, columns)}`];
   });
   const notes = rows.some(({ series }) => series.some(coldMark)) ? [coldNote] : [];
-  return ["Each cell has the median and the range of its runs.", ...sections, ...notes, renderConditions(rows)].join("\n\n");
+  return ["Each cell has the median and the range of its runs.", ...sections, ...notes, renderConditions(rows)].join(
+    "\n\n",
+  );
 }
 
 /** @param columns Varve first. */
