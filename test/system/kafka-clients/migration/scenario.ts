@@ -62,8 +62,11 @@ export function testMigration({ kafkaNodes, kills }: { kafkaNodes: 1 | 3; kills:
       });
       await commitOpen();
       await untilCompacted(kafka, load);
-      await untilReceived(running, load.orders.slice(ordersStart));
-      await eventually(async () => expect(await cluster.committed("shipping")).toEqual([load.orders.length]));
+      const ordersInKafka = load.orders.length;
+      await eventually(async () => expect(await cluster.committed("shipping")).toEqual([ordersInKafka]));
+      // After a kill of Kafka, a member may rejoin at an earlier commit. It must repeat nothing after the promotion.
+      const { values: fromKafka } = await running.state();
+      expect([...new Set(fromKafka)]).toEqual(load.orders.slice(ordersStart));
       expect(await runGuide(cluster, kafka, "mirror status")).toMatch(/^legacy +kafka:\S+ +copying +3 +3 /m);
       expect(await runGuide(cluster, kafka, "mirror promote")).toBe("promoted 3 topics of mirror legacy\n");
       await expectSameLogs(cluster, kafka, load);
@@ -82,7 +85,7 @@ export function testMigration({ kafkaNodes, kills }: { kafkaNodes: 1 | 3; kills:
       const resumed = [await java.join("payments", "billing", "eager"), await python.join("orders", "audit", "eager")];
       await untilReceived(resumed[0]!, load.payments.slice(paymentsRead));
       await untilReceived(resumed[1]!, load.orders.slice(ordersRead));
-      await untilReceived(running, load.orders.slice(ordersStart));
+      await untilReceived(running, [...fromKafka, ...load.orders.slice(ordersInKafka)]);
     });
   });
 }
