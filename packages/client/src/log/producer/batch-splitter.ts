@@ -1,10 +1,10 @@
 // Rebuilds the batches of one partition so that no valid record fails because of its neighbours.
 // Only a batch that is certainly not in the log may be split; batch-queue.ts decides that.
 
-import type { Failure } from "@varve/model";
-import { attributesOf, BatchBuilder, codecOf } from "@varve/record";
+import { type Failure, invariant } from "@varve/model";
+import { attributesOf, BatchBuilder, codecOf, readRecords } from "@varve/record";
 import { type Unit, unitsOf } from "./batch-records.ts";
-import { PendingBatch } from "./pending-batch.ts";
+import { PendingBatch, producerOf } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
 import { oversizedRecord, recordRuleOf, type SizeLimit, sizeLimitOf } from "./rejections.ts";
 import { bytesBoundOf } from "./whole-batch.ts";
@@ -62,6 +62,25 @@ export class BatchSplitter {
   }
 
   /**
+   * Compresses a batch that was rejected as too large, if it then fits. It keeps its records and sequence number, so
+   * this is safe even if an earlier attempt is stored.
+   * @returns whether the batch has changed.
+   */
+  compressToFit(batch: PendingBatch): boolean {
+    if (batch.isWhole || !this.mayCompress(batch)) return false;
+    const { codec, compression, isTransactional } = this.#options;
+    const bytesMax = this.#bytesMax(batch);
+    const builder = this.#builderFor(Number.POSITIVE_INFINITY);
+    for (const { timestamp, key, value, headers } of readRecords(batch.bytes!, 0, compression))
+      invariant(builder.append(timestamp, key, value, headers), "a record no longer fits its batch");
+    const producer = producerOf(batch.number);
+    const bytes = builder.finish({ codec, producer, isTransactional, uncompressedBytesMax: bytesMax });
+    if (bytes.length > bytesMax) return false;
+    batch.reencode(bytes);
+    return true;
+  }
+
+  /**
    * Splits or re-encodes a batch that the broker has rejected, or that exceeds the topic's size limit.
    * @returns the encoded replacement batches in order. Those with a `failure` must be failed instead of sent.
    */
@@ -72,6 +91,10 @@ export class BatchSplitter {
 
   #bytesMax({ createdMs }: PendingBatch): number {
     return createdMs - this.#limitMs < limitAgeMsMax ? this.#limit!.bytes : Number.POSITIVE_INFINITY;
+  }
+
+  #builderFor(bytesTarget: number): BatchBuilder {
+    return new BatchBuilder({ bytesTarget, bytesMax: Number.POSITIVE_INFINITY }, this.#options.compression);
   }
 
   #group(units: readonly Unit[], batch: PendingBatch): readonly Group[] {
@@ -94,15 +117,13 @@ export class BatchSplitter {
   #pack({ units, failure }: Group, original: PendingBatch): PendingBatch[] {
     const { codec, compression } = this.#options;
     const bytesMax = this.#bytesMax(original);
-    const builderFor = (bytesTarget: number) =>
-      new BatchBuilder({ bytesTarget, bytesMax: Number.POSITIVE_INFINITY }, compression);
-    const shared = builderFor(bytesMax);
+    const shared = this.#builderFor(bytesMax);
     const uncompressedBytesMax = this.#limit?.allowsAnyRatio === true ? bytesMax : undefined;
     const parts: PendingBatch[] = [];
     for (let at = 0; at < units.length; ) {
       // A flow that may exceed the limit gets a batch of its own, and the broker decides on it.
       const isAlone = !hasSpace(shared, units[at]!, bytesMax);
-      const builder = isAlone ? builderFor(Number.POSITIVE_INFINITY) : shared;
+      const builder = isAlone ? this.#builderFor(Number.POSITIVE_INFINITY) : shared;
       const part = new PendingBatch(
         original.ordinal,
         original.createdMs,

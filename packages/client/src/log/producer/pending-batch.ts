@@ -29,6 +29,10 @@ export interface BatchSequence {
   readonly sequence: number;
 }
 
+export function producerOf(number: BatchSequence | undefined): BatchProducer | undefined {
+  return number && { id: number.id, epoch: number.epoch, baseSequence: number.sequence };
+}
+
 /**
  * Identifies one attempt to send a batch. Attempts are compared by object identity, so that a late response to an
  * earlier one is ignored.
@@ -187,11 +191,7 @@ export class PendingBatch {
     isTransactional: boolean,
     uncompressedBytesMax?: number,
   ): BatchBuilder | undefined {
-    const producer: BatchProducer | undefined = number && {
-      id: number.id,
-      epoch: number.epoch,
-      baseSequence: number.sequence,
-    };
+    const producer = producerOf(number);
     this.number = number;
     const builder = this.#builder;
     if (builder !== undefined) {
@@ -211,6 +211,12 @@ export class PendingBatch {
     this.isBufferShared = false;
     stampProducer(this.#bytes!, 0, producer, compression);
     return undefined;
+  }
+
+  /** Replaces the batch's bytes with another encoding of the same records and sequence number. */
+  reencode(bytes: Uint8Array): void {
+    this.#bytes = bytes;
+    this.isBufferShared = false;
   }
 
   startAttempt(attempt: Attempt, nowMs: number): void {
