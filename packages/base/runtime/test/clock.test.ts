@@ -57,8 +57,8 @@ test("timeouts end on Node's next millisecond after the deadline, also if the fi
   });
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.resetModules();
-  const { timeoutMsOf } = await import("../src/node/clock.ts");
+  // The query makes Node evaluate the module again, with these readings.
+  const { timeoutMsOf } = await import("../src/node/clock.ts?slow-first-reading");
   expect(timeoutMsOf(49.5, 100)).toBe(51);
 });
 
