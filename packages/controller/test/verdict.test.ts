@@ -98,6 +98,16 @@ describe("a verdict", () => {
     expect(verdictOn(changes).suspects.filter(({ obstacle }) => obstacle !== "inconclusive")).toEqual([]);
   });
 
+  test.each([
+    ["a peer cannot be dialled", cannotReach(10_000, 1), [{ brokerId: 1, cause: "link" }]],
+    ["its links work again", {}, []],
+  ])("does not blame the only upgraded node for its peers' pauses, if %s", (_, links, suspects) => {
+    const older = { observations: undefined, silentPeers: [], isSilentToController: false, demotedFor: undefined };
+    const linkOutages = [2, 2, 1].map((brokerId) => ({ brokerId }));
+    const upgraded = { ...older, id: 3, observations: { ...healthy, ...links }, linkOutages };
+    expect(judgeBrokers([{ ...older, id: 1 }, { ...older, id: 2 }, upgraded], 3).suspects).toMatchObject(suspects);
+  });
+
   test("leaves two slow disks of three to the operator", () => {
     expect(verdictOn({ 2: { commit: steady(200) }, 3: { commit: steady(200) } }).suspects).toMatchObject([
       { brokerId: 2, cause: "disk", obstacle: "inconclusive" },

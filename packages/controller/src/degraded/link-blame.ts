@@ -1,7 +1,7 @@
 // Blames failing links on as few nodes as possible. A link has two ends, and neither can tell which
 // of them is at fault, but a node whose links to several peers fail is the likely cause of them all.
 
-import { type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
+import { countNodes, type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
 import { namedNodes } from "./evidence-text.ts";
 import { linkHistoryMs } from "./link-history.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
@@ -78,7 +78,12 @@ export function unsteadyLinkEvidence(brokers: readonly ObservedBroker[]): Readon
   return found;
 }
 
+/**
+ * The recent outages of links, or none if only one node reports on its links, as when the others run an older
+ * release. That node is an end of every outage, so they would all point to it.
+ */
 function recentOutages(brokers: readonly ObservedBroker[]): readonly Ends[] {
+  if (countNodes(brokers.filter(({ observations }) => observations !== undefined).map(({ id }) => id)) < 2) return [];
   return brokers
     .flatMap(({ id, linkOutages = [] }) =>
       linkOutages.map(({ brokerId }) => ({ from: nodeOfBroker(id), to: nodeOfBroker(brokerId) })),
