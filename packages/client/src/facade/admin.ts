@@ -26,7 +26,7 @@ import { BalancingAdmin } from "../log/admin/balancing-admin.ts";
 import { type ConnectionListOptions, type ConnectionPage, listConnections } from "../log/admin/list-connections.ts";
 import { MirrorAdmin } from "../log/admin/mirror-admin.ts";
 import { SettingsAdmin } from "../log/admin/settings-admin.ts";
-import { TopicAdmin, topicsPerPage } from "../log/admin/topic-admin.ts";
+import { TopicAdmin } from "../log/admin/topic-admin.ts";
 import { GroupAdmin } from "../log/group-admin/group-admin.ts";
 import { SchemaAdmin } from "../log/schemas/schema-admin.ts";
 import { SecurityAdmin } from "../log/security-admin/security-admin.ts";
@@ -222,19 +222,10 @@ export class Admin extends TopicAdmin {
     signal: AbortSignal | undefined,
   ): Promise<readonly PartitionId[]> {
     const { metadata } = this.#context;
-    // Another client may have recreated a cached topic. A refresh of the cache would delay a producer's next lookup.
-    const cached = [...new Set(partitions.map(({ topic }) => metadata.get(topic)))].filter(
-      (one) => one?.kind === "known",
-    );
-    for (let at = 0; at < cached.length; at += topicsPerPage) {
-      const page = cached.slice(at, at + topicsPerPage);
-      const names = page.map(({ name }) => name);
-      for (const [index, outcome] of (await this.describeTopics(names, { signal })).entries())
-        if (outcome.kind === "ok" && outcome.value.topicId !== page[index]!.topicId) metadata.invalidate(names[index]!);
-    }
-    const ids: PartitionId[] = [];
-    for (const { topic, partition } of partitions)
-      ids.push({ topicId: (await metadata.resolve(topic, signal)).topicId, partition });
-    return ids;
+    // Another client may have recreated a cached topic.
+    const names = new Set(partitions.map(({ topic }) => topic));
+    const topics = await Promise.all([...names].map((name) => metadata.resolveFresh(name, signal)));
+    const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]));
+    return partitions.map(({ topic, partition }) => ({ topicId: ids.get(topic)!, partition }));
   }
 }

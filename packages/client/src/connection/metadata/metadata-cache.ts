@@ -3,22 +3,17 @@
 
 import type { DeletedTopic, Outcome, TopicDescription, TopicOutcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
-import { type Clock, type Entropy, withJitter } from "@varve/runtime";
+import type { Clock, Entropy } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
-import { Alarm } from "../../base/retries/alarm.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import { type BrokerCall, type Brokers, isTransient } from "../brokers/brokers.ts";
+import { type LookupResult, LookupScheduler, lookupBackoffMsMax, type Urgency } from "./lookup-scheduler.ts";
 import { setRecent } from "./recent-entries.ts";
 import type { Claim } from "./topic-id-vote.ts";
 import { type Origin, TopicIds } from "./topic-ids.ts";
 import { type MissingTopic, mergeTopic, type TopicMetadata } from "./topic-metadata.ts";
 
 const topicsPerLookUpMax = 500;
-/** The minimum delay between lookups, which avoids a busy loop during an election. */
-const lookupBackoffMs = 100;
-/** The longest delay between metadata lookups. The delay grows with the caller's waiting time. */
-const lookupBackoffMsMax = 1_000;
-const backoffShare = 0.05;
 
 export interface MetadataCacheOptions {
   readonly clock: Clock;
@@ -32,29 +27,13 @@ export interface MetadataCacheOptions {
 /** Called with the topic names after every lookup, including a failed one. */
 export type MetadataListener = (names: readonly string[]) => void;
 
-/** The next metadata request, which has not been sent yet and still collects topic names. */
-interface PendingLookup {
-  readonly names: Set<string>;
-  readonly done: Promise<void>;
-  readonly notify: () => void;
-  /**
-   * How long this metadata lookup waits after the previous one has ended. Jitter is applied to it, to spread out
-   * clients that lost the same broker.
-   */
-  backoffMs: number;
-  readonly jitter: number;
-}
-
 export class MetadataCache {
   readonly #options: MetadataCacheOptions;
   readonly #topics = new Map<string, TopicMetadata | MissingTopic>();
   readonly #ids = new TopicIds();
   readonly #listeners = new Set<MetadataListener>();
   readonly #invalidateListeners = new Set<(name: string) => void>();
-  readonly #alarm: Alarm;
-  #pending: PendingLookup | undefined;
-  #isInFlight = false;
-  #lastEndMs = Number.NEGATIVE_INFINITY;
+  readonly #lookups: LookupScheduler;
   #lastError: unknown;
   /**
    * The addresses of the brokers whose last metadata response had nothing new, oldest first. They may be
@@ -64,9 +43,12 @@ export class MetadataCache {
 
   constructor(options: MetadataCacheOptions) {
     this.#options = options;
-    this.#alarm = new Alarm(options.clock, () => this.#schedule());
-    // On close, release waiters and cancel the timer.
-    options.brokers.signal.addEventListener("abort", () => this.#schedule(), { once: true });
+    this.#lookups = new LookupScheduler(options.clock, options.entropy, options.brokers.signal, {
+      lookUp: (names) => this.#lookUp(names),
+      ended: (names) => {
+        for (const listener of [...this.#listeners]) listener(names);
+      },
+    });
   }
 
   /** Returns the cached entry, and starts a refresh if it has expired. */
@@ -102,8 +84,9 @@ export class MetadataCache {
 
   /** Records the result of this client's creation of a topic through `address`, so that older responses are ignored. */
   created(outcome: TopicOutcome<TopicSummary>, address: string): void {
-    if (outcome.kind === "ok")
-      this.#ids.created(outcome.value.name, outcome.value.topicId, this.#originOf(outcome, address));
+    if (outcome.kind !== "ok") return;
+    this.#ids.created(outcome.value.name, outcome.value.topicId, this.#originOf(outcome, address));
+    this.#lookups.resetBackoff(outcome.value.name);
   }
 
   /**
@@ -141,16 +124,12 @@ export class MetadataCache {
   }
 
   /**
-   * Adds a topic to the next metadata request. Resolves when that request ends, even if it fails.
+   * Looks up a topic, together with all others that are due. Resolves when that request ends, even if it fails.
+   * Safe to call in a loop: it backs off unless the topic's previous lookup found a change.
    * @param waitedMs how long the caller has been waiting. Longer waits poll less often.
    */
   refresh(name: string, waitedMs: number = 0): Promise<void> {
-    this.#pending ??= newPendingLookup(this.#options.entropy);
-    const pending = this.#pending;
-    pending.names.add(name);
-    pending.backoffMs = Math.min(pending.backoffMs, Math.max(lookupBackoffMs, waitedMs * backoffShare));
-    this.#schedule();
-    return pending.done;
+    return this.#lookups.request(name, "poll", waitedMs);
   }
 
   /**
@@ -177,21 +156,16 @@ export class MetadataCache {
 
   /**
    * Returns a topic's metadata once it is known, and refreshes a cached entry first, to notice added partitions or
-   * a recreated topic.
+   * a recreated topic. It backs off only if the topic's previous lookup failed or did not find it.
    */
   async resolveFresh(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
-    if (this.#topics.has(name)) await this.#refreshAndConfirm(name, signal);
+    if (this.#topics.has(name)) await this.#refreshAndConfirm(name, "fresh", signal);
     return this.resolve(name, signal);
   }
 
-  /**
-   * Refreshes and returns a topic's metadata, without the usual delay between lookups. The caller must pace its
-   * own retries.
-   */
+  /** Like `resolveFresh`, but does not back off after a failed lookup either. The caller must pace its own retries. */
   async resolveAtOnce(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
-    this.#pending ??= newPendingLookup(this.#options.entropy);
-    this.#pending.backoffMs = 0;
-    await this.#refreshAndConfirm(name, signal);
+    await this.#refreshAndConfirm(name, "at-once", signal);
     return this.resolve(name, signal);
   }
 
@@ -199,11 +173,13 @@ export class MetadataCache {
    * Refreshes a topic's metadata. If a broker that sends no metadata version reports a different topic id, it may
    * be stale, so the lookups continue until another broker confirms or refutes that id.
    */
-  async #refreshAndConfirm(name: string, signal: AbortSignal | undefined): Promise<void> {
+  async #refreshAndConfirm(name: string, firstUrgency: Urgency, signal: AbortSignal | undefined): Promise<void> {
     const { clock, requestTimeoutMs } = this.#options;
     const sinceMs = clock.monotonicMs();
+    let urgency = firstUrgency;
     for (let waitedMs = 0; waitedMs < requestTimeoutMs; waitedMs = clock.monotonicMs() - sinceMs) {
-      await abandonable(this.refresh(name, waitedMs), signal);
+      await abandonable(this.#lookups.request(name, urgency, waitedMs), signal);
+      urgency = "poll";
       if (this.#topics.get(name)?.kind !== "known" || !this.#ids.isUnconfirmed(name)) return;
       if (this.#lastError !== undefined && !isTransient(this.#lastError)) throw this.#lastError;
     }
@@ -213,40 +189,19 @@ export class MetadataCache {
     );
   }
 
-  /** Starts the pending metadata request, once the previous one has ended and the backoff has passed. */
-  #schedule(): void {
-    const { brokers, clock } = this.#options;
-    if (this.#isInFlight || this.#pending === undefined) return;
-    const atMs = this.#lastEndMs + this.#pending.backoffMs * this.#pending.jitter;
-    if (atMs > clock.monotonicMs() && !brokers.signal.aborted) {
-      this.#alarm.at(atMs);
-      return;
-    }
-    this.#alarm.cancel();
-    this.#isInFlight = true;
-    // Batch the topics requested in this event loop turn.
-    clock.defer(() => void this.#run());
-  }
-
-  async #run(): Promise<void> {
-    const { names, notify } = this.#pending!;
-    this.#pending = undefined;
-    const requested = [...names];
+  async #lookUp(names: readonly string[]): Promise<ReadonlyMap<string, LookupResult>> {
+    const results = new Map<string, LookupResult>();
     try {
-      for (let at = 0; at < requested.length; at += topicsPerLookUpMax)
-        await this.#fetch(requested.slice(at, at + topicsPerLookUpMax));
+      for (let at = 0; at < names.length; at += topicsPerLookUpMax)
+        await this.#fetch(names.slice(at, at + topicsPerLookUpMax), results);
       this.#lastError = undefined;
     } catch (error) {
       this.#lastError = error;
     }
-    this.#lastEndMs = this.#options.clock.monotonicMs();
-    this.#isInFlight = false;
-    for (const listener of [...this.#listeners]) listener(requested);
-    notify();
-    this.#schedule();
+    return results;
   }
 
-  async #fetch(names: readonly string[]): Promise<void> {
+  async #fetch(names: readonly string[], results: Map<string, LookupResult>): Promise<void> {
     const { brokers, clock } = this.#options;
     const sentAtMs = clock.monotonicMs();
     const references = names.map((name) => ({ name }));
@@ -269,7 +224,11 @@ export class MetadataCache {
     let anyChanged = false;
     names.forEach((name, at) => {
       const response = value[at]!;
-      if (this.#merge(name, response, this.#originOf(response, address, sentAtMs))) anyChanged = true;
+      const wasCached = this.#topics.has(name);
+      const hasChanged = this.#merge(name, response, this.#originOf(response, address, sentAtMs));
+      anyChanged ||= hasChanged;
+      if (this.#topics.get(name)?.kind !== "known") return;
+      results.set(name, !hasChanged ? "unchanged" : wasCached ? "changed" : "loaded");
     });
     if (anyChanged) this.#possiblyStale.clear();
     this.#possiblyStale.delete(address);
@@ -321,11 +280,3 @@ const deletedTopic: Outcome<TopicDescription> = {
   kind: "failed",
   failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the topic was deleted" },
 };
-
-function newPendingLookup(entropy: Entropy): PendingLookup {
-  let notify = () => {};
-  const done = new Promise<void>((resolve) => {
-    notify = resolve;
-  });
-  return { names: new Set(), done, notify, jitter: withJitter(entropy, 1), backoffMs: lookupBackoffMsMax };
-}

@@ -82,8 +82,10 @@ async function byLeader<Item extends TopicPartition>(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<NodeId, readonly RoutedItem<Item>[]>> {
   const routed = new Map<NodeId, RoutedItem<Item>[]>();
-  for (const item of items) {
-    const { topicId, partitions } = await knownTopic(context, item, signal);
+  // Resolved together, the topics share one metadata request.
+  const topics = await Promise.all(items.map((item) => knownTopic(context, item, signal)));
+  for (const [at, item] of items.entries()) {
+    const { topicId, partitions } = topics[at]!;
     const partition = partitions[item.partition]!;
     if (partition.leader === undefined) {
       await abandonable(context.metadata.refresh(item.topic), signal);

@@ -26,7 +26,7 @@ import { type SizedTopic, withSizes } from "./topic-sizes.ts";
 import { TopicWarnings } from "./topic-warnings.ts";
 
 /** The most topics that one request lists or describes. */
-export const topicsPerPage = 1_000;
+const topicsPerPage = 1_000;
 const sizesMs = 2_000;
 
 /** Creates, describes, configures and deletes topics. `varve.admin` has all of these methods. */

@@ -1,7 +1,7 @@
 // Expands the topics or assignments passed to `consume` into partitions with start positions.
 
 import { ClusterError, type NodeId } from "@varve/model";
-import type { Backoff } from "@varve/runtime";
+import { anySignal, type Backoff } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
@@ -46,15 +46,22 @@ export async function assign(
   { from, partitions: requested, until }: Resolved<ConsumerOptions>,
   signal: AbortSignal,
 ): Promise<Assigned> {
+  // Only a bounded read needs fresh metadata. An unbounded one discovers new partitions later.
+  const lookUp = (item: string | ResolvedAssignment, within: AbortSignal) =>
+    typeof item === "string" && requested === undefined && until !== "never"
+      ? context.metadata.resolveFresh(item, within)
+      : context.metadata.resolve(typeof item === "string" ? item : item.topic, within);
+  // Each lookup gets its own signal, since Node warns of more than ten listeners on one.
+  const topics = await Promise.all(
+    what.map((item) => {
+      const within = anySignal([signal]);
+      return retryIndefinitely(context, backoff, within, () => lookUp(item, within));
+    }),
+  );
   const partitions: PlacedPartition[] = [];
   const followed: string[] = [];
-  for (const item of what) {
-    const topic = typeof item === "string" ? item : item.topic;
-    // Only a bounded read needs fresh metadata. An unbounded one discovers new partitions later.
-    const needsFreshMetadata = typeof item === "string" && requested === undefined && until !== "never";
-    const { partitions: known } = await retryIndefinitely(context, backoff, signal, () =>
-      needsFreshMetadata ? context.metadata.resolveFresh(topic, signal) : context.metadata.resolve(topic, signal),
-    );
+  for (const [at, item] of what.entries()) {
+    const { name: topic, partitions: known } = topics[at]!;
     if (typeof item !== "string") {
       partitions.push({ topic, partition: item.partition, place: item.from ?? from });
       continue;
