@@ -55,10 +55,12 @@ export class HealthWatch implements Disposable {
   async checkCommand(subject: VarveSubject, fault: Fault, scene: Scene): Promise<void> {
     if (fault.findings === undefined) return;
     this.#commandErrors = ["has not ended"];
+    // An unreachable address is only a warning.
+    const expectedCode = fault.findings.includes("address-unreachable") ? 0 : unhealthyCode;
     for (; !this.#isOver && this.#commandErrors.length > 0; await sleep(intervalMs))
       this.#commandErrors = await subject.runHealthCommand(scene.sick).then(
         ({ exitCode, health }) =>
-          exitCode === unhealthyCode ? errorsIn(health, fault, scene) : [`exits with ${exitCode}`],
+          exitCode === expectedCode ? errorsIn(health, fault, scene) : [`exits with ${exitCode}`],
         (error: unknown) => [`fails with ${error}`],
       );
   }

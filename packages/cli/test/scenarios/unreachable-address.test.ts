@@ -7,7 +7,7 @@ import { addressFindings } from "../../src/commands/cluster/address-findings.ts"
 
 const { signal } = new AbortController();
 
-test("a blocked client port is named by the caller and by a peer, and moves no leader", () =>
+test("a blocked client port is a warning of the caller and of a peer, and moves no leader", () =>
   inHangCluster({}, async (cluster) => {
     const { world, varve, bystander, partitions } = cluster;
     await world.runFor(4_000);
@@ -15,13 +15,12 @@ test("a blocked client port is named by the caller and by a peer, and moves no l
     const heal = degrade(cluster, bystander, { kind: "client-port" });
     await world.runFor(11_000);
     const health = await world.run(varve.admin.describeHealth());
-    const dial = (from: string) =>
-      world.run(addressFindings(health, { ...world.node("client").ports, bootstrap: [from], signal }));
+    const dialled = await world.run(addressFindings(health, { ...world.node("client").ports, signal }));
     const what = expect.stringContaining(bystander.config.listener[0]!);
     const finding = { kind: "address-unreachable", brokerId: bystander.nodeId, what };
     expect(health.findings).toMatchObject([{ ...finding, severity: "warning" }]);
-    expect(await dial("n1:7070")).toMatchObject([{ ...finding, severity: "problem" }]);
-    expect(await dial("localhost:7070")).toMatchObject([{ ...finding, severity: "warning" }]);
+    const next = expect.stringContaining("if clients cannot reach it either");
+    expect(dialled).toMatchObject([{ ...finding, severity: "warning", next }]);
     expect(partitions()).toEqual(before);
     heal();
     await world.runFor(5_000);
@@ -36,7 +35,7 @@ test.each([
   inHangCluster({}, async ({ world, varve }) => {
     const health = await world.run(varve.admin.describeHealth());
     const brokers = health.brokers.map((broker, at) => ({ ...broker, kafkaAddresses: [addresses[at]!] }));
-    const options = { ...world.node("n1").ports, bootstrap: ["n1:7070"], signal };
+    const options = { ...world.node("n1").ports, signal };
     expect((await world.run(addressFindings({ brokers }, options))).map(({ brokerId }) => brokerId)).toEqual(named);
   }),
 );

@@ -7,8 +7,6 @@ import { type Clock, dialFailure, type TcpNetwork } from "@varve/runtime";
 export interface AddressCheckOptions {
   readonly clock: Clock;
   readonly tcp: TcpNetwork;
-  /** The addresses through which the caller has connected, as given: a scheme and a port are optional. */
-  readonly bootstrap: readonly string[];
   readonly signal: AbortSignal;
 }
 
@@ -21,11 +19,10 @@ interface Target {
 }
 
 /**
- * Reports the addresses of live brokers that the caller cannot reach. A healthy cluster has those too, so:
- * - A failure counts only if the same listener of another node is reachable. Otherwise the listener serves another network.
- * - A loopback address that rejects the connection is ignored. It is a port of the host, and the caller is in a container.
- * - A caller that came through loopback gets only warnings for other addresses, since a node often cannot
- *   reach its own public address.
+ * Warns of the addresses of live brokers that the caller cannot reach. They are no problems, since the caller's
+ * network need not be the clients'. Two kinds of failure are not even reported:
+ * - The same listener is unreachable on every other node too. It serves another network.
+ * - A loopback address rejects the connection. It is a port of the host, and the caller is in a container.
  */
 export async function addressFindings(
   { brokers }: Pick<ClusterHealth, "brokers">,
@@ -51,14 +48,12 @@ export async function addressFindings(
       (one) => one.listener === listener && nodeOfBroker(one.brokerId) !== nodeOfBroker(brokerId),
     );
     if (failure === undefined || other === undefined || (isLocal(address) && !failure.isSilent)) return [];
-    const severity = options.bootstrap.some(isLocal) && !isLocal(address) ? "warning" : "problem";
     const what = `broker ${brokerId}'s ${protocol} address ${address} is unreachable from here, unlike ${other.address}: ${failure.message}`;
-    const next = `check its firewall and its advertised address; meanwhile \`varve cluster demote ${nodeOfBroker(brokerId)}\` keeps leaderships off it`;
-    return [{ kind: "address-unreachable", severity, what, next, brokerId, resources: [] }];
+    const next = `check its firewall and its advertised address; if clients cannot reach it either, \`varve cluster demote ${nodeOfBroker(brokerId)}\` keeps leaderships off it`;
+    return [{ kind: "address-unreachable", severity: "warning", what, next, brokerId, resources: [] }];
   });
 }
 
 function isLocal(address: string): boolean {
-  const bare = address.trim().replace(/^\w+:\/\//, "");
-  return isLoopback(hostOf(bare) ?? hostOf(`${bare}:0`) ?? "");
+  return isLoopback(hostOf(address) ?? "");
 }

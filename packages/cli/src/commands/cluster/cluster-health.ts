@@ -4,7 +4,6 @@ import type { ClusterHealth } from "@varve/client";
 import { healthProblems, healthWarnings } from "@varve/client/tooling";
 import { nodeClock, nodeTcp } from "@varve/runtime/node";
 import { withCluster } from "../../connecting/connection.ts";
-import { resolveTarget } from "../../connecting/target.ts";
 import type { Invocation } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
@@ -45,18 +44,16 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 }
 
 /**
- * Dials the brokers' advertised addresses from this machine, and adds the problems to the health report. A problem
+ * Dials the brokers' advertised addresses from this machine, and adds the warnings to the health report. Each
  * replaces what the brokers themselves have reported about the same broker's addresses.
  */
 async function withAddresses(health: ClusterHealth, invocation: Invocation<Flags>): Promise<ClusterHealth> {
-  const bootstrap = resolveTarget(invocation).bootstrap.split(",");
   const { clock, tcp } = invocation.ports?.client ?? { clock: nodeClock, tcp: nodeTcp };
-  const own = await addressFindings(health, { clock, tcp, bootstrap, signal: invocation.signal });
+  const own = await addressFindings(health, { clock, tcp, signal: invocation.signal });
   const others = (health.findings ?? []).filter(
     ({ kind, brokerId }) => !own.some((one) => one.kind === kind && one.brokerId === brokerId),
   );
-  const { problem = [], warning = [] } = Object.groupBy([...others, ...own], ({ severity }) => severity);
-  return { ...health, findings: [...problem, ...warning] };
+  return { ...health, findings: [...others, ...own] };
 }
 
 function counted(count: number, noun: string): string {
