@@ -85,6 +85,29 @@ test("a purge fails if the transaction outlasts it, and does not wait for the tr
   await expect(run(queue.purge())).rejects.toMatchObject({ code: "UNSTABLE_OFFSET_COMMIT" });
 });
 
+test("a purge by state does not wait for a job in another state", async () => {
+  await using world = await heldWorld();
+  const { queue, run, varve } = world;
+  for (let at = 0; at < 3; at += 1) await run(queue.add("a", "", { delayMs: 600_000 }));
+  await world.hold(100_000);
+  const plain = await run(queue.add("a", "plain"));
+  expect(await run(varve.admin.queues.purge("q", { states: ["delayed"] }))).toMatchObject([{ purged: 3 }]);
+  expect(await run(queue.counts())).toMatchObject({ delayed: 0 });
+  expect(await run(plain.result())).toBe("plain");
+});
+
+test("a purge drops the jobs before the transaction at once, and counts them with those behind it", async () => {
+  await using world = await heldWorld();
+  const { queue, run, varve } = world;
+  await run(queue.add("a", "", { delayMs: 600_000 }));
+  await world.hold(10_000);
+  await run(queue.add("a", "", { delayMs: 600_000 }));
+  const purged = varve.admin.queues.purge("q", { states: ["delayed"] });
+  await world.cluster.pass(1_000);
+  expect(await run(queue.counts())).toMatchObject({ delayed: 0 });
+  expect(await run(purged)).toMatchObject([{ purged: 2 }]);
+});
+
 test.each([undefined, "f"])("the handle of a job with the id %s follows its unread redrive", async (id) => {
   await using world = await heldWorld();
   const job = await world.run(world.queue.add("flaky", "", { id }));

@@ -24,6 +24,7 @@ import {
   failureOf,
   featureLevels,
   isQueueKeyGated,
+  type Offset,
   type PartitionId,
   partitionKey,
   requireFeature,
@@ -37,7 +38,7 @@ import { type CreditSource, Dispatch } from "../delivery/dispatch.ts";
 import { Subscription, type SubscriptionHost } from "../delivery/subscription.ts";
 import { UnaryAcquires } from "../delivery/unary-acquires.ts";
 import { prepareJobTopic } from "../jobs/job-topic.ts";
-import { awaitStableJobs, recordsAt, recordsBelow } from "../jobs/unstable-jobs.ts";
+import { awaitStableJobs, jobsInStates, recordsAt, storedEndOf } from "../jobs/unstable-jobs.ts";
 import { jobsPerKeyMax } from "../limits.ts";
 import type { QueueRegistry } from "../loaded/queue-registry.ts";
 import { instant, type QueueContext } from "../queue-context.ts";
@@ -199,12 +200,21 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     async purgeJobs(request, signal) {
       requireFeature("a purge by state", featureLevels.jobs, broker.metadata.image.featureLevel);
       await requireTopic(request.groupId, signal);
-      const led = broker.partitions.led(request.id, undefined);
-      if (led.kind !== "failed" && request.states.some((state) => state === "ready" || state === "delayed"))
-        await awaitStableJobs(context, led, recordsBelow(request.beforeOffset));
-      return registry
-        .use(request.groupId, request.id, undefined, (queue) => purgeJobs(queue, request, broker.clock))
-        .finally(() => revocations.notify(request.groupId));
+      const { groupId, id, states } = request;
+      const purge = (beforeOffset: Offset | undefined) =>
+        registry
+          .use(groupId, id, undefined, (queue) => purgeJobs(queue, { ...request, beforeOffset }, broker.clock))
+          .finally(() => revocations.notify(groupId));
+      const led = broker.partitions.led(id, undefined);
+      if (led.kind === "failed" || !states.some((state) => state === "ready" || state === "delayed"))
+        return purge(request.beforeOffset);
+      const end = Math.min(request.beforeOffset ?? Infinity, storedEndOf(led)) as Offset;
+      const reached = await purge(end);
+      if (reached.beforeOffset >= end) return reached;
+      // The wait for the jobs behind an open transaction can fail, so the caller first gets the count of those before it.
+      if (reached.more || reached.purged > 0) return { ...reached, beforeOffset: end, more: true };
+      await awaitStableJobs(context, led, jobsInStates(states, end, broker.clock.wallMs()));
+      return { ...(await purge(end)), beforeOffset: end };
     },
     prepareJobTopic: (name, holdMs, signal) => prepareJobTopic(context, name, holdMs, signal),
     async startQueue(groupId, id, from, ifOwner, signal) {

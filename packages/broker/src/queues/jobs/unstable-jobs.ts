@@ -1,6 +1,8 @@
 // Makes a call about a committed job wait while its record lies above the last stable offset, where no queue reads.
 // No other record makes it wait, because the caller may be inside the transaction that holds the queue back.
 
+import type { JobState } from "@varve/api";
+import { toJob } from "@varve/coordinators";
 import { stateTopicOf } from "@varve/metadata";
 import { ClusterError, coordinatorPartitionOf, heldBackJobText, type Offset, transactionTopicName } from "@varve/model";
 import { producerIdOf } from "@varve/record";
@@ -46,8 +48,7 @@ export async function awaitStableJobs(context: QueueContext, led: LedPartition, 
   const { partition, leadership } = led;
   const name = `${partition.topicName}-${partition.id.partition}`;
   const start = Math.max(leadership.lastStableOffset, wanted.start ?? 0);
-  // A new leader's high watermark can be below records that its predecessor has acknowledged.
-  const storedEnd = Math.max(leadership.highWatermark, leadership.epochStart) as Offset;
+  const storedEnd = storedEndOf(led);
   const end = Math.min(storedEnd, wanted.end ?? storedEnd);
   const deadlineMs = clock.monotonicMs() + searchMsMax;
   const askedProducers = new Set<number>();
@@ -89,15 +90,22 @@ export function recordsAt(offsets: readonly number[]): WantedRecords {
 }
 
 /**
- * Returns the criteria that select all records below `end`, or the whole log if it is undefined, for a wait until
- * the last stable offset has passed them (`awaitStableJobs`).
+ * Returns the criteria that select the records below `end` whose jobs are in one of these states at `nowMs`, for a
+ * wait until the last stable offset has passed them (`awaitStableJobs`).
  */
-export function recordsBelow(end: number | undefined): WantedRecords {
+export function jobsInStates(states: readonly JobState[], end: number, nowMs: number): WantedRecords {
+  const stateOf = (run: RecordRun): JobState => (toJob(run, Infinity, nowMs).isDelayed ? "delayed" : "ready");
   return {
-    subject: `offsets below ${end}`,
-    end: end ?? Number.POSITIVE_INFINITY,
-    matches: (run) => end === undefined || run.offset < end,
+    // A delayed job that one search rules out may be ready at the next.
+    subject: `${states} below ${end}${states.includes("delayed") ? "" : ` at ${nowMs}`}`,
+    end,
+    matches: (run) => run.offset < end && states.includes(stateOf(run)),
   };
+}
+
+/** The end of the acknowledged records. A new leader's high watermark can be below those of its predecessor. */
+export function storedEndOf({ leadership }: LedPartition): Offset {
+  return Math.max(leadership.highWatermark, leadership.epochStart) as Offset;
 }
 
 /** Whether the producer's record at `offset` is in a transaction that has no marker yet. */
