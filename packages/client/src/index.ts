@@ -46,6 +46,7 @@ export {
   type Failure,
   type LogPlaceInput,
   type Offset,
+  type PendingEnd,
   type TopicId,
   toOffset,
 } from "@varve/model";

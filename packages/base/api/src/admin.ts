@@ -1,6 +1,15 @@
 // Request and response types for administration: topics, configs, offsets and cluster health.
 
-import type { AclResource, DemotionCause, NodeId, Offset, PartitionId, PipelineTopic, TopicId } from "@varve/model";
+import type {
+  AclResource,
+  DemotionCause,
+  NodeId,
+  Offset,
+  PartitionId,
+  PendingEnd,
+  PipelineTopic,
+  TopicId,
+} from "@varve/model";
 import type { Isolation } from "./data.ts";
 import type { Outcome } from "./outcome.ts";
 import type { SettingSource } from "./settings.ts";
@@ -289,6 +298,8 @@ export interface ListOffsetsEntry {
    * "read-uncommitted".
    */
   readonly isolation?: Isolation | undefined;
+  /** Whether a lookup that needs a {@link PendingEnd} returns what is known, instead of OFFSET_NOT_AVAILABLE. */
+  readonly allowsPendingEnd?: boolean | undefined;
 }
 
 export interface ListedOffset {
@@ -301,6 +312,8 @@ export interface ListedOffset {
   readonly leaderEpoch: number;
   /** The offset of the first of the transaction markers that end the log, if it ends in any. Set only for "latest". */
   readonly recordsEnd?: Offset | undefined;
+  /** Set if the result covers only the records that are known to be committed. Needs `allowsPendingEnd`. */
+  readonly pendingEnd?: PendingEnd | undefined;
 }
 
 export interface QuorumReplica {

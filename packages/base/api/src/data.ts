@@ -71,6 +71,11 @@ export interface FetchRequest {
   /** Whether to read no batches, and return only each partition's offsets. Not sent over the network. */
   readonly isOffsetsOnly?: boolean;
   /**
+   * Whether a partition that was read up to a `PendingEnd` fails with OFFSET_NOT_AVAILABLE, which tells the client
+   * what it waits for. Kafka clients expect an empty result. Not sent over the network.
+   */
+  readonly reportsPendingEnd?: boolean;
+  /**
    * Makes this a standing fetch. Results that reach the end of every partition are offered here, with the entries
    * that continue them. If it takes them, the fetch goes on from there and `maxWaitMs` starts again. Otherwise the
    * fetch returns them. Not sent over the network.

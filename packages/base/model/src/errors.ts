@@ -10,6 +10,8 @@ export type ErrorReason =
   | "cleanup.policy"
   | "message.timestamp.before.max.ms"
   | "message.timestamp.after.max.ms"
+  /** The partition's end offset is unknown until more replicas are in sync. */
+  | "min.insync.replicas"
   /** The leader rejected the batch before appending it. Other storage errors can follow an append. */
   | "disk-full"
   /**
@@ -29,12 +31,14 @@ export type ErrorReason =
 /** What a program needs to know about an error beyond its code. A newer peer may send other reasons. */
 export interface ErrorDetails {
   readonly reason: ErrorReason;
-  /** The value of the topic setting that the request has violated, in bytes or milliseconds. */
+  /** The value of the topic setting that the request has violated, in bytes, milliseconds or replicas. */
   readonly limit?: number;
   /** The broker's wall-clock time when it rejected a record's timestamp. */
   readonly nowMs?: number;
   /** Whether every broker of the cluster reads batches of any compression ratio. */
   readonly allowsAnyRatio?: boolean;
+  /** With the reason "min.insync.replicas": the brokers whose replicas are out of sync. */
+  readonly awaitedBrokers?: readonly number[];
 }
 
 /** A failed operation. Programs should match on `code`; the text of `message` may change. */

@@ -52,6 +52,7 @@ export * from "./kafka-copy.ts";
 export * from "./leader-epochs.ts";
 export * from "./listeners.ts";
 export * from "./offset.ts";
+export * from "./pending-end.ts";
 export * from "./pipeline-topics.ts";
 export * from "./placement/input.ts";
 export * from "./placement/plan-placement.ts";

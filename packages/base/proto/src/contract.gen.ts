@@ -1574,8 +1574,13 @@ export interface ListOffsetsEntryInput {
    * Treats the last stable offset as the end of the log.
    */
   readCommitted?: boolean | undefined;
+  /**
+   * Asks for a result with `pending_end` instead of OFFSET_NOT_AVAILABLE, if the end is unknown below min ISR.
+   */
+  allowsPendingEnd?: boolean | undefined;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _allowsPendingEnd?: "allowsPendingEnd" | undefined;
 }
 
 export interface ListOffsetsEntry {
@@ -1592,8 +1597,13 @@ export interface ListOffsetsEntry {
    * Treats the last stable offset as the end of the log.
    */
   readCommitted: boolean;
+  /**
+   * Asks for a result with `pending_end` instead of OFFSET_NOT_AVAILABLE, if the end is unknown below min ISR.
+   */
+  allowsPendingEnd?: boolean | undefined;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _allowsPendingEnd?: "allowsPendingEnd" | undefined;
 }
 
 export interface ListOffsetsRequestInput {
@@ -1627,6 +1637,10 @@ export interface ListOffsetsResultInput {
    * With `latest`, if the log ends in transaction markers, the offset of the first of them.
    */
   recordsEndOffset?: number | undefined;
+  /**
+   * If set, the result covers only the records that are known to be committed, and later ones may have been acked.
+   */
+  pendingEnd?: PendingEndInput | null | undefined;
   _offset?: "offset" | undefined;
   _timestampMs?: "timestampMs" | undefined;
   _recordsEndOffset?: "recordsEndOffset" | undefined;
@@ -1647,6 +1661,10 @@ export interface ListOffsetsResult {
    * With `latest`, if the log ends in transaction markers, the offset of the first of them.
    */
   recordsEndOffset?: number | undefined;
+  /**
+   * If set, the result covers only the records that are known to be committed, and later ones may have been acked.
+   */
+  pendingEnd: PendingEnd | null;
   _offset?: "offset" | undefined;
   _timestampMs?: "timestampMs" | undefined;
   _recordsEndOffset?: "recordsEndOffset" | undefined;
@@ -1890,6 +1908,38 @@ export interface PartitionToElectInput {
 export interface PartitionToElect {
   topicId: Uint8Array;
   partition: number;
+}
+
+/**
+ * A leader that starts below min ISR cannot tell which of its last records were acked, and may not commit them.
+ */
+export interface PendingEndInput {
+  highWatermark?: number | undefined;
+  /**
+   * No record at or above this offset was acked by all replicas.
+   */
+  logEnd?: number | undefined;
+  minInSync?: number | undefined;
+  /**
+   * The brokers whose replicas are out of sync.
+   */
+  awaitedBrokers?: readonly number[] | undefined;
+}
+
+/**
+ * A leader that starts below min ISR cannot tell which of its last records were acked, and may not commit them.
+ */
+export interface PendingEnd {
+  highWatermark: number;
+  /**
+   * No record at or above this offset was acked by all replicas.
+   */
+  logEnd: number;
+  minInSync: number;
+  /**
+   * The brokers whose replicas are out of sync.
+   */
+  awaitedBrokers: readonly number[];
 }
 
 /**

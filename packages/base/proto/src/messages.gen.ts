@@ -3443,6 +3443,7 @@ ListOffsetsEntry.prototype.latest = null;
 ListOffsetsEntry.prototype.timestampMs = null;
 ListOffsetsEntry.prototype.leaderEpoch = null;
 ListOffsetsEntry.prototype.readCommitted = false;
+ListOffsetsEntry.prototype.allowsPendingEnd = null;
 var $oneOfFields;
 Object.defineProperty(ListOffsetsEntry.prototype, "position", {
 get: $util.oneOfGetter($oneOfFields = ["earliest", "latest", "timestampMs"]),
@@ -3451,6 +3452,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListOffsetsEntry.prototype, "_leaderEpoch", {
 get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListOffsetsEntry.prototype, "_allowsPendingEnd", {
+get: $util.oneOfGetter($oneOfFields = ["allowsPendingEnd"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ListOffsetsEntry.encode = function encode(m, w, q) {
@@ -3474,6 +3480,8 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(48).int32(m.leaderEpoch);
 if (m.readCommitted != null && Object.hasOwnProperty.call(m, "readCommitted"))
 w.uint32(56).bool(m.readCommitted);
+if (m.allowsPendingEnd != null && Object.hasOwnProperty.call(m, "allowsPendingEnd"))
+w.uint32(64).bool(m.allowsPendingEnd);
 return w;
 };
 ListOffsetsEntry.decode = function decode(r, l, e, n) {
@@ -3515,6 +3523,10 @@ break;
 }
 case 7: {
 m.readCommitted = r.bool();
+break;
+}
+case 8: {
+m.allowsPendingEnd = r.bool();
 break;
 }
 default:
@@ -3576,6 +3588,11 @@ d._leaderEpoch = "leaderEpoch";
 }
 if (m.readCommitted != null && Object.hasOwnProperty.call(m, "readCommitted")) {
 d.readCommitted = m.readCommitted;
+}
+if (m.allowsPendingEnd != null && Object.hasOwnProperty.call(m, "allowsPendingEnd")) {
+d.allowsPendingEnd = m.allowsPendingEnd;
+if (o.oneofs)
+d._allowsPendingEnd = "allowsPendingEnd";
 }
 return d;
 };
@@ -3744,6 +3761,7 @@ ListOffsetsResult.prototype.offset = null;
 ListOffsetsResult.prototype.timestampMs = null;
 ListOffsetsResult.prototype.leaderEpoch = 0;
 ListOffsetsResult.prototype.recordsEndOffset = null;
+ListOffsetsResult.prototype.pendingEnd = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListOffsetsResult.prototype, "_offset", {
@@ -3777,6 +3795,8 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(32).int32(m.leaderEpoch);
 if (m.recordsEndOffset != null && Object.hasOwnProperty.call(m, "recordsEndOffset"))
 w.uint32(40).int64(m.recordsEndOffset);
+if (m.pendingEnd != null && Object.hasOwnProperty.call(m, "pendingEnd"))
+$root.varve.v1.PendingEnd.encode(m.pendingEnd, w.uint32(50).fork(), q + 1).ldelim();
 return w;
 };
 ListOffsetsResult.decode = function decode(r, l, e, n) {
@@ -3812,6 +3832,10 @@ case 5: {
 m.recordsEndOffset = r.int64();
 break;
 }
+case 6: {
+m.pendingEnd = $root.varve.v1.PendingEnd.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -3830,6 +3854,7 @@ var d = {};
 if (o.defaults) {
 d.error = null;
 d.leaderEpoch = 0;
+d.pendingEnd = null;
 }
 if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
@@ -3867,9 +3892,141 @@ d.recordsEndOffset = o.longs === String ? $util.Long.prototype.toString.call(m.r
 if (o.oneofs)
 d._recordsEndOffset = "recordsEndOffset";
 }
+if (m.pendingEnd != null && Object.hasOwnProperty.call(m, "pendingEnd")) {
+d.pendingEnd = $root.varve.v1.PendingEnd.toObject(m.pendingEnd, o, q + 1);
+}
 return d;
 };
 return ListOffsetsResult;
+})();
+v1.PendingEnd = (function() {
+function PendingEnd(p) {
+this.awaitedBrokers = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PendingEnd.prototype.highWatermark = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PendingEnd.prototype.logEnd = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PendingEnd.prototype.minInSync = 0;
+PendingEnd.prototype.awaitedBrokers = $util.emptyArray;
+PendingEnd.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.highWatermark != null && Object.hasOwnProperty.call(m, "highWatermark"))
+w.uint32(8).int64(m.highWatermark);
+if (m.logEnd != null && Object.hasOwnProperty.call(m, "logEnd"))
+w.uint32(16).int64(m.logEnd);
+if (m.minInSync != null && Object.hasOwnProperty.call(m, "minInSync"))
+w.uint32(24).int32(m.minInSync);
+if (m.awaitedBrokers != null && m.awaitedBrokers.length) {
+w.uint32(34).fork();
+for (var i = 0; i < m.awaitedBrokers.length; ++i)
+w.int32(m.awaitedBrokers[i]);
+w.ldelim();
+}
+return w;
+};
+PendingEnd.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PendingEnd();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.highWatermark = r.int64();
+break;
+}
+case 2: {
+m.logEnd = r.int64();
+break;
+}
+case 3: {
+m.minInSync = r.int32();
+break;
+}
+case 4: {
+if (!(m.awaitedBrokers && m.awaitedBrokers.length))
+m.awaitedBrokers = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.awaitedBrokers.push(r.int32());
+} else
+m.awaitedBrokers.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PendingEnd.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.awaitedBrokers = [];
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.highWatermark = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.highWatermark = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.logEnd = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.logEnd = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.minInSync = 0;
+}
+if (m.highWatermark != null && Object.hasOwnProperty.call(m, "highWatermark")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.highWatermark = typeof m.highWatermark === "number" ? BigInt(m.highWatermark) : $util.Long.fromBits(m.highWatermark.low >>> 0, m.highWatermark.high >>> 0, false).toBigInt();
+else if (typeof m.highWatermark === "number")
+d.highWatermark = o.longs === String ? String(m.highWatermark) : m.highWatermark;
+else
+d.highWatermark = o.longs === String ? $util.Long.prototype.toString.call(m.highWatermark) : o.longs === Number ? new $util.LongBits(m.highWatermark.low >>> 0, m.highWatermark.high >>> 0).toNumber() : m.highWatermark;
+}
+if (m.logEnd != null && Object.hasOwnProperty.call(m, "logEnd")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.logEnd = typeof m.logEnd === "number" ? BigInt(m.logEnd) : $util.Long.fromBits(m.logEnd.low >>> 0, m.logEnd.high >>> 0, false).toBigInt();
+else if (typeof m.logEnd === "number")
+d.logEnd = o.longs === String ? String(m.logEnd) : m.logEnd;
+else
+d.logEnd = o.longs === String ? $util.Long.prototype.toString.call(m.logEnd) : o.longs === Number ? new $util.LongBits(m.logEnd.low >>> 0, m.logEnd.high >>> 0).toNumber() : m.logEnd;
+}
+if (m.minInSync != null && Object.hasOwnProperty.call(m, "minInSync")) {
+d.minInSync = m.minInSync;
+}
+if (m.awaitedBrokers && m.awaitedBrokers.length) {
+d.awaitedBrokers = [];
+for (var j = 0; j < m.awaitedBrokers.length; ++j) {
+d.awaitedBrokers[j] = m.awaitedBrokers[j];
+}
+}
+return d;
+};
+return PendingEnd;
 })();
 v1.InitProducerIdRequest = (function() {
 function InitProducerIdRequest(p) {

@@ -4,6 +4,7 @@ import type { BatchQuery, LogExtent, Outcome } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId } from "@varve/model";
 import { joinAndRelease, releaseAll } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import { unknownEndFailure } from "../local-logs/unknown-end.ts";
 import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 
@@ -18,8 +19,8 @@ export async function describeExtents(
   return ids.map((id) => {
     const led = context.partitions.led(id, undefined);
     if (led.kind === "failed") return led;
-    const { highWatermark: endOffset, leaderEpoch, endUnknown } = led.leadership;
-    const failure = barrierFailure ?? endUnknown;
+    const { highWatermark: endOffset, leaderEpoch } = led.leadership;
+    const failure = barrierFailure ?? unknownEndFailure(led);
     if (failure !== undefined) return { kind: "failed", failure };
     return { kind: "ok", value: { startOffset: led.partition.history.logStart, endOffset, leaderEpoch } };
   });

@@ -7,6 +7,7 @@ import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import { readOnlyFailure } from "../local-logs/read-only.ts";
+import { unknownEndFailure } from "../local-logs/unknown-end.ts";
 
 /** How long DeleteRecords waits for followers. A slower one leaves the ISR or applies the deletion later. */
 export const deletionMsMax = 30_000;
@@ -32,7 +33,7 @@ async function deleteBelow(
   const readOnly = readOnlyFailure(context.metadata.image, partition);
   if (readOnly !== undefined) return { kind: "failed", failure: readOnly };
   const before = entry.before ?? leadership.highWatermark;
-  const unknown = leadership.endUnknown;
+  const unknown = unknownEndFailure(led);
   if (
     unknown !== undefined &&
     (entry.before === undefined || (before > leadership.highWatermark && before <= partition.log.logEnd))

@@ -3,7 +3,7 @@
 
 import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import type { CommittedReadResult } from "@varve/log";
-import { appended, type ClusterError, failureOf, offsetZero } from "@varve/model";
+import { appended, type ClusterError, failureOf, offsetZero, pendingEndFailure } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import { RemoteRangeError } from "@varve/tiered";
 import type { WaitLimit } from "../budget/fetch-budget.ts";
@@ -186,7 +186,12 @@ export class FetchAttempt {
       this.#context.metrics.redirectedFetches.add(1);
       return { ...batchesResult(source, noBatches), preferredReplica: redirect };
     }
-    const { log } = source.partition;
+    const { log, topicName } = source.partition;
+    const pendingEnd = this.#request.reportsPendingEnd ? source.leadership?.pendingEnd : undefined;
+    if (pendingEnd !== undefined && entry.from >= source.highWatermark && entry.from < pendingEnd.logEnd) {
+      const { code, message } = pendingEndFailure(topicName, entry.id.partition, pendingEnd);
+      return { kind: "failed", failure: { code, message } };
+    }
     if (entry.from > source.highWatermark) {
       // The high watermark of a new leader or a follower may trail the consumer's offset, so wait.
       return entry.from <= log.logEnd ? batchesResult(source, noBatches) : outOfRange(source, entry);

@@ -16,6 +16,7 @@ import {
 } from "@varve/record";
 import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import { unknownEndFailure } from "../local-logs/unknown-end.ts";
 import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { readableEnd } from "./readable-end.ts";
@@ -26,6 +27,8 @@ interface SearchScope {
   readonly partition: Partition;
   readonly end: Offset;
   readonly endUnknown: Failure | undefined;
+  /** Marks a result that has reached `end`, if the caller accepts that this is not the true end. */
+  readonly caveat: Pick<ListedOffset, "pendingEnd"> | undefined;
   /** Whether the lookup is read-committed. */
   readonly skipsAborted: boolean;
 }
@@ -62,8 +65,10 @@ async function listOne(
   const { leadership, partition } = led;
   const { leaderEpoch } = leadership;
   const end = readableEnd(leadership, entry.isolation);
-  const { endUnknown } = leadership;
-  const scope = { leadership, partition, end, endUnknown, skipsAborted: entry.isolation === "read-committed" };
+  const pendingEnd = entry.allowsPendingEnd ? leadership.pendingEnd : undefined;
+  const endUnknown = pendingEnd === undefined ? unknownEndFailure(led) : undefined;
+  const caveat = pendingEnd && { pendingEnd };
+  const scope = { leadership, partition, end, endUnknown, caveat, skipsAborted: entry.isolation === "read-committed" };
   switch (entry.position.kind) {
     case "earliest":
       return { kind: "ok", value: { offset: partition.history.logStart, timestampMs: undefined, leaderEpoch } };
@@ -73,7 +78,7 @@ async function listOne(
     }
     case "latest": {
       if (endUnknown !== undefined) return { kind: "failed", failure: endUnknown };
-      const value = { offset: end, timestampMs: undefined, leaderEpoch };
+      const value = { offset: end, timestampMs: undefined, leaderEpoch, ...caveat };
       const recordsEnd = partition.log.recordsEnd(end);
       return { kind: "ok", value: recordsEnd === end ? value : { ...value, recordsEnd } };
     }
@@ -120,7 +125,7 @@ async function byTime(
     const found = await partition.history.findByTime(timestampMs, end, from).catch(unreadable);
     if (found === undefined) {
       if (endUnknown !== undefined) return { kind: "failed", failure: endUnknown };
-      return { kind: "ok", value: { offset: undefined, timestampMs: undefined, leaderEpoch } };
+      return { kind: "ok", value: { offset: undefined, timestampMs: undefined, leaderEpoch, ...scope.caveat } };
     }
     if ("code" in found) return { kind: "failed", failure: found };
     if (found.kind === "damaged") {

@@ -3,7 +3,7 @@
 
 import type { AppendResult, PartitionLog, ReplicaCleaning, WriteClass } from "@varve/log";
 import { effectiveMinInSync, withoutDemoted } from "@varve/metadata";
-import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
+import type { Failure, NodeId, Offset, PendingEnd, TopicConfig } from "@varve/model";
 import { InvariantError, invariant, offsetZero, partitionKey } from "@varve/model";
 import { baseOffsetOf } from "@varve/record";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
@@ -147,6 +147,13 @@ export class Leadership {
     if (this.#highWatermark >= this.epochStart) return undefined;
     const detail = `high watermark ${this.#highWatermark} has not reached offset ${this.epochStart}, where leader epoch ${this.leaderEpoch} began`;
     return { code: "OFFSET_NOT_AVAILABLE", message: `${partitionKey(this.#log.id)}: ${detail}` };
+  }
+
+  /** Set while the end offset is withheld (`endUnknown`), and stays so until a follower joins the ISR. */
+  get pendingEnd(): PendingEnd | undefined {
+    if (this.#tooFewInSync === undefined || this.#highWatermark >= this.epochStart) return undefined;
+    const awaitedBrokers = this.replicas.filter((id) => !this.inSyncReplicas.includes(id));
+    return { highWatermark: this.#highWatermark, logEnd: this.epochStart, minInSync: this.#minInSync, awaitedBrokers };
   }
 
   get replicas(): readonly NodeId[] {

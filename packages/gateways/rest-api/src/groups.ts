@@ -3,6 +3,7 @@
 import { figureAge } from "./lists.ts";
 import { pipelineStatusSchema, pipelineSummarySchema } from "./pipelines.ts";
 import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
+import { pendingEndSchema } from "./topics.ts";
 
 const groupState = text(undefined, { enum: ["empty", "reconciling", "stable"] });
 
@@ -67,17 +68,23 @@ export const groupLagSchema = object({
   state: groupState,
   lag: integer(),
   partitions: array(
-    object({
-      topic: text(),
-      partition: integer(),
-      startOffset: integer(),
-      endOffset: integer(),
-      committed: nullable(integer()),
-      lag: integer("With compaction or transactions, an upper bound on the number of records."),
-      memberId: nullable(text("The owner.")),
-    }),
+    object(
+      {
+        topic: text(),
+        partition: integer(),
+        startOffset: integer(),
+        endOffset: integer(),
+        committed: nullable(integer()),
+        lag: integer("With compaction or transactions, an upper bound on the number of records."),
+        memberId: nullable(text("The owner.")),
+      },
+      { pendingEnd: pendingEndSchema },
+    ),
   ),
-  notes: array(text(), "Why the lag cannot shrink: an open transaction, or a coordinator that cannot write."),
+  notes: array(
+    text(),
+    "Why the lag cannot shrink: too few replicas in sync, an open transaction, or a coordinator that cannot write.",
+  ),
 });
 
 export type SeekResult = Static<typeof seekResultSchema>;

@@ -40,6 +40,13 @@ export const topicRowSchema = object(
 
 const nodeIds = array(integer());
 
+export const pendingEndSchema = object({
+  highWatermark: integer("Present while too few replicas are in sync to tell the end. Records below this can be read."),
+  logEnd: integer("Records below this may have been acknowledged."),
+  minInSync: integer(),
+  awaitedBrokers: array(integer(), "Their replicas are out of sync."),
+});
+
 export type Partition = Topic["partitions"][number];
 export type Topic = Static<typeof topicSchema>;
 export const topicSchema = object(
@@ -49,18 +56,21 @@ export const topicSchema = object(
     ...sizes,
     remoteBytes,
     partitions: array(
-      object({
-        partition: integer(),
-        leader: nullable(integer()),
-        leaderEpoch: integer(),
-        replicas: nodeIds,
-        inSyncReplicas: nodeIds,
-        targetReplicas: array(integer(), "The target of a reassignment in progress."),
-        startOffset: nullable(integer("Null if the leader did not respond.")),
-        endOffset: nullable(integer("The high watermark. Null if the leader did not respond.")),
-        bytes: sizes.bytes,
-        remoteBytes,
-      }),
+      object(
+        {
+          partition: integer(),
+          leader: nullable(integer()),
+          leaderEpoch: integer(),
+          replicas: nodeIds,
+          inSyncReplicas: nodeIds,
+          targetReplicas: array(integer(), "The target of a reassignment in progress."),
+          startOffset: nullable(integer("Null if the leader did not respond.")),
+          endOffset: nullable(integer("The high watermark. Null if the leader did not respond.")),
+          bytes: sizes.bytes,
+          remoteBytes,
+        },
+        { pendingEnd: pendingEndSchema },
+      ),
     ),
   },
   { pipeline: pipelineTopicSchema },

@@ -24,7 +24,7 @@ test("requests and results round-trip", () =>
     call.send(fetchRequest, (outcome) => outcomes.push(outcome));
     await world.runUntil(() => api.fetchCalls.length === 1);
     const { bytesMaxNow: _ofTheFarEnd, ...said } = api.fetchCalls[0]!.request;
-    expect(said).toEqual({ ...fetchRequest, memory: "mapped" });
+    expect(said).toEqual({ ...fetchRequest, memory: "mapped", reportsPendingEnd: true });
     const outOfRange = {
       kind: "failed",
       failure: { code: "OFFSET_OUT_OF_RANGE", message: "asked 42" },

@@ -58,9 +58,12 @@ export async function planPasses(
 ): Promise<readonly Pass[]> {
   const { partitions } = range;
   const listEnds = (isolation: Isolation) =>
-    varve.admin.listOffsets(topic, "latest", { partitions, isolation, signal });
+    varve.admin.listOffsets(topic, "latest", { partitions, isolation, allowPendingEnd: true, signal });
   const fromOffset = offsetOf(range.from);
-  if (fromOffset !== undefined && (await listEnds("read-uncommitted")).every(({ offset }) => offset! < fromOffset)) {
+  if (
+    fromOffset !== undefined &&
+    (await listEnds("read-uncommitted")).every(({ offset, pendingEnd }) => (pendingEnd?.logEnd ?? offset!) < fromOffset)
+  ) {
     throw new ClusterError(
       "OFFSET_OUT_OF_RANGE",
       `--from ${flags.from} is past the end: ${await describeLog(varve, topic, partitions, signal)}`,
@@ -92,7 +95,7 @@ export async function describeLog(
   partitions: Range["partitions"],
   signal: AbortSignal,
 ): Promise<string> {
-  const options = { partitions, signal };
+  const options = { partitions, allowPendingEnd: true, signal };
   const list = async (position: "earliest" | "latest") =>
     (await admin.listOffsets(topic, position, options)).map(({ offset }) => offset!);
   const name = partitions === undefined ? topic : `${topic}-${partitions.join(",")}`;

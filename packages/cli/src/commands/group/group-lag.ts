@@ -38,8 +38,16 @@ function lagJson(group: GroupLag): object {
 }
 
 function lagText({ groupId, state, lag: total, partitions, notes }: GroupLag): string {
-  const rows = partitions.map(({ topic, partition, start, committed, end, lag, memberId }) => {
-    return [topic, partition, start, committed ?? "-", end, lag, memberId ?? "-"];
+  const rows = partitions.map(({ topic, partition, start, committed, end, pendingEnd, lag, memberId }) => {
+    return [
+      topic,
+      partition,
+      start,
+      committed ?? "-",
+      pendingEnd === undefined ? end : `${end}+`,
+      lag,
+      memberId ?? "-",
+    ];
   });
   const heads = ["TOPIC", "PARTITION", "START", "COMMITTED", "END", "LAG", "MEMBER"];
   return `${groupId}  ${state}, total lag ${grouped(total)}\n\n${table(heads, rows)}${notes.map((note) => `\n\n${printable(note)}`).join("")}`;

@@ -1,7 +1,7 @@
 // `varve topic desc`: a topic's partitions with their offsets and sizes, and its settings.
 
-import type { PartitionDescription, PartitionOffset } from "@varve/client";
-import { pipelineTopicText } from "@varve/model";
+import type { PartitionDescription, PartitionOffset, PendingEnd } from "@varve/client";
+import { pendingEndFailure, pipelineTopicText } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
@@ -20,7 +20,7 @@ export async function run(
       visibleConfig(admin, name, signal),
       admin.describeSizes([name], { signal }),
       admin.listOffsets(name, "earliest", { signal }),
-      admin.listOffsets(name, "latest", { signal }),
+      admin.listOffsets(name, "latest", { allowPendingEnd: true, signal }),
     ]);
     return {
       name,
@@ -60,7 +60,7 @@ export async function run(
   if (topic.pipeline !== undefined)
     output.print(`This is ${pipelineTopicText(topic.pipeline)}. Only the pipeline should write to it.\n`);
   const rows = topic.partitions.map(
-    ({ partition, leader, leaderEpoch, replicas, inSyncReplicas, start, end, bytes, tier }) => {
+    ({ partition, leader, leaderEpoch, replicas, inSyncReplicas, start, end, pendingEnd, bytes, tier }) => {
       return [
         partition,
         leader ?? "none",
@@ -68,7 +68,7 @@ export async function run(
         replicas.join(","),
         inSyncReplicas.join(","),
         start ?? "?",
-        end ?? "?",
+        pendingEnd === undefined ? (end ?? "?") : `${end}+`,
         sizedOrUnknown(bytes),
         ...(isTiered
           ? [sizedOrUnknown(tier?.remoteBytes ?? null), tier?.localStartOffset ?? "?", tier?.remoteEndOffset ?? "?"]
@@ -78,6 +78,8 @@ export async function run(
   );
   const sizeColumns = isTiered ? ["LOCAL", "REMOTE", "LOCAL START", "REMOTE END"] : ["SIZE"];
   output.print(table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END", ...sizeColumns], rows));
+  for (const { partition, pendingEnd } of topic.partitions)
+    if (pendingEnd !== undefined) output.print(`\n${pendingEndFailure(name, partition, pendingEnd).message}`);
   if (topic.settings === null) {
     output.print("\nThe settings are hidden; they need describe-configs on the topic.");
     return 0;
@@ -96,6 +98,7 @@ interface DescribedPartition extends PartitionDescription {
   /** The log start offset; `end` is the high watermark. */
   readonly start: number | undefined;
   readonly end: number | undefined;
+  readonly pendingEnd: PendingEnd | undefined;
 }
 
 function withOffsets(
@@ -103,7 +106,6 @@ function withOffsets(
   starts: readonly PartitionOffset[],
   ends: readonly PartitionOffset[],
 ): DescribedPartition {
-  const at = (offsets: readonly PartitionOffset[]) =>
-    offsets.find((entry) => entry.partition === partition.partition)?.offset;
-  return { ...partition, start: at(starts), end: at(ends) };
+  const at = (offsets: readonly PartitionOffset[]) => offsets.find((entry) => entry.partition === partition.partition);
+  return { ...partition, start: at(starts)?.offset, end: at(ends)?.offset, pendingEnd: at(ends)?.pendingEnd };
 }

@@ -2,7 +2,7 @@
 // moved, and returns the results in request order.
 
 import type { Outcome } from "@varve/api";
-import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
+import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
 import { abandonable } from "../../base/retries/deadline.ts";
 import { onAbort } from "../../base/retries/on-abort.ts";
 import { silentMsMax } from "../../base/retries/retry-state.ts";
@@ -35,6 +35,8 @@ export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
     entries: readonly Entry[],
     signal: AbortSignal,
   ) => Promise<readonly Outcome<Value>[]>;
+  /** Returns an error if a value does not suffice for its item. It is handled like one from the broker. */
+  readonly check?: (item: Item, value: Value) => Failure | undefined;
 }
 
 /**
@@ -144,8 +146,10 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
       brokers.call(address, (connection) => operation.call(connection, entries, within)),
     );
     outcomes.forEach((outcome, at) => {
-      if (outcome.kind === "ok") values.set(routed[at]!.item, outcome.value);
-      else failed ??= new ClusterError(outcome.failure.code, outcome.failure.message);
+      const { item } = routed[at]!;
+      const failure = outcome.kind === "ok" ? operation.check?.(item, outcome.value) : outcome.failure;
+      if (failure !== undefined) failed ??= new ClusterError(failure.code, failure.message, failure);
+      else if (outcome.kind === "ok") values.set(item, outcome.value);
     });
   } catch (error) {
     if (signal.aborted || !(error instanceof ClusterError)) throw error;

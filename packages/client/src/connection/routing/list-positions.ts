@@ -1,7 +1,7 @@
 // Resolves positions (start, end, a time) to offsets at the partitions' leaders.
 
 import type { Isolation, ListedOffset, ListOffsetsEntry, OffsetPosition } from "@varve/api";
-import type { Offset } from "@varve/model";
+import { type Offset, type PendingEnd, pendingEndFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
 
@@ -16,6 +16,15 @@ export interface PartitionOffset extends TopicPartition {
   readonly leaderEpoch: number;
   /** With "latest", if the log ends in transaction markers: the offset of the first of them. */
   readonly recordsEnd?: Offset | undefined;
+  /** Set if the lookup has covered only the records that are known to be committed. Needs `allowPendingEnd`. */
+  readonly pendingEnd?: PendingEnd | undefined;
+}
+
+interface PositionQuery extends TopicPartition {
+  readonly position: Position;
+  readonly isolation?: Isolation | undefined;
+  /** Whether a result with `pendingEnd` suffices. If not, the lookup waits for the true end. */
+  readonly allowPendingEnd?: boolean | undefined;
 }
 
 /** The log start offset, the end of the log, or the first record at or after a time in milliseconds. */
@@ -28,21 +37,24 @@ export type Position = "earliest" | "latest" | { readonly timestamp: number };
  */
 export async function listPositions(
   context: ClientContext,
-  items: readonly (TopicPartition & { readonly position: Position; readonly isolation?: Isolation | undefined })[],
+  items: readonly PositionQuery[],
   signal: AbortSignal | undefined,
 ): Promise<readonly PartitionOffset[]> {
-  const operation: LeaderCall<(typeof items)[number], ListOffsetsEntry, ListedOffset> = {
+  const operation: LeaderCall<PositionQuery, ListOffsetsEntry, ListedOffset> = {
     what: "listing offsets",
     entryOf: ({ position, isolation }, id, leaderEpoch) => ({
       id,
       leaderEpoch,
       isolation,
       position: apiPosition(position),
+      allowsPendingEnd: true,
     }),
+    check: ({ topic, partition, allowPendingEnd }, { pendingEnd }) =>
+      pendingEnd === undefined || allowPendingEnd ? undefined : pendingEndFailure(topic, partition, pendingEnd),
     call: ({ admin }, entries, within) => admin.listOffsets(entries, within),
   };
   const listed = await callLeaders(context, operation, items, signal);
-  return listed.map(({ offset, timestampMs, leaderEpoch, recordsEnd }, at) => {
+  return listed.map(({ offset, timestampMs, leaderEpoch, recordsEnd, pendingEnd }, at) => {
     const { topic, partition } = items[at]!;
     return {
       topic,
@@ -51,6 +63,7 @@ export async function listPositions(
       timestamp: timestampMs,
       leaderEpoch,
       ...(recordsEnd !== undefined && { recordsEnd }),
+      ...(pendingEnd !== undefined && { pendingEnd }),
     };
   });
 }

@@ -1,7 +1,7 @@
 // The current offset range of each partition, against which lag and seeks are computed.
 
 import type { TopicDescription } from "@varve/api";
-import { ClusterError, type Offset, type TopicId } from "@varve/model";
+import { ClusterError, type Offset, type PendingEnd, type TopicId } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { entriesMax } from "@varve/transport-grpc";
 import type { ClientContext } from "../client-context.ts";
@@ -19,6 +19,8 @@ export interface PartitionRange extends IdentifiedPartition {
   readonly end: Offset;
   /** If the log ends in transaction markers: the offset of the first of them. */
   readonly recordsEnd?: Offset | undefined;
+  /** Set if records beyond `end` may have been acknowledged, and cannot be read until more replicas are in sync. */
+  readonly pendingEnd?: PendingEnd | undefined;
 }
 
 export function keyOf({ topic, partition }: TopicPartition): string {
@@ -64,6 +66,7 @@ export async function rangesOf(
   context: ClientContext,
   partitions: readonly IdentifiedPartition[],
   signal: AbortSignal | undefined,
+  { allowPendingEnd }: { readonly allowPendingEnd?: boolean } = {},
 ): Promise<readonly PartitionRange[]> {
   // Resolved together, the topics share one metadata request.
   const topics = new Set(partitions.map(({ topic }) => topic));
@@ -71,14 +74,20 @@ export async function rangesOf(
   const list = (position: "earliest" | "latest") =>
     listPositions(
       context,
-      partitions.map((item) => ({ ...item, position })),
+      partitions.map((item) => ({ ...item, position, allowPendingEnd })),
       signal,
     );
   // Both only grow, so reading the start first keeps it at or below the end.
   const starts = await list("earliest");
   const ends = await list("latest");
   return partitions.map((partition, at) => {
-    const { offset, recordsEnd } = ends[at]!;
-    return { ...partition, start: starts[at]!.offset!, end: offset!, ...(recordsEnd !== undefined && { recordsEnd }) };
+    const { offset, recordsEnd, pendingEnd } = ends[at]!;
+    return {
+      ...partition,
+      start: starts[at]!.offset!,
+      end: offset!,
+      ...(recordsEnd !== undefined && { recordsEnd }),
+      ...(pendingEnd && { pendingEnd }),
+    };
   });
 }

@@ -47,7 +47,7 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   if (belowMinInSync.count > 0)
     add(
       `${partitions(belowMinInSync)} too few replicas in sync for writes`,
-      `${fenced.length > 0 ? "start" : "check the disks and links of"} the brokers that hold the other replicas; writes wait until they are in sync`,
+      `${fenced.length > 0 ? "start" : "check the disks and links of"} the brokers that hold the other replicas; writes wait until they are in sync, and after a change of leader so do reads of the last records`,
     );
   problems.push(...findingsOf(health, "problem"));
   if (underReplicated.count > 0)

@@ -210,8 +210,10 @@ export class TopicAdmin {
   /**
    * Resolves a position to offsets.
    * @param options `partitions` defaults to all. "latest" is the high watermark, or with the isolation
-   * "read-committed" the last stable offset.
+   * "read-committed" the last stable offset. With `allowPendingEnd`, a partition whose end is unknown below
+   * `min.insync.replicas` returns what is known to be committed, marked with `pendingEnd`.
    * @returns one result per partition, in request order.
+   * @throws {ClusterError} OFFSET_NOT_AVAILABLE without that option, if an end stays unknown for `requestTimeoutMs`.
    */
   async listOffsets(
     nameOrTopic: TopicRef,
@@ -219,8 +221,10 @@ export class TopicAdmin {
     options: CallOptions & {
       readonly partitions?: readonly number[] | undefined;
       readonly isolation?: Isolation | undefined;
+      readonly allowPendingEnd?: boolean | undefined;
     } = {},
   ): Promise<readonly PartitionOffset[]> {
+    const { isolation, allowPendingEnd } = options;
     const topic = topicName(nameOrTopic);
     const position = resolvePlace(this.#context, "the position", place);
     if (typeof position === "object" && "offset" in position)
@@ -230,7 +234,7 @@ export class TopicAdmin {
     ];
     return listPositions(
       this.#context,
-      partitions.map((partition) => ({ topic, partition, position, isolation: options.isolation })),
+      partitions.map((partition) => ({ topic, partition, position, isolation, allowPendingEnd })),
       options.signal,
     );
   }

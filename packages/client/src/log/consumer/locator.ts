@@ -1,7 +1,7 @@
 // Resolves a consumer's start, end and seek positions to offsets, retrying indefinitely.
 
 import type { Isolation } from "@varve/api";
-import type { Offset, TopicId } from "@varve/model";
+import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { type Backoff, sleep } from "@varve/runtime";
 import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -21,12 +21,24 @@ export interface Located {
    * another id.
    */
   readonly topicId: TopicId;
+  /** Whether `offset` is only the end of the records that are known to be committed. See `ifEndPending`. */
+  readonly isPending?: boolean;
 }
 
 export interface PlacedPartition extends TopicPartition {
   readonly place: Place;
   /** The isolation level at which the position is looked up. Default "read-committed". */
   readonly isolation?: Isolation | undefined;
+  /**
+   * What happens if the lookup needs an end that is unknown below min ISR. By default it waits. "fail" gives up after
+   * `requestTimeoutMs`. "accept" does that too, except that "latest" resolves to the known end.
+   */
+  readonly ifEndPending?: "fail" | "accept" | undefined;
+}
+
+/** Whether a lookup has failed because a partition's end is unknown below min ISR. */
+export function isPendingEndError(error: unknown): boolean {
+  return error instanceof ClusterError && error.details?.reason === "min.insync.replicas";
 }
 
 /** Retries `work` until it returns a value, fails permanently or is aborted. */
@@ -35,6 +47,7 @@ export async function retryIndefinitely<T>(
   backoff: Backoff,
   signal: AbortSignal,
   work: () => Promise<T | undefined>,
+  isFinal?: (error: ClusterError) => boolean,
 ): Promise<T> {
   // Most work warns by itself, unless `requestTimeoutMs` ends it too soon.
   const wait = context.waits.track("the client is waiting for the cluster", 1);
@@ -46,6 +59,7 @@ export async function retryIndefinitely<T>(
       // A consumer has no deadline, so it retries errors that are final for other calls.
       const failure = error instanceof FinalError ? error.cause : error;
       if (signal.aborted || !isTransient(failure) || failure.code === "UNKNOWN_TOPIC_OR_PARTITION") throw failure;
+      if (isFinal?.(failure)) throw failure;
       wait.retrying(failure);
     }
     await sleep(context.ports.clock, backoff.delayMs(failures), signal);
@@ -63,12 +77,13 @@ export function locate(
   items: readonly PlacedPartition[],
   signal: AbortSignal,
 ): Promise<readonly Located[]> {
-  return retryIndefinitely(context, backoff, signal, () => attempt(context, items, signal));
+  const isFinal = items.some(({ ifEndPending }) => ifEndPending !== undefined) ? isPendingEndError : undefined;
+  return retryIndefinitely(context, backoff, signal, () => attempt(context, items, signal), isFinal);
 }
 
 /**
  * Looks up the items' offsets once.
- * @returns undefined if a topic was recreated during the lookup.
+ * @returns undefined if a topic was recreated, or a pending end became known, during the lookup.
  */
 async function attempt(
   context: ClientContext,
@@ -78,8 +93,8 @@ async function attempt(
   const before = await topicIds(context, items, signal);
   const offsets = await offsetsOf(context, items, signal);
   const after = await topicIds(context, items, signal);
-  if (before.some((topicId, at) => topicId !== after[at])) return undefined;
-  return offsets.map((offset, at) => ({ offset, topicId: after[at]! }));
+  if (before.some((topicId, at) => topicId !== after[at]) || offsets.includes(undefined)) return undefined;
+  return offsets.map((found, at) => ({ ...found!, topicId: after[at]! }));
 }
 
 function topicIds(
@@ -94,30 +109,32 @@ async function offsetsOf(
   context: ClientContext,
   items: readonly PlacedPartition[],
   signal: AbortSignal,
-): Promise<readonly Offset[]> {
-  const offsets = new Map<PlacedPartition, Offset>();
+): Promise<readonly (Omit<Located, "topicId"> | undefined)[]> {
+  const offsets = new Map<PlacedPartition, Omit<Located, "topicId">>();
   const lookups: (TopicPartition & {
     readonly item: PlacedPartition;
     readonly position: Position;
     readonly isolation: Isolation;
+    readonly allowPendingEnd: boolean;
   })[] = [];
   for (const item of items) {
     const { place, topic, partition, isolation = "read-committed" } = item;
-    if (typeof place === "object" && "offset" in place) offsets.set(item, place.offset as Offset);
-    else lookups.push({ topic, partition, item, position: place, isolation });
+    const allowPendingEnd = place === "latest" && item.ifEndPending === "accept";
+    if (typeof place === "object" && "offset" in place) offsets.set(item, { offset: place.offset as Offset });
+    else lookups.push({ topic, partition, item, position: place, isolation, allowPendingEnd });
   }
   // List the end offsets first, so that falling back to them skips no record produced during the
   // timestamp lookup.
   const timed = lookups
     .filter(({ position }) => typeof position === "object")
-    .map((entry) => ({ ...entry, position: "latest" }) as const);
+    .map((entry) => ({ ...entry, position: "latest", allowPendingEnd: true }) as const);
   const ends = await listPositions(context, timed, signal);
-  ends.forEach(({ offset }, at) => {
-    offsets.set(timed[at]!.item, offset!);
+  ends.forEach(({ offset, pendingEnd }, at) => {
+    if (pendingEnd === undefined) offsets.set(timed[at]!.item, { offset: offset! });
   });
   const listed = await listPositions(context, lookups, signal);
-  listed.forEach(({ offset }, at) => {
-    if (offset !== undefined) offsets.set(lookups[at]!.item, offset);
+  listed.forEach(({ offset, pendingEnd }, at) => {
+    if (offset !== undefined) offsets.set(lookups[at]!.item, { offset, ...(pendingEnd && { isPending: true }) });
   });
-  return items.map((item) => offsets.get(item)!);
+  return items.map((item) => offsets.get(item));
 }

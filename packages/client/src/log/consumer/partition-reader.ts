@@ -16,6 +16,7 @@ import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-o
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import { Fetcher } from "./fetcher.ts";
 import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
+import { awaitEnd } from "./pending-end.ts";
 import { type Resolved, resolveRange } from "./places.ts";
 import { PartitionPosition } from "./position.ts";
 import { type GroupControl, PositionRecovery } from "./position-recovery.ts";
@@ -32,8 +33,11 @@ export interface AddedPartition extends TopicPartition, Located {
    * truncation (KIP-320).
    */
   readonly leaderEpoch: number | undefined;
-  readonly end: Offset | undefined;
+  readonly end: ReadEnd;
 }
+
+/** Where `until` stops reading a partition, if it does. "pending" if that end is unknown below min ISR. */
+export type ReadEnd = Offset | "pending" | undefined;
 
 const noLease: ResponseLease = { hold: () => {}, release: () => {} };
 
@@ -52,6 +56,8 @@ export class PartitionReader implements BatchSource {
   readonly #ending = new AbortController();
   readonly #onClosed: () => void;
   readonly #abort = () => this.#end({ kind: "failed", error: this.#options.signal?.reason }, true);
+  readonly #locate = (partitions: readonly PlacedPartition[]) =>
+    locate(this.#context, this.#backoff, partitions, this.#ending.signal);
   readonly #stopListening: () => void;
   /** Topics whose new partitions are picked up automatically. */
   #followed: readonly string[] = [];
@@ -84,7 +90,7 @@ export class PartitionReader implements BatchSource {
     const items = "reset" in what ? undefined : resolveAssignments(context, what);
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#recovery = new PositionRecovery(this.#options, this.#isolation, this.#group, {
-      locate: (partitions) => locate(context, this.#backoff, partitions, this.#ending.signal),
+      locate: this.#locate,
       skipTo: (position, nextOffset) => this.#skipTo(position, nextOffset),
       stop: (position, error) => this.#stop(position, error),
       checkDone: () => this.#checkDone(),
@@ -111,13 +117,13 @@ export class PartitionReader implements BatchSource {
   add({ topic, partition, topicId, offset, leaderEpoch, end }: AddedPartition): PartitionPosition {
     const position = this.#newPosition(topic, partition);
     position.topicId = topicId;
-    position.end = end;
+    this.#setEnd(position, end);
     position.startAt(offset);
     if (leaderEpoch !== undefined && offset > 0) position.lastFetched = { offset: (offset - 1) as Offset, leaderEpoch };
     // A position past its end is never fetched, so no response would report it as out of range.
-    if (this.#options.until === "end" && offset > end!) {
+    if (this.#options.until === "end" && typeof end === "number" && offset > end) {
       const message = `${position.name}: offset ${offset} is beyond the end of the log, ${end}`;
-      this.#recovery.outOfRange(position, { code: "OFFSET_OUT_OF_RANGE", message }, { highWatermark: end! });
+      this.#recovery.outOfRange(position, { code: "OFFSET_OUT_OF_RANGE", message }, { highWatermark: end });
     }
     this.#fetcher.schedule();
     return position;
@@ -163,7 +169,7 @@ export class PartitionReader implements BatchSource {
       position.startAt(place.offset as Offset);
       this.#fetcher.schedule();
     } else {
-      await this.#recovery.relocate(position, place);
+      await this.#recovery.seek(position, place);
     }
   }
 
@@ -249,13 +255,13 @@ export class PartitionReader implements BatchSource {
 
   async #initPositions(starts: readonly Start[]): Promise<void> {
     const { until } = this.#options;
-    const begins = await locate(this.#context, this.#backoff, starts, this.#ending.signal);
+    const ifEndPending = until === "never" ? undefined : ("fail" as const);
+    const begins = await this.#locate(starts.map((item) => ({ ...item, ifEndPending })));
     if (until !== "never") {
-      const ends = starts.map((item) => ({ ...item, place: until === "end" ? ("latest" as const) : until }));
-      const located = await locate(this.#context, this.#backoff, ends, this.#ending.signal);
-      located.forEach(({ offset }, at) => {
-        starts[at]!.position.end = offset;
-      });
+      const place = until === "end" ? "latest" : until;
+      const ends = await this.#locate(starts.map((item) => ({ ...item, place, ifEndPending: "accept" })));
+      for (const [at, { offset, isPending }] of ends.entries())
+        this.#setEnd(starts[at]!.position, isPending ? "pending" : offset);
     }
     begins.forEach(({ offset, topicId }, at) => {
       const { position } = starts[at]!;
@@ -265,6 +271,25 @@ export class PartitionReader implements BatchSource {
     });
     this.#checkDone();
     this.#fetcher.schedule();
+  }
+
+  /** While a partition's end is pending, it is read without one. The consumer fails if that lasts. */
+  #setEnd(position: PartitionPosition, end: ReadEnd): void {
+    if (end !== "pending") {
+      position.end = end;
+      return;
+    }
+    awaitEnd(position, { positions: this.positions, isolation: this.#isolation, locate: this.#locate }).then(
+      (offset) => {
+        if (offset === undefined) return;
+        // Records that were committed since the lookup may have been delivered already.
+        position.end = Math.max(offset, position.fetchFrom) as Offset;
+        if (!position.isAtEnd) return;
+        position.abandonFetch();
+        this.#skipTo(position, position.fetchFrom);
+      },
+      (error: unknown) => this.#end({ kind: "failed", error }),
+    );
   }
 
   #fetched(

@@ -6,7 +6,7 @@ import { ClusterError, type Failure, type Offset } from "@varve/model";
 import { DamagedRecordsError } from "../../base/errors/errors.ts";
 import type { ConsumerOptions } from "./consumer-options.ts";
 import type { LogRange } from "./fetch-outcomes.ts";
-import type { Located, Place, PlacedPartition } from "./locator.ts";
+import { isPendingEndError, type Located, type Place, type PlacedPartition } from "./locator.ts";
 import type { PartitionPosition } from "./position.ts";
 
 /**
@@ -127,9 +127,19 @@ export class PositionRecovery {
     position.lastFetched = undefined;
   }
 
-  async relocate(position: PartitionPosition, place: Place): Promise<void> {
+  /** Moves a partition for the application. If that needs an end that stays pending, the partition stops. */
+  async seek(position: PartitionPosition, place: Place): Promise<void> {
+    const arrived = this.relocate(position, place, "fail");
+    const { generation } = position;
+    await arrived.catch((error: ClusterError) => {
+      if (isPendingEndError(error) && position.generation === generation) this.#owner.stop(position, error);
+      throw error;
+    });
+  }
+
+  async relocate(position: PartitionPosition, place: Place, ifEndPending?: "fail"): Promise<void> {
     position.restartAt(position.fetchFrom);
-    const located = await this.#locate(position, place);
+    const located = await this.#locate(position, place, this.#isolation, ifEndPending);
     if (located === undefined) return;
     position.topicId = located.topicId;
     position.startAt(located.offset);
@@ -141,10 +151,15 @@ export class PositionRecovery {
    * Looks up the offset of `place`, and suspends fetching meanwhile.
    * @returns undefined if the partition was repositioned during the lookup.
    */
-  async #locate(position: PartitionPosition, place: Place, isolation = this.#isolation): Promise<Located | undefined> {
+  async #locate(
+    position: PartitionPosition,
+    place: Place,
+    isolation = this.#isolation,
+    ifEndPending?: "fail",
+  ): Promise<Located | undefined> {
     position.state = "locating";
     const { generation, topic, partition } = position;
-    const [located] = await this.#owner.locate([{ topic, partition, place, isolation }]);
+    const [located] = await this.#owner.locate([{ topic, partition, place, isolation, ifEndPending }]);
     return position.generation === generation ? located : undefined;
   }
 }

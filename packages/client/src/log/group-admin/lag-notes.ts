@@ -1,6 +1,6 @@
 // The notes of a group's lag that concern its progress: stalls, expiring offsets and deleted records.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, pendingEndFailure } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -13,6 +13,15 @@ const namedPartitionsMax = 5;
  * since they need the group coordinator's history or settings.
  */
 const coordinatorKinds: readonly string[] = ["group-stalled", "group-offsets-expiring"];
+
+/** Says which node to start, for the first few partitions whose last records cannot be read below min ISR. */
+export function pendingEndNotes(partitions: readonly PartitionRange[]): string[] {
+  return partitions
+    .flatMap(({ topic, partition, pendingEnd }) =>
+      pendingEnd ? pendingEndFailure(topic, partition, pendingEnd).message : [],
+    )
+    .slice(0, namedPartitionsMax);
+}
 
 export function deletedRecordNotes(
   partitions: readonly (PartitionRange & { readonly committed: number | undefined })[],

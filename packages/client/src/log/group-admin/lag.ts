@@ -15,7 +15,7 @@ import {
 import { type HeldPartition, heldPartitionNotes } from "../transaction-admin/held-partitions.ts";
 import { TransactionAdmin } from "../transaction-admin/transaction-admin.ts";
 import { readProgress } from "./group-progress.ts";
-import { deletedRecordNotes, healthNotes } from "./lag-notes.ts";
+import { deletedRecordNotes, healthNotes, pendingEndNotes } from "./lag-notes.ts";
 import { describeGroup } from "./queries.ts";
 import { writeProblemNotes } from "./rebalance-notes.ts";
 
@@ -25,7 +25,7 @@ export interface PartitionLag extends PartitionRange {
   /**
    * The number of retained offsets at or after `committed`, or all of them without a commit. Never
    * negative. Trailing markers do not count. With compaction or transactions it is an upper bound
-   * on the number of records.
+   * on the number of records. With `pendingEnd`, it includes the records that cannot be read yet.
    */
   readonly lag: number;
   /** The member that owns the partition, if any. */
@@ -73,12 +73,14 @@ export async function groupLag(
   // Members are assigned all that they subscribe to, so any other topic is one that the group has left.
   const awaited = members.length === 0 ? partitionsOf(unreadTopics) : [];
   const names = [...offsets, ...owned, ...awaited].map(({ topic }) => topic).filter((topic) => topic !== "");
-  const ranges = await rangesOf(context, partitionsOf(await describeTopics(context, names, "skip", signal)), signal);
+  const all = partitionsOf(await describeTopics(context, names, "skip", signal));
+  const ranges = await rangesOf(context, all, signal, { allowPendingEnd: true });
   const commits = byPartition(offsets);
   const owners = byPartition(owned);
   const partitions = ranges.map((range) => {
     const committed = commits.get(keyOf(range))?.offset;
-    const lag = Math.max(0, (range.recordsEnd ?? range.end) - Math.max(range.start, committed ?? 0));
+    const end = range.pendingEnd?.logEnd ?? range.recordsEnd ?? range.end;
+    const lag = Math.max(0, end - Math.max(range.start, committed ?? 0));
     return { ...range, committed, lag, memberId: owners.get(keyOf(range))?.memberId };
   });
   const behind = partitions.filter(({ lag }) => lag > 0);
@@ -91,6 +93,7 @@ export async function groupLag(
       : [[], []];
   const notes = [
     ...writeProblemNotes(writeProblem),
+    ...pendingEndNotes(partitions),
     ...heldPartitionNotes(held),
     ...warnings,
     ...deletedRecordNotes(partitions),

@@ -2,13 +2,13 @@
 // committed before a heartbeat acks the revocation; the other partitions keep flowing meanwhile.
 
 import type { AssignedTopic, MemberSettings } from "@varve/api";
-import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
 import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import { abandonable, withDeadline, withGrace } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import type { Place } from "../consumer/locator.ts";
-import type { PartitionReader } from "../consumer/partition-reader.ts";
+import type { PartitionReader, ReadEnd } from "../consumer/partition-reader.ts";
 import type { Resolved } from "../consumer/places.ts";
 import { Committer } from "./committer.ts";
 import type { GroupConsumerOptions, GroupTimeouts } from "./group-options.ts";
@@ -188,7 +188,7 @@ export class Ownership {
     const { context, options } = this.#host;
     await this.#callBack("onAssigned", partitions);
     for (const partition of partitions) partition.endWork();
-    const located = (partition: OwnedPartition, end: Offset | undefined) =>
+    const located = (partition: OwnedPartition, end: ReadEnd) =>
       this.#read(partition, this.#host.extension?.ownTopics.includes(partition.topic) ? undefined : end);
     const metadata = this.#host.extension?.startMetadata() ?? "";
     await findStartPositions(
@@ -197,7 +197,7 @@ export class Ownership {
     );
   }
 
-  #read(partition: OwnedPartition, end: Offset | undefined): void {
+  #read(partition: OwnedPartition, end: ReadEnd): void {
     if (partition.state !== "active") return;
     const { reader } = this.#host;
     const { id, topic, next, leaderEpoch, pendingSeek } = partition;

@@ -1,13 +1,14 @@
 // Finds where reading starts and ends in newly assigned partitions: at the committed offset, or
 // at the `from` option where there is none.
 
-import { ClusterError, type Offset, partitionKey } from "@varve/model";
+import { ClusterError, partitionKey } from "@varve/model";
 import { retry } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { byLeader } from "../consumer/assignments.ts";
-import { locate, type Place } from "../consumer/locator.ts";
+import { type Located, locate, type PlacedPartition } from "../consumer/locator.ts";
+import type { ReadEnd } from "../consumer/partition-reader.ts";
 import type { Resolved } from "../consumer/places.ts";
 import type { Committer } from "./committer.ts";
 import type { GroupOptions } from "./group-options.ts";
@@ -25,7 +26,7 @@ export interface StartContext {
    * Called once a newly assigned partition's start offset is known, so that its records may be delivered. `end` is
    * the offset at which the `until` option stops reading, if any.
    */
-  readonly located: (partition: OwnedPartition, end: Offset | undefined) => void;
+  readonly located: (partition: OwnedPartition, end: ReadEnd) => void;
 }
 
 /**
@@ -66,8 +67,8 @@ async function locateWithRetry(start: StartContext, partitions: readonly OwnedPa
 async function locateOnce(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
   const { from, until } = start.options;
   const fresh = partitions.filter(({ next }) => next === undefined);
-  const offsets = await lookUp(start, fresh, ({ isWhole }) => (isWhole ? "earliest" : from));
-  const checkpoints = offsets.map((offset) => ({ offset, leaderEpoch: undefined, metadata: start.metadata }));
+  const offsets = await lookUp(start, fresh, ({ isWhole }) => ({ place: isWhole ? "earliest" : from }));
+  const checkpoints = offsets.map(({ offset }) => ({ offset, leaderEpoch: undefined, metadata: start.metadata }));
   // Without this commit, a member that takes over would resolve "latest" again and skip records.
   // An explicit offset needs none, and must not be stored before it has proved to be in range.
   if (fresh.length > 0 && !(typeof from === "object" && "offset" in from)) {
@@ -75,8 +76,14 @@ async function locateOnce(start: StartContext, partitions: readonly OwnedPartiti
     await start.committer.commit(fresh);
   }
   for (const [at, partition] of fresh.entries()) partition.startAt(checkpoints[at]!);
-  const ends = until === "never" ? [] : await lookUp(start, partitions, () => (until === "end" ? "latest" : until));
-  for (const [at, partition] of partitions.entries()) start.located(partition, ends[at]);
+  const ends =
+    until === "never"
+      ? []
+      : await lookUp(start, partitions, () =>
+          until === "end" ? { place: "latest", ifEndPending: "accept" } : { place: until },
+        );
+  for (const [at, partition] of partitions.entries())
+    start.located(partition, ends[at]?.isPending ? "pending" : ends[at]?.offset);
 }
 
 /**
@@ -86,11 +93,11 @@ async function locateOnce(start: StartContext, partitions: readonly OwnedPartiti
 async function lookUp(
   { context, options: { isolation }, session }: StartContext,
   partitions: readonly OwnedPartition[],
-  placeOf: (partition: OwnedPartition) => Place,
-): Promise<readonly Offset[]> {
+  placeOf: (partition: OwnedPartition) => Pick<PlacedPartition, "place" | "ifEndPending">,
+): Promise<readonly Located[]> {
   if (partitions.length === 0) return [];
   const { topic, id } = partitions[0]!;
-  const items = partitions.map((owned) => ({ topic, partition: owned.partition, place: placeOf(owned), isolation }));
+  const items = partitions.map((owned) => ({ topic, partition: owned.partition, ...placeOf(owned), isolation }));
   const located = await withDeadline(
     context.ports.clock,
     context.requestTimeoutMs,
@@ -98,7 +105,7 @@ async function lookUp(
     session.signal,
     (signal) => locate(context, session.backoff, items, signal),
   );
-  if (located.every(({ topicId }) => topicId === id.topicId)) return located.map(({ offset }) => offset);
+  if (located.every(({ topicId }) => topicId === id.topicId)) return located;
   void context.metadata.refresh(topic);
   throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${topic} was deleted and created again`);
 }

@@ -52,7 +52,8 @@ export async function heldPartitions(
   signal: AbortSignal | undefined,
 ): Promise<readonly HeldPartition[]> {
   const endsOf = async (items: readonly TopicPartition[], isolation: Isolation) => {
-    const queries = items.map(({ topic, partition }) => ({ topic, partition, position: "latest" as const, isolation }));
+    const lookup = { position: "latest", isolation, allowPendingEnd: true } as const;
+    const queries = items.map(({ topic, partition }) => ({ topic, partition, ...lookup }));
     return new Map((await listPositions(context, queries, signal)).map((listed) => [keyOf(listed), listed.offset!]));
   };
   // Both only grow, so in this order a write between the two reads does not look held back.

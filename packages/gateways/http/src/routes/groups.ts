@@ -88,11 +88,12 @@ export function groupRoutes(app: App): void {
       const { admin } = await caller.client();
       const { held: _inNotes, ...measured } = await admin.groups.lag(params.group, { signal: caller.signal });
       const partitions = measured.partitions.map(
-        ({ topic, partition, start, end, committed = null, lag, memberId = null }) => ({
+        ({ topic, partition, start, end, pendingEnd, committed = null, lag, memberId = null }) => ({
           topic,
           partition,
           startOffset: start,
           endOffset: end,
+          pendingEnd,
           committed,
           lag,
           memberId,

@@ -194,8 +194,9 @@ async function describeTopic(varve: Varve, name: string, signal: AbortSignal) {
     partitions: partitions.map((one) => ({
       ...one,
       leader: one.leader ?? null,
-      startOffset: starts.get(one.partition) ?? null,
-      endOffset: ends.get(one.partition) ?? null,
+      startOffset: starts.get(one.partition)?.offset ?? null,
+      endOffset: ends.get(one.partition)?.offset ?? null,
+      pendingEnd: ends.get(one.partition)?.pendingEnd,
       bytes: size?.partitions[one.partition]?.bytes ?? null,
       remoteBytes: size?.partitions[one.partition]?.remoteBytes ?? null,
     })),
@@ -213,9 +214,9 @@ async function listOffsets(
   const partitions = some.map(({ partition }) => partition);
   try {
     const listed = await withinDeadline(offsetsMs, "listing offsets", signal, (within) =>
-      varve.admin.listOffsets(topic, position, { partitions, signal: within }),
+      varve.admin.listOffsets(topic, position, { partitions, allowPendingEnd: true, signal: within }),
     );
-    return listed.map(({ partition, offset }) => [partition, offset] as const);
+    return listed.map((found) => [found.partition, found] as const);
   } catch (error) {
     if (error instanceof ClusterError && !signal.aborted) return [];
     throw error;

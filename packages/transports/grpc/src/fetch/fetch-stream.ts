@@ -216,7 +216,13 @@ export class FetchStream extends DataStream {
     // A request whose wait was shortened would keep that wait for all its pushes.
     const mayPush = request === pending.request && this.#standing.has(pending.correlation);
     const push: FetchRequest["push"] = mayPush ? (results, next) => this.#push(pending, results, next) : undefined;
-    const limitedRequest: FetchRequest = { ...request, memory, bytesMaxNow: this.#bytesMaxNow, push };
+    const limitedRequest: FetchRequest = {
+      ...request,
+      memory,
+      bytesMaxNow: this.#bytesMaxNow,
+      reportsPendingEnd: true,
+      push,
+    };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.api.fetch(limitedRequest, this.signal).then(
       (results) => {

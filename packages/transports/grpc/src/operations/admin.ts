@@ -280,13 +280,20 @@ function toLookup({
   timestampMs = 0,
   leaderEpoch,
   readCommitted,
+  allowsPendingEnd,
 }: values.ListOffsetsEntry): ListOffsetsEntry {
   if (kind === undefined) throw invalidRequest("position must be one of earliest, latest, timestamp_ms");
   const position: OffsetPosition = kind === "timestampMs" ? { kind: "timestamp", timestampMs } : { kind };
-  return { id, position, leaderEpoch, ...(readCommitted && { isolation: "read-committed" }) };
+  return {
+    id,
+    position,
+    leaderEpoch,
+    ...(allowsPendingEnd && { allowsPendingEnd }),
+    ...(readCommitted && { isolation: "read-committed" }),
+  };
 }
 
-function fromLookup({ id, position, leaderEpoch, isolation }: ListOffsetsEntry): values.ListOffsetsEntryInput {
+function fromLookup({ position, isolation, ...rest }: ListOffsetsEntry): values.ListOffsetsEntryInput {
   const where = position.kind === "timestamp" ? { timestampMs: position.timestampMs } : { [position.kind]: {} };
-  return { id, ...where, leaderEpoch, readCommitted: isolation === "read-committed" || undefined };
+  return { ...rest, ...where, readCommitted: isolation === "read-committed" || undefined };
 }

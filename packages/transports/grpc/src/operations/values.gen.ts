@@ -20,7 +20,7 @@ export interface AdminService {
   readonly alterSettings: Rpc<ValueCodec<AlterSettingsRequestInput, AlterSettingsRequest, "unset">, ValueCodec<AlterSettingsResponseInput, AlterSettingsResponse, never>>;
   readonly describeReplicas: Rpc<ValueCodec<DescribeReplicasRequestInput, DescribeReplicasRequest, "partitions">, ValueCodec<DescribeReplicasResponseInput, DescribeReplicasResponse, "results">>;
   readonly deleteRecords: Rpc<ValueCodec<DeleteRecordsRequestInput, DeleteRecordsRequest, "entries">, ValueCodec<DeleteRecordsResponseInput, DeleteRecordsResponse, "results">>;
-  readonly listOffsets: Rpc<ValueCodec<ListOffsetsRequestInput, ListOffsetsRequest, "entries">, ValueCodec<ListOffsetsResponseInput, ListOffsetsResponse, "results">>;
+  readonly listOffsets: Rpc<ValueCodec<ListOffsetsRequestInput, ListOffsetsRequest, "entries">, ValueCodec<ListOffsetsResponseInput, ListOffsetsResponse, "results" | "awaitedBrokers">>;
   readonly initProducerId: Rpc<ValueCodec<InitProducerIdRequestInput, InitProducerIdRequest, never>, ValueCodec<InitProducerIdResponseInput, InitProducerIdResponse, never>>;
   readonly describeHealth: Rpc<ValueCodec<DescribeHealthRequestInput, DescribeHealthRequest, never>, ValueCodec<DescribeHealthResponseInput, DescribeHealthResponse, "brokers" | "controllers" | "findings" | "kafkaAddresses" | "first" | "topicNames" | "groupIds" | "transactionalIds">>;
   readonly describeTraffic: Rpc<ValueCodec<DescribeTrafficRequestInput, DescribeTrafficRequest, never>, ValueCodec<DescribeTrafficResponseInput, DescribeTrafficResponse, never>>;
@@ -1487,19 +1487,22 @@ export type ListOffsetsResult = api.Outcome<{
   readonly timestampMs: number | undefined;
   readonly leaderEpoch: number;
   readonly recordsEnd?: Offset;
+  readonly pendingEnd?: PendingEnd;
 }>;
 export type ListOffsetsResultInput = api.Outcome<{
   readonly offset?: number | undefined;
   readonly timestampMs?: number | undefined;
   readonly leaderEpoch?: number | undefined;
   readonly recordsEnd?: number | undefined;
+  readonly pendingEnd?: PendingEndInput | undefined;
 }>;
-export function toListOffsetsResult(message: contract.ListOffsetsResult, _bounds: Bounds): ListOffsetsResult {
+export function toListOffsetsResult(message: contract.ListOffsetsResult, bounds: Bounds): ListOffsetsResult {
 return toOutcome(message, () => ({
   offset: message.offset != null ? toOffset(message.offset, "offset") : undefined,
   timestampMs: message.timestampMs != null ? toSafeInteger(message.timestampMs, "timestamp_ms") : undefined,
   leaderEpoch: message.leaderEpoch,
   ...(message.recordsEndOffset != null && { recordsEnd: toOffset(message.recordsEndOffset, "records_end_offset") }),
+  ...(message.pendingEnd != null && { pendingEnd: toPendingEnd(message.pendingEnd, bounds) }),
 }));
 }
 export function fromListOffsetsResult(value: ListOffsetsResultInput): contract.ListOffsetsResultInput {
@@ -1508,7 +1511,37 @@ return fromOutcome(value, (value) => ({
   timestampMs: value.timestampMs,
   leaderEpoch: value.leaderEpoch,
   recordsEndOffset: value.recordsEnd,
+  pendingEnd: value.pendingEnd === undefined ? undefined : fromPendingEnd(value.pendingEnd),
 }));
+}
+
+export type PendingEnd = {
+  readonly highWatermark: Offset;
+  readonly logEnd: Offset;
+  readonly minInSync: number;
+  readonly awaitedBrokers: readonly number[];
+};
+export type PendingEndInput = {
+  readonly highWatermark?: number | undefined;
+  readonly logEnd?: number | undefined;
+  readonly minInSync?: number | undefined;
+  readonly awaitedBrokers?: readonly number[] | undefined;
+};
+export function toPendingEnd(message: contract.PendingEnd, bounds: Bounds): PendingEnd {
+return {
+  highWatermark: toOffset(message.highWatermark, "high_watermark"),
+  logEnd: toOffset(message.logEnd, "log_end"),
+  minInSync: message.minInSync,
+  awaitedBrokers: withinBound(message.awaitedBrokers, "awaited_brokers", bounds.awaitedBrokers),
+};
+}
+export function fromPendingEnd(value: PendingEndInput): contract.PendingEndInput {
+return {
+  highWatermark: value.highWatermark,
+  logEnd: value.logEnd,
+  minInSync: value.minInSync,
+  awaitedBrokers: value.awaitedBrokers,
+};
 }
 
 export type ListOffsetsRequest = {
@@ -1535,6 +1568,7 @@ export type ListOffsetsEntry = {
   readonly timestampMs: number | undefined;
   readonly leaderEpoch: number | undefined;
   readonly readCommitted: boolean;
+  readonly allowsPendingEnd?: boolean;
   readonly position: contract.ListOffsetsEntry["position"];
 };
 export type ListOffsetsEntryInput = {
@@ -1544,6 +1578,7 @@ export type ListOffsetsEntryInput = {
   readonly timestampMs?: number | undefined;
   readonly leaderEpoch?: number | undefined;
   readonly readCommitted?: boolean | undefined;
+  readonly allowsPendingEnd?: boolean | undefined;
 };
 export function toListOffsetsEntry(message: contract.ListOffsetsEntry, bounds: Bounds): ListOffsetsEntry {
 return {
@@ -1553,6 +1588,7 @@ return {
   timestampMs: message.timestampMs != null ? toSafeInteger(message.timestampMs, "timestamp_ms") : undefined,
   leaderEpoch: message.leaderEpoch != null ? message.leaderEpoch : undefined,
   readCommitted: message.readCommitted,
+  ...(message.allowsPendingEnd != null && { allowsPendingEnd: message.allowsPendingEnd }),
   position: message.position,
 };
 }
@@ -1564,6 +1600,7 @@ return {
   timestampMs: value.timestampMs,
   leaderEpoch: value.leaderEpoch,
   readCommitted: value.readCommitted,
+  allowsPendingEnd: value.allowsPendingEnd,
 };
 }
 
