@@ -37,7 +37,8 @@ export class ConsumerPair {
   readonly victim: Member;
   readonly survivor: Member;
   readonly #options: ConsumerPairOptions;
-  readonly #seen = new Set<string>();
+  /** For each record, the time from its send until a consumer first printed it. */
+  readonly #seen = new Map<string, number>();
 
   constructor(options: ConsumerPairOptions) {
     this.#options = options;
@@ -51,6 +52,11 @@ export class ConsumerPair {
 
   get duplicates(): number {
     return this.victim.records + this.survivor.records - this.#seen.size;
+  }
+
+  /** The time from each record's send until a consumer first printed it, in ascending order. */
+  get delaysMs(): readonly number[] {
+    return [...this.#seen.values()].sort((one, other) => one - other);
   }
 
   /** Resolves when both have joined and the rebalance is complete. */
@@ -102,11 +108,12 @@ export class ConsumerPair {
     createInterface({ input: child.stdout! }).on("line", (line) => {
       // A process that is being killed may leave half a line.
       if (child.killed) return;
-      const { partition, offset } = JSON.parse(line) as { partition: number; offset: number };
+      const { partition, offset, timestamp } = JSON.parse(line) as Record<"partition" | "offset" | "timestamp", number>;
       if (offset < this.#startOf(partition)) return;
       member.records += 1;
       member.partitions.add(partition);
-      this.#seen.add(`${partition}@${offset}`);
+      const place = `${partition}@${offset}`;
+      if (!this.#seen.has(place)) this.#seen.set(place, Date.now() - timestamp);
     });
     return member;
   }

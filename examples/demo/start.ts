@@ -54,6 +54,8 @@ const partitions = 3;
 const recordsAfterKill = 300;
 /** The leader is killed after this many records, about a third of the input. */
 const recordsBeforeLoss = 3_000;
+/** From a record's send to its consumer, also across a kill. It leaves time for a failover on a busy machine. */
+const delayMsMax = 20_000;
 const stopMsMax = 60_000;
 const root = join(import.meta.dirname, "../..");
 
@@ -243,6 +245,17 @@ async function showTakeover(varve: Varve, consumers: ConsumerPair, signal: Abort
   );
 }
 
+function checkDelays({ delaysMs }: ConsumerPair): boolean {
+  const [medianMs, longestMs] = [delaysMs[delaysMs.length >> 1]!, delaysMs.at(-1)!];
+  const isPrompt = longestMs <= delayMsMax;
+  const verdict = `${isPrompt ? "within" : "NOT within"} the bound of ${grouped(delayMsMax)} ms`;
+  report(
+    "delay",
+    `from send to consumer, through both kills: at most ${bold(`${grouped(longestMs)} ms`)}, ${verdict} ${dim(`(p50 ${grouped(medianMs)} ms)`)}`,
+  );
+  return isPrompt;
+}
+
 /** Replays this run's records. They keep their timestamps, so one time selects them in both topics. */
 async function showReplay(varve: Varve, sinceMs: number, signal: AbortSignal): Promise<boolean> {
   const from = { timestamp: sinceMs };
@@ -288,6 +301,7 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
     );
     if (!check(written, await readBack(varve, starts, signal))) return false;
     await showTakeover(varve, consumers, signal);
+    if (!checkDelays(consumers)) return false;
   } finally {
     await consumers.stop();
   }

@@ -36,6 +36,7 @@ export async function runDemo(environment: Readonly<Record<string, string>> = {}
   expect(out).toMatch(/killed +consumer A by SIGKILL, then wrote 300 more records: B took over partition/);
   const total = (Number(written!.replaceAll(",", "")) + 300).toLocaleString("en-US");
   expect(out).toContain(`consumed  all ${total} records`);
+  expect(out).toMatch(/delay +from send to consumer, through both kills: at most [\d,]+ ms, within the bound/);
   expect(out).toContain(`replayed  ${total} records into inventory.copy`);
   expect(out).toContain("diff      empty: 0 missing, 0 extra, 0 changed, 0 reordered");
   expect(out).toContain("queued    300 jobs");
