@@ -2,6 +2,7 @@
 
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, heldTooLongCounter, SimulationError } from "@varve/sim";
+import { banRealNetwork } from "../support/real-network.ts";
 import type { HistoryEvent } from "../support/workload/history.ts";
 import type { Configuration } from "./configuration.ts";
 import { loadTables } from "./load-tables.ts";
@@ -32,6 +33,7 @@ export function runSeed(seed: number, preset: Preset, features?: readonly string
 
 export async function runPlan(seed: number, plan: SeedPlan): Promise<SeedRecord> {
   const { faults, fileSystem, features, configuration } = plan;
+  using ban = banRealNetwork();
   using _frames = hideFramesFromClients();
   using world = createWorld({
     seed,
@@ -55,6 +57,7 @@ export async function runPlan(seed: number, plan: SeedPlan): Promise<SeedRecord>
       `${error instanceof SimulationError ? "" : "the simulation itself failed: "}${describeError(error)}`,
     );
   }
+  for (const attempt of ban.attempts) violations.push(`a process used the real network: ${attempt}`);
   const { trace } = world;
   if (trace.counts.has(heldTooLongCounter)) violations.push("a process renamed or removed a file that it held open");
   const lines = world.nodes

@@ -212,6 +212,8 @@ class ClusterInProcess implements TestCluster {
         config: configOf(topology, config),
         directory: real.directory,
         gateway: this.#gateway,
+        // A real server would respond in real time, which no seed repeats.
+        isRealAddress: (address) => clock === "real" && !nodes.some((id) => address.startsWith(`${hostOf(id)}:`)),
         security: { hashing: blockingHashing, superUserPassword: superUser?.password },
         protocols: real.protocols,
         clockOf: (nodeClock) => this.#fastForward?.serverClock(nodeClock) ?? nodeClock,

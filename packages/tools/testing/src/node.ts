@@ -24,6 +24,8 @@ export interface NodeOptions {
   readonly directory: string | undefined;
   /** The proxy from real ports into the simulated network. Undefined if the cluster has no real ports. */
   readonly gateway: Gateway | undefined;
+  /** Whether the node reaches this address through the real network. */
+  readonly isRealAddress: (address: string) => boolean;
   readonly security: SecurityPorts;
   readonly protocols: ProtocolModules | undefined;
   /** Wraps the clock that the node gets at each start. */
@@ -116,7 +118,7 @@ export class TestNode {
     await this.#freed;
     const ports = this.machine.boot();
     const disk = directory === undefined ? undefined : new RealDisk(join(directory, this.machine.name));
-    const tcp = new OutboundTcp(ports.tcp);
+    const tcp = new OutboundTcp(ports.tcp, this.#options.isRealAddress);
     const incarnation: Incarnation = { running: undefined, ended: Promise.withResolvers(), disk, tcp };
     incarnation.ended.promise.catch(() => {});
     this.#incarnation = incarnation;
