@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { type HangCluster, inHangCluster } from "./hung-node-world.ts";
+import { inSmallWorld } from "./small-world.ts";
 
 /** The size of a simulated packet that only acknowledges another. */
 const emptyPacketBytes = 40;
@@ -82,4 +83,55 @@ test("a consumer with a standing fetch follows its partition to a new leader", (
     await write(cluster, 10, 10);
     await cluster.world.runFor(2_000);
     expect(values).toEqual(range(0, 20));
+  }));
+
+const longPolls = { from: "earliest", maxWaitMs: 30_000 } as const;
+
+test.each([
+  ["standing", 1],
+  ["ordinary", 2],
+])("a seek ends the %s fetch that it abandons", (_, minBytes) =>
+  inSmallWorld(1, async ({ world, varve }) => {
+    await world.run(varve.admin.createTopic({ name: "events", partitions: 1 }));
+    await world.run(varve.send("events", { value: "only" }));
+    const consumer = varve.consume("events", { ...longPolls, minBytes });
+    const startMs = world.nowMs;
+    for (let seeks = 0; seeks < 150; seeks += 1) {
+      expect((await world.run(consumer.take(), 60_000))!.nextOffset).toBe(1);
+      await world.runFor(5);
+      await world.run(consumer.seek(0, 0));
+    }
+    expect(world.nowMs - startMs).toBeLessThan(3_000);
+  }),
+);
+
+test("a pause ends the fetch that it abandons", () =>
+  inSmallWorld(1, async ({ world, varve }) => {
+    await world.run(varve.admin.createTopic({ name: "events", partitions: 1 }));
+    const consumer = varve.consume("events", longPolls);
+    await world.runFor(100);
+    consumer.pause();
+    await world.runFor(100);
+    using packets = vi.spyOn(world.network.links, "send");
+    await world.run(varve.send("events", { value: new Uint8Array(10_000) }));
+    await world.runFor(100);
+    const received = packets.mock.calls.filter(([from]) => from === "broker");
+    expect(received.reduce((sum, [, , bytes]) => sum + bytes, 0)).toBeLessThan(10_000);
+  }));
+
+test("long polls for single partitions do not fill the stream", () =>
+  inSmallWorld(1, async ({ world, varve }) => {
+    const partitions = range(0, 120);
+    await world.run(varve.admin.createTopic({ name: "events", partitions: partitions.length }));
+    const consumer = varve.consume("events", longPolls);
+    await world.runFor(1_000);
+    consumer.pause();
+    for (const partition of partitions) {
+      consumer.resume(partition);
+      await world.runFor(5);
+    }
+    await world.run(varve.send("events", { value: "last", partition: 119 }));
+    const startMs = world.nowMs;
+    expect((await world.run(consumer.take(), 60_000))!.partition).toBe(119);
+    expect(world.nowMs - startMs).toBeLessThan(100);
   }));

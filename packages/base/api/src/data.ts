@@ -81,7 +81,19 @@ export interface FetchRequest {
    * fetch returns them. Not sent over the network.
    */
   readonly push?: ((results: readonly FetchResult[], next: readonly FetchEntry[]) => boolean) | undefined;
+  /** Lets the caller end the fetch's wait early. Not sent over the network. */
+  readonly stop?: FetchStop | undefined;
   readonly entries: readonly FetchEntry[];
+}
+
+/**
+ * Makes a fetch return what it has: the caller sets `isStopped` and calls `wake`. It costs less per request than an
+ * abort signal.
+ */
+export interface FetchStop {
+  isStopped: boolean;
+  /** Set by the broker when the fetch first waits. */
+  wake: (() => void) | undefined;
 }
 
 export interface FetchEntry {

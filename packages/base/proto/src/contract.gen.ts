@@ -6367,7 +6367,7 @@ export interface FetchEntry {
 }
 
 /**
- * A request without entries only grants credit or stops a standing fetch, and gets no response.
+ * A request without entries only grants credit or stops a fetch, and gets no response.
  */
 export interface FetchRequestInput {
   /**
@@ -6414,13 +6414,13 @@ export interface FetchRequestInput {
    */
   standing?: boolean | undefined;
   /**
-   * Without entries: makes the next response to the standing fetch `correlation` its last, if that is still pending.
+   * Without entries: ends the wait of the fetch `correlation`, if that is still pending. Its next response is its last.
    */
   stop?: boolean | undefined;
 }
 
 /**
- * A request without entries only grants credit or stops a standing fetch, and gets no response.
+ * A request without entries only grants credit or stops a fetch, and gets no response.
  */
 export interface FetchRequest {
   /**
@@ -6467,7 +6467,7 @@ export interface FetchRequest {
    */
   standing: boolean;
   /**
-   * Without entries: makes the next response to the standing fetch `correlation` its last, if that is still pending.
+   * Without entries: ends the wait of the fetch `correlation`, if that is still pending. Its next response is its last.
    */
   stop: boolean;
 }

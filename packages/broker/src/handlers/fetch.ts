@@ -25,7 +25,7 @@ export async function fetch(
   listener: ListenerId,
 ): Promise<readonly FetchResult[]> {
   const { clock } = context;
-  const { maxWaitMs, minBytes, rack, push } = request;
+  const { maxWaitMs, minBytes, rack, push, stop } = request;
   const client = { rack, isOldClient: request.isOldClient === true, listener };
   let { entries } = request;
   let untilMs = clock.monotonicMs() + maxWaitMs;
@@ -41,9 +41,10 @@ export async function fetch(
       if (rack !== undefined) context.rackReaders.lastFetchMs = nowMs;
       let wakeMs = awaitsRemote ? untilMs + Math.max(0, remoteWaitMsMin - maxWaitMs) : untilMs;
       let missingBytes = minBytes - bytes;
-      if ((attempt.isEnough && !awaitsRemote) || wakeMs <= nowMs || signal.aborted) {
+      const isStopped = signal.aborted || stop?.isStopped === true;
+      if ((attempt.isEnough && !awaitsRemote) || wakeMs <= nowMs || isStopped) {
         countFetched(context, request, attempt, results);
-        const next = push === undefined || bytes === 0 || signal.aborted ? undefined : attempt.entriesAtEnd;
+        const next = push === undefined || bytes === 0 || isStopped ? undefined : attempt.entriesAtEnd;
         if (next === undefined || !push!(results, next))
           return finalResults(context, request, client, attempt, results);
         entries = next;
@@ -53,6 +54,7 @@ export async function fetch(
         missingBytes = minBytes;
       } else for (const result of results) if (result.kind === "batches") releaseAll(result.chunks);
       wait ??= new FetchWait(context, request, signal);
+      if (stop !== undefined) stop.wake = wait.wake;
       // A change that a read from the disk has missed would otherwise wait for the next one.
       if (signal.aborted || (wait.hasMissedChange && bytes > 0 && missingBytes <= 1)) continue;
       void attempt.remoteReady?.then(wait.wake);

@@ -23,7 +23,7 @@ test("requests and results round-trip", () =>
     const outcomes: unknown[] = [];
     call.send(fetchRequest, (outcome) => outcomes.push(outcome));
     await world.runUntil(() => api.fetchCalls.length === 1);
-    const { bytesMaxNow: _ofTheFarEnd, ...said } = api.fetchCalls[0]!.request;
+    const { bytesMaxNow: _ofTheFarEnd, stop: _alsoLocal, ...said } = api.fetchCalls[0]!.request;
     expect(said).toEqual({ ...fetchRequest, memory: "mapped", reportsPendingEnd: true });
     const outOfRange = {
       kind: "failed",

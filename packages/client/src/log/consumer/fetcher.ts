@@ -41,6 +41,13 @@ export interface FetcherOwner extends OutcomeOwner {
   readonly isolation: Isolation;
 }
 
+/** A fetch request that may still be waiting at its broker. */
+interface SentFetch {
+  readonly call: FetchCall;
+  readonly correlation: number;
+  readonly requested: readonly PartitionFetch[];
+}
+
 interface Route {
   readonly stream: StreamRoute<FetchCall>;
   readonly size: FetchSize;
@@ -66,6 +73,7 @@ export class Fetcher {
   readonly #alarm: Alarm;
   readonly #replicas = new ReadReplicas();
   readonly #routes = new Map<string, Route>();
+  #sent: SentFetch[] = [];
   #isScheduled = false;
   #isSuspended = false;
   #isClosed = false;
@@ -123,6 +131,7 @@ export class Fetcher {
     this.#alarm.cancel();
     for (const { stream } of this.#routes.values()) stream.close();
     this.#routes.clear();
+    this.#sent = [];
   }
 
   wake(): void {
@@ -136,7 +145,13 @@ export class Fetcher {
     this.suspend();
   }
 
+  /** Ends the wait of the chosen fetches, which frees their places on their streams. */
+  #stopFetches(isChosen: (fetch: SentFetch) => boolean): void {
+    this.#sent = this.#sent.filter((fetch) => !(isChosen(fetch) && fetch.call.stop(fetch.correlation)));
+  }
+
   #sendFetches(): void {
+    this.#stopFetches(({ requested }) => requested.every(({ position, entry }) => position.fetching !== entry));
     const nowMs = this.#context.ports.clock.monotonicMs();
     const { positions } = this.#owner;
     const byBroker = new Map<string, PartitionFetch[]>();
@@ -254,6 +269,8 @@ export class Fetcher {
       return this.#onUnreachable(requested, nowMs);
     }
     if (!call.isReady) {
+      // The stream may be full of long polls for single partitions. Once ended, they are sent again together.
+      this.#stopFetches((fetch) => fetch.call === call);
       // A hung broker never drains its stream, and no fetch of these partitions becomes overdue.
       route.fullSinceMs ??= nowMs;
       const overdueMs = route.fullSinceMs + this.#settings.maxWaitMs + silentMsMax;
@@ -317,7 +334,8 @@ export class Fetcher {
       return isCurrent && !this.#isClosed && continueStanding(requested, askedMs, this.#settings.partitionMaxBytes);
     };
     const isStanding = minBytes === 1 && call.inFlight < standingRequestsMax && requested.every(mayStand);
-    call.send(request, onResponse, isStanding ? onPush : undefined);
+    const correlation = call.send(request, onResponse, isStanding ? onPush : undefined);
+    this.#sent.push({ call, correlation, requested });
   }
 
   #newRoute(address: string, nowMs: number): Route {

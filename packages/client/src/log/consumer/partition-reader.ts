@@ -134,6 +134,7 @@ export class PartitionReader implements BatchSource {
     this.positions.splice(this.positions.indexOf(position), 1);
     this.#queue.drop(position);
     position.restartAt(position.next);
+    this.#fetcher.schedule();
   }
 
   /**
@@ -155,6 +156,7 @@ export class PartitionReader implements BatchSource {
     position.isPaused = true;
     // Its buffered batches would use up the window that other partitions need.
     this.#queue.rewind(position);
+    this.#fetcher.schedule();
   }
 
   resume(position: PartitionPosition): void {

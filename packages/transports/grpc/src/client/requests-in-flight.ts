@@ -57,6 +57,11 @@ export class RequestsInFlight<Done> {
     return this.#pending.values().next().value?.requestBytes ?? 0;
   }
 
+  /** The callback of a request that is still pending. */
+  get(correlation: number): Done | undefined {
+    return this.#pending.get(correlation)?.done;
+  }
+
   /** Returns the next correlation id, wrapping from 2^32 - 1 to 1. */
   nextCorrelation(): number {
     const correlation = this.#nextCorrelation;

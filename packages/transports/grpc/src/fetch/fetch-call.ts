@@ -24,6 +24,7 @@ export type FetchPushed = (results: readonly FetchResult[], heldBytes: number) =
 interface FetchCallbacks {
   readonly done: FetchDone;
   readonly pushed: FetchPushed | undefined;
+  isStopped: boolean;
 }
 
 /** The client's side of a fetch stream. It is ready while it has fewer than `fetchInFlightMax` requests in flight. */
@@ -32,8 +33,14 @@ export interface FetchCall extends DataCall {
    * Sends a fetch request; `isReady` must be true. The caller owns the returned batches, unless it has set
    * `borrowsMessages`.
    * @param pushed makes it a standing fetch, which the server may respond to many times before `done`.
+   * @returns the request's correlation id.
    */
-  send(request: FetchRequest, done: FetchDone, pushed?: FetchPushed): void;
+  send(request: FetchRequest, done: FetchDone, pushed?: FetchPushed): number;
+  /**
+   * Asks the server to send a pending fetch's last response now. Servers up to 0.5.0 still let it wait.
+   * @returns false if the stream is not writable, so that the caller has to ask again.
+   */
+  stop(correlation: number): boolean;
   /** Reports the bytes of consumed responses, which gives the server flow-control credit to send as many more. */
   release(heldBytes: number): void;
 }
@@ -91,12 +98,22 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchCallbacks> impl
     return this.isWritable && this.inFlight < fetchInFlightMax;
   }
 
-  send(request: FetchRequest, done: FetchDone, pushed?: FetchPushed): void {
+  send(request: FetchRequest, done: FetchDone, pushed?: FetchPushed): number {
     invariant(this.isReady, "a fetch request was sent on a stream that is not ready");
     invariant(request.entries.length > 0, "a fetch request needs at least one entry");
     const correlation = this.requests.nextCorrelation();
-    this.requests.add(correlation, request.entries.length, request.maxWaitMs, { done, pushed });
+    this.requests.add(correlation, request.entries.length, request.maxWaitMs, { done, pushed, isStopped: false });
     this.#write(correlation, request, pushed && "standing");
+    return correlation;
+  }
+
+  stop(correlation: number): boolean {
+    const callbacks = this.requests.get(correlation);
+    if (callbacks === undefined || callbacks.isStopped) return true;
+    if (!this.isWritable) return false;
+    callbacks.isStopped = true;
+    this.#write(correlation, grantOnly, "stop");
+    return true;
   }
 
   release(heldBytes: number): void {
@@ -133,7 +150,7 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchCallbacks> impl
         new ClusterError("INVALID_REQUEST", `fetch ${correlation} continues, but is not standing`),
       );
     // If the stream is full, the next push repeats this.
-    if (!callbacks.pushed(results, byteLength) && this.isWritable) this.#write(correlation, grantOnly, "stop");
+    if (!callbacks.pushed(results, byteLength)) this.stop(correlation);
   }
 
   protected fail({ done }: FetchCallbacks, error: ClusterError): void {

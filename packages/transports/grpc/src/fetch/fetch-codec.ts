@@ -11,7 +11,7 @@ import { decodeResult, encodeResult } from "./fetch-result-codec.ts";
 import { type Run, readRun, runsTag, writeRuns } from "./runs.ts";
 
 /**
- * A decoded message of a fetch stream's client: a grant of flow-control credit, which may also stop a standing
+ * A decoded message of a fetch stream's client: a grant of flow-control credit, which may also stop a
  * fetch; a valid request; or an invalid request whose entries all fail. Entries that repeat the previous request are
  * left out, and `runs` says which.
  */
@@ -49,7 +49,7 @@ export interface FetchResponse {
 /** What a fetch stream adds to a request. */
 export interface FetchExtras {
   readonly runs?: readonly Run[] | undefined;
-  /** Makes the request a standing fetch or, without entries, stops one. */
+  /** Makes the request a standing fetch or, without entries, stops a fetch. */
   readonly flag?: "standing" | "stop" | undefined;
 }
 

@@ -3,8 +3,8 @@
 // While its user is over quota, a stream starts no reads and buffers no batches.
 // A standing fetch pushes its results while nothing holds sending back, and otherwise ends like any other fetch.
 
-import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
-import { invariant } from "@varve/model";
+import type { FetchEntry, FetchRequest, FetchResult, FetchStop } from "@varve/api";
+import { invariant, renewedMap } from "@varve/model";
 import type { StreamStatus, Timer } from "@varve/runtime";
 import { busyStreamsShare, fetchCreditBytesMax, fetchInFlightMax, throttledFetchMsMax } from "../limits.ts";
 import { DataStream, type DataStreamOptions, failures } from "../server/data-stream.ts";
@@ -20,8 +20,9 @@ import { ServedRuns } from "./served-runs.ts";
  */
 const overdueCheckMs = 500;
 
-interface PendingFetch {
+interface PendingFetch extends FetchStop {
   readonly correlation: number;
+  readonly isStanding: boolean;
   /** For a standing fetch, it starts after the last push. */
   request: FetchRequest;
   /**
@@ -46,8 +47,8 @@ export class FetchStream extends DataStream {
   /** Requests whose results were dropped while sending was blocked. They are reread without waiting. */
   #rereads: PendingFetch[] = [];
   #isRereading = false;
-  /** The correlation ids of the standing fetches that may still push. */
-  readonly #standing = new Set<number>();
+  /** The fetches that await their last response, by correlation id. */
+  #pending = new Map<number, PendingFetch>();
   /** Whether a queued request was started in this event loop turn. */
   #hasReadThisTurn = false;
   /** Unsent responses, oldest first. At most one has batches. */
@@ -107,7 +108,7 @@ export class FetchStream extends DataStream {
     const decoded = this.#runs.unpack(decodeFetchRequest(bytes, this.context.topicIds));
     this.creditBytes = Math.min(this.creditBytes + decoded.creditBytes, fetchCreditBytesMax);
     if (decoded.kind === "credit") {
-      if (decoded.stoppedCorrelation !== undefined) this.#standing.delete(decoded.stoppedCorrelation);
+      if (decoded.stoppedCorrelation !== undefined) this.#stop(decoded.stoppedCorrelation);
       this.#advance();
       return;
     }
@@ -136,10 +137,21 @@ export class FetchStream extends DataStream {
       this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
     } else {
       const { request } = decoded;
-      if (decoded.isStanding) this.#standing.add(correlation);
-      this.#queued.push({ correlation, request, overdueMs: this.#overdueMsOf(request) });
+      const isStanding = decoded.isStanding === true;
+      const overdueMs = this.#overdueMsOf(request);
+      const pending = { correlation, request, overdueMs, isStanding, isStopped: false, wake: undefined };
+      this.#pending.set(correlation, pending);
+      this.#queued.push(pending);
     }
     this.#advance();
+  }
+
+  /** Makes a fetch send its last response without waiting for records. It may have done so already. */
+  #stop(correlation: number): void {
+    const pending = this.#pending.get(correlation);
+    if (pending === undefined) return;
+    pending.isStopped = true;
+    pending.wake?.();
   }
 
   #overdueMsOf({ rack, maxWaitMs }: FetchRequest): number {
@@ -214,7 +226,7 @@ export class FetchStream extends DataStream {
     const entryCount = request.entries.length;
     const memory = this.stream.acceptsMappings === true ? "mapped" : "pooled";
     // A request whose wait was shortened would keep that wait for all its pushes.
-    const mayPush = request === pending.request && this.#standing.has(pending.correlation);
+    const mayPush = request === pending.request && pending.isStanding;
     const push: FetchRequest["push"] = mayPush ? (results, next) => this.#push(pending, results, next) : undefined;
     const limitedRequest: FetchRequest = {
       ...request,
@@ -222,6 +234,7 @@ export class FetchStream extends DataStream {
       bytesMaxNow: this.#bytesMaxNow,
       reportsPendingEnd: true,
       push,
+      stop: pending,
     };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.api.fetch(limitedRequest, this.signal).then(
@@ -246,7 +259,7 @@ export class FetchStream extends DataStream {
   #push(pending: PendingFetch, results: readonly FetchResult[], entries: readonly FetchEntry[]): boolean {
     const { correlation } = pending;
     const isHeldBack = !this.#canSend || this.#held.length > 0 || this.throttle.isBlocked;
-    if (isHeldBack || this.isEnding || !this.#standing.has(correlation)) return false;
+    if (isHeldBack || this.isEnding || pending.isStopped) return false;
     this.#send({ correlation, results, continues: true });
     // A push stands for the request that the client would have sent next.
     this.context.metrics.requests.add(1, this.labels);
@@ -301,7 +314,8 @@ export class FetchStream extends DataStream {
     this.throttle.quota.charge(batchBytes(response));
     this.creditBytes -= encoded.byteLength;
     if (!response.continues) {
-      this.#standing.delete(response.correlation);
+      this.#pending.delete(response.correlation);
+      this.#pending = renewedMap(this.#pending);
       this.releaseCorrelation(response.correlation);
       this.context.fetches.count -= 1;
     }
