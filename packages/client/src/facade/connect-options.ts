@@ -77,7 +77,7 @@ export interface ConnectOptions {
   /** Total time limit for a lookup or admin call, including retries at other brokers. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
   /**
-   * Topic metadata older than this is refreshed on its next use, to discover new partitions.
+   * Topic metadata older than this is refreshed on its next use, so that sends discover new partitions.
    * Default 300,000.
    */
   readonly metadataMaxAgeMs?: number | undefined;

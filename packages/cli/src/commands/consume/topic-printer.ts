@@ -156,7 +156,13 @@ export class TopicPrinter {
       });
     }
     if (this.#resumeAt !== undefined) {
-      const assignments = [...this.#resumeAt].map(([partition, offset]) => ({ topic, partition, from: { offset } }));
+      // A partition that was added just before the stop has delivered nothing yet.
+      const starts = await varve.admin.listOffsets(topic, "earliest", { partitions, signal });
+      const assignments = starts.map(({ partition, offset }) => ({
+        topic,
+        partition,
+        from: { offset: this.#resumeAt!.get(partition) ?? offset! },
+      }));
       return varve.consume(assignments, options);
     }
     const consumer = varve.consume(topic, { ...options, partitions });

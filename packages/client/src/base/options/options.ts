@@ -27,7 +27,7 @@ export const connectBounds = {
     default: 300_000,
     min: 100,
     max: 86_400_000,
-    about: "Topic metadata older than this is refreshed on its next use, to discover new partitions.",
+    about: "Topic metadata older than this is refreshed on its next use, so that sends discover new partitions.",
   },
   unknownTopicMs: {
     default: 3_000,

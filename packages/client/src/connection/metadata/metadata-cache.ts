@@ -1,10 +1,11 @@
 // Caches topic ids, partition leaders and leader epochs. Refreshes on first use, after leader
-// errors and when an expired entry is used, but never on a background timer.
+// errors and when an expired entry is used. Only topics that a reader watches are polled.
 
 import type { DeletedTopic, Outcome, TopicDescription, TopicOutcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
 import type { Clock, Entropy } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
+import { Alarm } from "../../base/retries/alarm.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import { type BrokerCall, type Brokers, isTransient } from "../brokers/brokers.ts";
 import { type LookupResult, LookupScheduler, lookupBackoffMsMax, type Urgency } from "./lookup-scheduler.ts";
@@ -14,6 +15,8 @@ import { type Origin, TopicIds } from "./topic-ids.ts";
 import { type MissingTopic, mergeTopic, type TopicMetadata } from "./topic-metadata.ts";
 
 const topicsPerLookUpMax = 500;
+/** How often a reader looks for new partitions. */
+export const watchIntervalMs = 3_000;
 
 export interface MetadataCacheOptions {
   readonly clock: Clock;
@@ -34,6 +37,8 @@ export class MetadataCache {
   readonly #listeners = new Set<MetadataListener>();
   readonly #invalidateListeners = new Set<(name: string) => void>();
   readonly #lookups: LookupScheduler;
+  readonly #watches = new Set<{ readonly names: readonly string[] }>();
+  readonly #watchAlarm: Alarm;
   #lastError: unknown;
   /**
    * The addresses of the brokers whose last metadata response had nothing new, oldest first. They may be
@@ -43,6 +48,7 @@ export class MetadataCache {
 
   constructor(options: MetadataCacheOptions) {
     this.#options = options;
+    this.#watchAlarm = new Alarm(options.clock, () => this.#refreshWatched());
     this.#lookups = new LookupScheduler(options.clock, options.entropy, options.brokers.signal, {
       lookUp: (names) => this.#lookUp(names),
       ended: (names) => {
@@ -61,6 +67,31 @@ export class MetadataCache {
   refreshIfExpired(topic: TopicMetadata | MissingTopic, maxAgeMs: number = this.#options.metadataMaxAgeMs): void {
     const isExpired = this.#options.clock.monotonicMs() - topic.fetchedAtMs > maxAgeMs;
     if (isExpired && topic.kind === "known") void this.refresh(topic.name);
+  }
+
+  /**
+   * Looks up these topics every few seconds, in one request with all other watched topics. A reader needs this to
+   * learn of new partitions, since no response about the old ones mentions them.
+   * @returns a function that ends the watch.
+   */
+  watch(names: readonly string[]): () => void {
+    const watch = { names };
+    this.#watches.add(watch);
+    this.#armWatchAlarm();
+    return () => {
+      this.#watches.delete(watch);
+      if (this.#watches.size === 0) this.#watchAlarm.cancel();
+    };
+  }
+
+  #armWatchAlarm(): void {
+    const { clock, metadataMaxAgeMs } = this.#options;
+    this.#watchAlarm.at(clock.monotonicMs() + Math.min(watchIntervalMs, metadataMaxAgeMs));
+  }
+
+  #refreshWatched(): void {
+    for (const { names } of this.#watches) for (const name of names) void this.refresh(name);
+    this.#armWatchAlarm();
   }
 
   /**

@@ -9,6 +9,7 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import { watchIntervalMs } from "../../connection/metadata/metadata-cache.ts";
 import { entriesPerCallMax, type TopicPartition, whileLeaderUnchanged } from "../../connection/routing/leader-calls.ts";
 import { byPriority } from "../../log/job-records/job-fields.ts";
 import { forEachJob, storedCodecsOf } from "../worker/acquired-jobs.ts";
@@ -160,18 +161,14 @@ class TakeCall {
 
   async run(): Promise<readonly TakenJob[]> {
     const { metadata, ports } = this.#context;
-    const { limit, waitMs, pollMs = pollMsDefault, stopWaiting } = this.#options;
+    const { waitMs, pollMs = pollMsDefault } = this.#options;
     const jobs = this.#jobs;
     for (let mayPollAll = false; ; ) {
       const sources = await sourcesOf(this.#context, this.#topic, this.#options, this.#failed, this.#signal);
       const maxWaitMs = Math.min(this.#leftMs(waitMs), pollMs);
-      if (mayPollAll && sources.length > 1 && limit > 0) await this.#pollAllLeaders(sources, maxWaitMs);
-      else
-        for (const source of sources) {
-          if ((limit > 0 && jobs.length === limit) || this.#bytesLeft <= 0) break;
-          if (limit > 0 || source.repeats !== undefined)
-            await this.#ask(source, sources.length === 1 ? maxWaitMs : 0, stopWaiting);
-        }
+      const grown = new AbortController();
+      const stopWatching = onGrowth(metadata, this.#topic, () => grown.abort());
+      await this.#askAll(sources, mayPollAll, maxWaitMs, grown.signal).finally(stopWatching);
       const failure = this.#failure;
       this.#failure = undefined;
       this.#round += 1;
@@ -190,6 +187,23 @@ class TakeCall {
     }
   }
 
+  /** Asks each leader once. A long poll ends early when `grown` aborts, since it lacks the new partitions. */
+  async #askAll(
+    sources: readonly AcquireTarget[],
+    mayPollAll: boolean,
+    maxWaitMs: number,
+    grown: AbortSignal,
+  ): Promise<void> {
+    const { limit, stopWaiting } = this.#options;
+    const stopped = stopWaiting === undefined ? grown : anySignal([grown, stopWaiting]);
+    if (mayPollAll && sources.length > 1 && limit > 0) return this.#pollAllLeaders(sources, maxWaitMs, stopped);
+    for (const source of sources) {
+      if ((limit > 0 && this.#jobs.length === limit) || this.#bytesLeft <= 0) break;
+      if (limit > 0 || source.repeats !== undefined)
+        await this.#ask(source, sources.length === 1 ? maxWaitMs : 0, stopped);
+    }
+  }
+
   #leftMs(durationMs: number): number {
     if (this.#options.stopWaiting?.aborted) return 0;
     return Math.max(0, Math.ceil(this.#startMs + durationMs - this.#context.ports.clock.monotonicMs()));
@@ -200,10 +214,9 @@ class TakeCall {
    * told to respond now. Their requests are not cancelled, because that could discard a response whose
    * jobs are already locked.
    */
-  async #pollAllLeaders(sources: readonly AcquireTarget[], maxWaitMs: number): Promise<void> {
+  async #pollAllLeaders(sources: readonly AcquireTarget[], maxWaitMs: number, stopWaiting: AbortSignal): Promise<void> {
     const stop = new AbortController();
-    const { stopWaiting } = this.#options;
-    const stopped = stopWaiting === undefined ? stop.signal : anySignal([stop.signal, stopWaiting]);
+    const stopped = anySignal([stop.signal, stopWaiting]);
     const polls = sources.map((source) => this.#ask(source, maxWaitMs, stopped));
     await Promise.race(polls).finally(() => stop.abort());
     const grace = Promise.withResolvers<void>();
@@ -259,6 +272,21 @@ class TakeCall {
       this.#returns.push(acknowledgeJobs(this.#context, groupId, locations, { kind: "return" }, options));
     }
   }
+}
+
+/**
+ * Calls `listener` when a lookup finds more partitions than the cache has now. Starts one if the entry is old. A
+ * long poll causes further lookups, as it checks on its silent leader.
+ * @returns a function that removes the listener.
+ */
+function onGrowth(metadata: ClientContext["metadata"], topic: string, listener: () => void): () => void {
+  const before = metadata.get(topic);
+  if (before?.kind !== "known") return () => {};
+  metadata.refreshIfExpired(before, watchIntervalMs);
+  return metadata.onLookUp(() => {
+    const after = metadata.get(topic);
+    if (after?.kind === "known" && after.partitions.length > before.partitions.length) listener();
+  });
 }
 
 /**

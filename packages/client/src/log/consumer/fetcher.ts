@@ -109,10 +109,10 @@ export class Fetcher {
     });
   }
 
-  /** Abandons in-flight fetches of partitions whose leader or leader epoch has changed. */
-  onMetadata(topic: TopicMetadata): void {
-    for (const position of this.#owner.positions) {
-      if (position.topic !== topic.name || position.sentTo === undefined) continue;
+  /** Abandons the in-flight fetches of those of a topic's `positions` whose leader or leader epoch has changed. */
+  onMetadata(topic: TopicMetadata, positions: readonly PartitionPosition[]): void {
+    for (const position of positions) {
+      if (position.sentTo === undefined) continue;
       const partition = topic.partitions[position.partition];
       if (partition === position.sentTo) continue;
       position.sentTo = undefined;

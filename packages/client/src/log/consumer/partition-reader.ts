@@ -60,7 +60,9 @@ export class PartitionReader implements BatchSource {
     locate(this.#context, this.#backoff, partitions, this.#ending.signal);
   readonly #stopListening: () => void;
   /** Topics whose new partitions are picked up automatically. */
-  #followed: readonly string[] = [];
+  #followed: ReadonlySet<string> = new Set();
+  /** Ends the polling for new partitions. Undefined while the consumer does not poll. */
+  #stopWatching: (() => void) | undefined;
   /** The iterator that is reading from this consumer. No other may read until it ends or throws. */
   #loop: object | undefined;
   /**
@@ -166,7 +168,7 @@ export class PartitionReader implements BatchSource {
 
   async seek(position: PartitionPosition, place: Place): Promise<void> {
     this.#queue.drop(position);
-    this.#fetcher.wake();
+    this.#wake();
     if (typeof place === "object" && "offset" in place) {
       position.startAt(place.offset as Offset);
       this.#fetcher.schedule();
@@ -194,7 +196,7 @@ export class PartitionReader implements BatchSource {
       signal?.throwIfAborted();
     }
     if (this.#isDone) this.close();
-    this.#fetcher.wake();
+    this.#wake();
     try {
       const batch = await this.#queue.take(signal);
       if (batch === undefined) this.close();
@@ -244,7 +246,8 @@ export class PartitionReader implements BatchSource {
         position: this.#newPosition(item.topic, item.partition),
       }),
     );
-    this.#followed = followed;
+    this.#followed = new Set(followed);
+    this.#wake();
     // Start each leader's partitions separately, so that one unavailable leader blocks no others.
     await Promise.all([...byLeader(this.#context, starts)].map((group) => this.#initPositions(group)));
   }
@@ -347,10 +350,11 @@ export class PartitionReader implements BatchSource {
 
   #onMetadata(names: readonly string[]): void {
     const { metadata } = this.#context;
+    const byTopic = Map.groupBy(this.positions, ({ topic }) => topic);
     for (const name of names) {
+      const read = byTopic.get(name);
+      if (read === undefined) continue;
       const topic = metadata.get(name);
-      const read = this.positions.filter((position) => position.topic === name);
-      if (read.length === 0) continue;
       // Without access, a partition that has lost its leader would wait forever.
       if (isAccessError(metadata.lastError) && read.some(({ retry }) => retry.suspectSinceMs !== undefined)) {
         this.#end({ kind: "failed", error: metadata.lastError });
@@ -362,11 +366,11 @@ export class PartitionReader implements BatchSource {
         return;
       }
       if (topic?.kind !== "known") continue;
-      this.#fetcher.onMetadata(topic);
+      this.#fetcher.onMetadata(topic, read);
       if (this.#group !== undefined) continue;
       for (const position of read)
         if (position.topicId !== undefined && position.topicId !== topic.topicId) this.#recreated(position);
-      if (this.#followed.includes(name)) this.#addPartitions(name, topic.partitions.length, read);
+      if (this.#followed.has(name)) this.#addPartitions(name, topic.partitions.length, read);
     }
     this.#fetcher.schedule();
   }
@@ -403,12 +407,21 @@ export class PartitionReader implements BatchSource {
     }
   }
 
+  /** Starts fetching and watching for new partitions, also after `#suspend`. */
+  #wake(): void {
+    this.#fetcher.wake();
+    if (this.#followed.size > 0 && !this.#ending.signal.aborted)
+      this.#stopWatching ??= this.#context.metadata.watch([...this.#followed]);
+  }
+
   /** Frees buffers and streams after an error, since the application may never call `take` again. */
   #suspend(): void {
     this.#loop = undefined;
     if (this.#queue.isAwaited) return;
     for (const position of this.positions) this.#queue.rewind(position);
     this.#fetcher.suspend();
+    this.#stopWatching?.();
+    this.#stopWatching = undefined;
   }
 
   /** Whether every partition has been delivered up to its end offset. */
@@ -433,6 +446,7 @@ export class PartitionReader implements BatchSource {
     this.#ending.abort(new ClusterError("INVALID_REQUEST", "the consumer is closed"));
     this.#options.signal?.removeEventListener("abort", this.#abort);
     this.#stopListening();
+    this.#stopWatching?.();
     this.#fetcher.close();
     if (discardQueued) this.#queue.abandon(ending);
     else this.#queue.end(ending);

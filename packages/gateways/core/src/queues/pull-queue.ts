@@ -63,10 +63,7 @@ interface Waiter {
 
 type Take = AcquireParameters & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting">;
 
-/**
- * The longest wait of one acquire request. A partition that was added to the topic is noticed by the next
- * request.
- */
+/** The longest wait of one acquire request. */
 const pollMs = 20_000;
 /**
  * The most acquire requests that a node sends in parallel for individual clients' polls of one queue.
