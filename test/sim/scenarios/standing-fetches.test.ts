@@ -1,5 +1,6 @@
 // A consumer at the end of its partitions gets new records without asking again, and can still pause, seek and fail over.
 
+import { connect } from "@varve/client";
 import { expect, test, vi } from "vitest";
 import { type HangCluster, inHangCluster } from "./hung-node-world.ts";
 import { inSmallWorld } from "./small-world.ts";
@@ -83,6 +84,27 @@ test("a consumer with a standing fetch follows its partition to a new leader", (
     await write(cluster, 10, 10);
     await cluster.world.runFor(2_000);
     expect(values).toEqual(range(0, 20));
+  }));
+
+test("records that waited across a failover are delivered once", () =>
+  inHangCluster({}, async (cluster) => {
+    const { world, varve } = cluster;
+    await world.run(varve.admin.createTopic({ name: "events", partitions: 1, replicationFactor: 3 }));
+    const reader = world.node("reader");
+    const bootstrap = cluster.servers.map(({ name }) => `${name}:7070`);
+    const client = await world.run(connect(bootstrap, { ports: reader.ports, onWarning() {} }));
+    const consumer = client.consume("events", { from: "earliest" });
+    await world.run(consumer.ready());
+    await write(cluster, 0, 5);
+    const { leader } = cluster.observer.topic("events")!.partitions.get(0)!;
+    // The first fetch from the new leader checks for truncation, and so returns record 4 again with the new ones.
+    reader.pause(3_000);
+    cluster.servers.find(({ nodeId }) => nodeId === leader)!.kill("process", 60_000);
+    await write(cluster, 5, 5);
+    await world.runFor(5_000);
+    const values: number[] = [];
+    while (values.length < 10) values.push(...(await world.run(consumer.take()))!.records.map(({ offset }) => offset));
+    expect(values).toEqual(range(0, 10));
   }));
 
 const longPolls = { from: "earliest", maxWaitMs: 30_000 } as const;

@@ -84,3 +84,15 @@ function offsetAfterCorruption(
   }
   return Math.max(from + 1, readableEnd) as Offset;
 }
+
+/** Joins chunks of batches. It copies only if there are several. */
+export function concatChunks(chunks: readonly Uint8Array[]): Uint8Array {
+  if (chunks.length === 1) return chunks[0]!;
+  const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    bytes.set(chunk, at);
+    at += chunk.length;
+  }
+  return bytes;
+}

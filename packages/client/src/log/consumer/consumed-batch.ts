@@ -1,5 +1,5 @@
-// One partition's part of a fetch response, with verified checksums. Records are decoded lazily, so
-// malformed ones surface during iteration.
+// Consecutive fetched records of one partition, with verified checksums. Records are decoded lazily,
+// so malformed ones surface during iteration.
 
 import type { AbortedTransaction } from "@varve/api";
 import { ClusterError, type Compression, codecs, type Offset, queueHeaders, type TopicId } from "@varve/model";
@@ -19,7 +19,7 @@ import { DamagedRecordsError } from "../../base/errors/errors.ts";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { Heap } from "../../connection/client-context.ts";
 import { type GroupReader, isForeignCopy } from "../job-records/redrive-mark.ts";
-import { epochAt } from "./checked-batches.ts";
+import { concatChunks, epochAt } from "./checked-batches.ts";
 
 /** The codec bits of a batch's attributes. */
 const codecMask = 0b111;
@@ -63,7 +63,10 @@ export interface ConsumedBatchFields {
 /** The record passed to a `forEach` callback. Valid only during that call. */
 export type RecordView = Pick<RecordReader, "offset" | "timestamp" | "key" | "value" | "headers">;
 
-/** The records of one partition from one fetch, decoded on demand. */
+/**
+ * Consecutive records of one partition, decoded on demand. A consumer that is behind gets larger batches, up to
+ * `partitionMaxBytes`.
+ */
 export class ConsumedBatch implements Iterable<ConsumerRecord> {
   readonly topic: string;
   readonly partition: number;
@@ -122,6 +125,32 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     return parts.length === 1 ? [batch] : parts.map((fields) => new ConsumedBatch(fields));
   }
 
+  /**
+   * Whether `next` continues `batch` with neither a gap nor an overlap. A fetch that checks for truncation starts with
+   * a stored batch that was fetched before. @internal
+   */
+  static areAdjacent(batch: ConsumedBatch, next: ConsumedBatch): boolean {
+    if (batch.byteLength === 0 || next.byteLength === 0 || batch.topicId !== next.topicId) return false;
+    return next.from === batch.nextOffset && baseOffsetOf(next.#fields.bytes, 0) >= next.from;
+  }
+
+  /** An upper bound on the bytes that decompressing a batch allocates. @internal */
+  static decompressedBytesOf(batch: ConsumedBatch): number {
+    const { bytes } = batch.#fields;
+    let total = 0;
+    for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) total += decompressedBytesAt(batch.#fields, at);
+    return total;
+  }
+
+  /** Copies adjacent batches into one. @internal */
+  static concat(batches: readonly ConsumedBatch[]): ConsumedBatch {
+    const all = batches.map((batch) => batch.#fields);
+    // A transaction that spans several batches is listed repeatedly, which the filter tolerates if the list is sorted.
+    const aborted = all.flatMap((fields) => fields.aborted ?? []).sort((a, b) => a.firstOffset - b.firstOffset);
+    const bytes = concatChunks(all.map((fields) => fields.bytes));
+    return new ConsumedBatch({ ...all.at(-1)!, from: all[0]!.from, bytes, aborted });
+  }
+
   /** A copy with its own bytes: holding it does not keep the whole fetch response in memory. */
   copy(): ConsumedBatch {
     return new ConsumedBatch({ ...this.#fields, bytes: new Uint8Array(this.#fields.bytes) });
@@ -175,8 +204,13 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   }
 }
 
+/** An upper bound on the decompressed size of the stored batch at `at`, or 0 if it is not compressed. */
+function decompressedBytesAt({ bytes, compression }: ConsumedBatchFields, at: number): number {
+  return (attributesOf(bytes, at) & codecMask) === 0 ? 0 : recordsBytesBound(bytes, at, compression);
+}
+
 function splitFields(fields: ConsumedBatchFields): ConsumedBatchFields[] {
-  const { bytes, compression } = fields;
+  const { bytes } = fields;
   const filter = new CommittedFilter(fields.aborted);
   const parts: ConsumedBatchFields[] = [];
   let { from, aborted } = fields;
@@ -184,8 +218,7 @@ function splitFields(fields: ConsumedBatchFields): ConsumedBatchFields[] {
   let partBytes = 0;
   let nextOffset = from;
   for (let at = 0; at < bytes.length && nextOffset < fields.nextOffset; at += batchSize(bytes, at)) {
-    const isCompressed = (attributesOf(bytes, at) & codecMask) !== 0;
-    const batchBytes = isCompressed ? recordsBytesBound(bytes, at, compression) : 0;
+    const batchBytes = decompressedBytesAt(fields, at);
     if (partBytes > 0 && partBytes + batchBytes > deliveryBytesMax && nextOffset > from) {
       parts.push({ ...fields, from, nextOffset, aborted, bytes: bytes.subarray(start, at) });
       [from, start, partBytes] = [nextOffset, at, 0];

@@ -52,7 +52,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   /**
-   * Iterates over batches as fetched, which is faster. The rules of the record iterator apply. A
+   * Iterates over batches, which is faster. The rules of the record iterator apply. A
    * batch that covers only markers or aborted records is empty.
    */
   batches(): AsyncIterableIterator<ConsumedBatch, undefined> {

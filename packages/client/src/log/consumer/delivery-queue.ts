@@ -1,31 +1,17 @@
-// Queues fetched batches in arrival order until the application has consumed them. The fetcher
-// bounds the queue's size.
+// Queues fetched batches in arrival order until the application has consumed them. A small batch
+// joins its partition's last queued one instead. The fetcher bounds the queue's size.
 
 import type { ClusterError, Offset } from "@varve/model";
 import { ConsumedBatch } from "./consumed-batch.ts";
-import type { OffsetAndEpoch, PartitionPosition } from "./position.ts";
-import type { ResponseLease } from "./response-lease.ts";
-
-interface BatchDelivery {
-  readonly kind: "batch";
-  readonly position: PartitionPosition;
-  readonly batch: ConsumedBatch;
-  readonly held: ResponseLease;
-  /** The offset and leader epoch of the last record that was fetched before this batch. */
-  readonly fetchedBefore: OffsetAndEpoch | undefined;
-  /**
-   * Whether this batch continues the previous one. A fetched batch that would decompress to too many bytes is
-   * delivered in several parts.
-   */
-  readonly isLaterPart?: boolean;
-}
+import type { PartitionPosition } from "./position.ts";
+import { type FetchedBatch, QueuedBatch } from "./queued-batch.ts";
 
 /**
  * What a consumer hands to the application next for one partition: a fetched batch, or the error that stopped the
  * partition. Nothing follows an error.
  */
-export type Delivery =
-  | BatchDelivery
+type Delivery =
+  | QueuedBatch
   | { readonly kind: "error"; readonly position: PartitionPosition; readonly error: ClusterError };
 
 export type Ending = { readonly kind: "done" } | { readonly kind: "failed"; readonly error: unknown };
@@ -37,19 +23,24 @@ interface Waiter {
 
 export class DeliveryQueue {
   readonly #freed: () => void;
+  readonly #batchBytesMax: number;
   #deliveries: Delivery[] = [];
+  /** Each partition's last entry in `#deliveries`. */
+  readonly #lastQueued = new Map<PartitionPosition, Delivery>();
   #waiters: Waiter[] = [];
   #ending: Ending | undefined;
   /** The batch that was last handed to the application, until it counts as consumed. */
-  #taken: BatchDelivery | undefined;
+  #taken: { readonly queued: QueuedBatch; readonly batch: ConsumedBatch } | undefined;
   /** Whether the partition of the last delivered batch has been repositioned since. */
   #isStale = false;
 
   /**
    * Creates an empty queue of fetched batches.
+   * @param batchBytesMax the size up to which batches are merged.
    * @param freed called when a batch has been consumed.
    */
-  constructor(freed: () => void) {
+  constructor(batchBytesMax: number, freed: () => void) {
+    this.#batchBytesMax = batchBytesMax;
     this.#freed = freed;
   }
 
@@ -72,29 +63,33 @@ export class DeliveryQueue {
   }
 
   /**
-   * Queues a fetched batch or a partition's error for the application. A highly compressed batch is queued in
-   * several parts, so that decoding one takes bounded memory.
+   * Queues a fetched batch for the application. A highly compressed batch is queued in several parts, so that
+   * decoding one takes bounded memory.
    */
-  push(delivery: Delivery): void {
-    if (delivery.kind === "error") {
-      this.#push(delivery);
-      return;
-    }
-    let { fetchedBefore } = delivery;
-    const parts = ConsumedBatch.split(delivery.batch);
+  push(fetched: FetchedBatch): void {
+    const last = this.#lastQueued.get(fetched.position);
+    if (last?.kind === "batch" && last.append(fetched, this.#batchBytesMax)) return;
+    let { fetchedBefore } = fetched;
+    const parts = ConsumedBatch.split(fetched.batch);
     for (const [index, batch] of parts.entries()) {
       if (index > 0) {
-        delivery.held.hold();
+        fetched.held.hold();
         fetchedBefore = { offset: (batch.from - 1) as Offset, leaderEpoch: parts[index - 1]!.leaderEpoch! };
       }
-      this.#push({ ...delivery, batch, fetchedBefore, isLaterPart: index > 0 });
+      this.#push(new QueuedBatch({ ...fetched, batch, fetchedBefore }, index > 0));
     }
+  }
+
+  /** Queues the error that has stopped a partition, behind its batches. */
+  pushError(position: PartitionPosition, error: ClusterError): void {
+    this.#push({ kind: "error", position, error });
   }
 
   #push(delivery: Delivery): void {
     const waiter = this.#waiters.shift();
-    if (waiter === undefined) this.#deliveries.push(delivery);
-    else waiter.resolve(delivery);
+    if (waiter !== undefined) return waiter.resolve(delivery);
+    this.#deliveries.push(delivery);
+    this.#lastQueued.set(delivery.position, delivery);
   }
 
   /**
@@ -108,10 +103,11 @@ export class DeliveryQueue {
     if (delivery.kind === "error") throw delivery.error;
     // With overlapping calls, a batch counts as consumed as soon as a later one is requested.
     this.releaseTaken();
-    this.#taken = delivery;
+    const batch = delivery.merge();
+    this.#taken = { queued: delivery, batch };
     this.#isStale = false;
     if (this.isAwaited) this.releaseTaken();
-    return delivery.batch;
+    return batch;
   }
 
   /**
@@ -119,21 +115,21 @@ export class DeliveryQueue {
    * delivered and no seek has moved the partition since.
    */
   positionOf(batch: ConsumedBatch): PartitionPosition | undefined {
-    return this.#taken?.batch === batch && !this.#isStale ? this.#taken.position : undefined;
+    return this.#taken?.batch === batch && !this.#isStale ? this.#taken.queued.position : undefined;
   }
 
   releaseTaken(): void {
     const taken = this.#taken;
     if (taken === undefined) return;
     this.#taken = undefined;
-    if (!this.#isStale) taken.position.next = taken.batch.nextOffset;
-    free(taken);
+    if (!this.#isStale) taken.queued.position.next = taken.batch.nextOffset;
+    taken.queued.free();
     this.#freed();
   }
 
   /** Discards the queued batches and errors of a partition, because a seek or reset is moving it to another offset. */
   drop(position: PartitionPosition): void {
-    if (this.#taken?.position === position) this.#isStale = true;
+    if (this.#taken?.queued.position === position) this.#isStale = true;
     this.#dropWaiting(position);
   }
 
@@ -148,7 +144,7 @@ export class DeliveryQueue {
       return;
     }
     this.#dropWaiting(position);
-    position.restartAt(next.batch.from, next.fetchedBefore);
+    position.restartAt(next.first.batch.from, next.first.fetchedBefore);
     position.state = "reading";
   }
 
@@ -181,12 +177,16 @@ export class DeliveryQueue {
    */
   abandon(ending: Ending): void {
     this.#deliveries = [];
+    this.#lastQueued.clear();
     this.end(ending);
   }
 
   async #next(signal: AbortSignal | undefined): Promise<Delivery | undefined> {
     const delivery = this.#deliveries.shift();
-    if (delivery !== undefined) return delivery;
+    if (delivery !== undefined) {
+      if (this.#lastQueued.get(delivery.position) === delivery) this.#lastQueued.delete(delivery.position);
+      return delivery;
+    }
     if (this.#ending?.kind === "failed") throw this.#ending.error;
     if (this.#ending?.kind === "done") return undefined;
     const { promise, resolve, reject } = Promise.withResolvers<Delivery | undefined>();
@@ -207,14 +207,9 @@ export class DeliveryQueue {
   }
 
   #dropWaiting(position: PartitionPosition): void {
+    if (!this.#lastQueued.delete(position)) return;
     const dropped = this.#deliveries.filter((delivery) => delivery.position === position);
-    if (dropped.length === 0) return;
     this.#deliveries = this.#deliveries.filter((delivery) => delivery.position !== position);
-    for (const delivery of dropped) if (delivery.kind === "batch") free(delivery);
+    for (const delivery of dropped) if (delivery.kind === "batch") delivery.free();
   }
-}
-
-function free({ position, batch, held }: BatchDelivery): void {
-  position.bufferedBytes -= batch.byteLength;
-  held.release();
 }

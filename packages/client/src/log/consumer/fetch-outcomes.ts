@@ -6,7 +6,7 @@ import { ClusterError, type Compression, type Failure, type Offset } from "@varv
 import { messageWithTopic } from "../../base/errors/topic-name.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import { isStaleMetadataError } from "../../connection/metadata/stale-metadata.ts";
-import { type CheckedBatches, checkBatches, epochAt } from "./checked-batches.ts";
+import { type CheckedBatches, checkBatches, concatChunks, epochAt } from "./checked-batches.ts";
 import type { PartitionPosition } from "./position.ts";
 import type { ResponseLease } from "./response-lease.ts";
 
@@ -85,7 +85,7 @@ export class FetchOutcomes {
     position.logStart = result.logStart;
     if (result.byteLength === 0) return;
     const { fetchFrom } = position;
-    const checked = checkBatches(concat(result.chunks), fetchFrom, position.readableEnd, this.#compression);
+    const checked = checkBatches(concatChunks(result.chunks), fetchFrom, position.readableEnd, this.#compression);
     if (isValidating && !this.#validatePosition(position, entry, checked, result)) return;
     if (checked.nextOffset > fetchFrom) {
       position.lastRecordsMs = nowMs;
@@ -151,15 +151,4 @@ function affectsOnlyValidation({ failure, logStart }: FetchResult & { kind: "fai
     failure.code === "CORRUPT_MESSAGE" ||
     (failure.code === "OFFSET_OUT_OF_RANGE" && logStart !== undefined && logStart > from)
   );
-}
-
-function concat(chunks: readonly Uint8Array[]): Uint8Array {
-  if (chunks.length === 1) return chunks[0]!;
-  const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
 }

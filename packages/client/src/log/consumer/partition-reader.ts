@@ -52,7 +52,7 @@ export class PartitionReader implements BatchSource {
   readonly #backoff: Backoff;
   readonly #fetcher: Fetcher;
   readonly #recovery: PositionRecovery;
-  readonly #queue = new DeliveryQueue(() => this.#fetcher.schedule());
+  readonly #queue: DeliveryQueue;
   readonly #ending = new AbortController();
   readonly #onClosed: () => void;
   readonly #abort = () => this.#end({ kind: "failed", error: this.#options.signal?.reason }, true);
@@ -88,6 +88,8 @@ export class PartitionReader implements BatchSource {
     this.#isolation = isolationOf(options);
     this.#onClosed = onClosed;
     const settings = withDefaults(consumerBounds, options);
+    const batchBytesMax = Math.min(settings.maxBytes, settings.partitionMaxBytes);
+    this.#queue = new DeliveryQueue(batchBytesMax, () => this.#fetcher.schedule());
     this.#group = "reset" in what ? what : undefined;
     const items = "reset" in what ? undefined : resolveAssignments(context, what);
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
@@ -323,7 +325,7 @@ export class PartitionReader implements BatchSource {
       },
     });
     position.bufferedBytes += batch.byteLength;
-    this.#queue.push({ kind: "batch", position, batch, held, fetchedBefore: position.lastFetched });
+    this.#queue.push({ position, batch, held, fetchedBefore: position.lastFetched });
     if (end !== undefined && batches.nextOffset >= end) {
       position.fetchFrom = batches.nextOffset;
       this.#checkDone();
@@ -345,7 +347,7 @@ export class PartitionReader implements BatchSource {
   /** Stops the partition. The application gets the error after the batches already queued. */
   #stop(position: PartitionPosition, error: ClusterError): void {
     position.state = "stopped";
-    this.#queue.push({ kind: "error", position, error });
+    this.#queue.pushError(position, error);
   }
 
   #onMetadata(names: readonly string[]): void {

@@ -61,7 +61,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
     return this.#loop(byRecord);
   }
 
-  /** Iterates over batches as fetched. A batch is finished, and so committed, as a whole. */
+  /** Iterates over batches, which grow while the loop is behind. A batch is finished, and so committed, as a whole. */
   batches(): AsyncIterableIterator<ConsumedBatch, undefined> {
     return this.#loop(byBatch);
   }
