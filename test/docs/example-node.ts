@@ -9,12 +9,13 @@ import { root } from "./programs.ts";
 /**
  * In-process and in memory, so that each page can afford a fresh one. It serves every protocol only if `source` names
  * another port than the SDK's.
+ * @param testing the package that runs the node, if not the checkout's.
  */
-export function startExampleNode(source = ""): Promise<TestCluster> {
+export function startExampleNode(source = "", testing = { startCluster }): Promise<TestCluster> {
   const needsGateways = /(?:127\.0\.0\.1:|localhost:|\bport: )(?!7070)|PubSub/.test(source);
-  if (!needsGateways) return startCluster({ brokers: 1, ports: true, tiered: true });
+  if (!needsGateways) return testing.startCluster({ brokers: 1, ports: true, tiered: true });
   const enable = Object.values(protocols).map(({ name }) => name);
-  return startCluster({ brokers: 1, ports: true, kafka: true, http: true, tiered: true, enable });
+  return testing.startCluster({ brokers: 1, ports: true, kafka: true, http: true, tiered: true, enable });
 }
 
 /** Replaces the default ports in `127.0.0.1:7070`, `localhost:1883` and `port: 5672`. A program must spell its port. */
@@ -52,10 +53,15 @@ export interface Outcome {
 }
 
 /** @throws with the program's output, unless it exits by itself with 0. */
-export function runProgram(file: string, node: TestCluster | undefined, signal: AbortSignal): Promise<Outcome> {
+export function runProgram(
+  file: string,
+  node: TestCluster | undefined,
+  signal: AbortSignal,
+  nodeFlags: readonly string[] = [],
+): Promise<Outcome> {
   const options = { env: environmentOf(node), signal, killSignal: "SIGKILL", timeout: 100_000 } as const;
   return new Promise((resolve, reject) => {
-    execFile(process.execPath, [file], options, (error, stdout, stderr) => {
+    execFile(process.execPath, [...nodeFlags, file], options, (error, stdout, stderr) => {
       if (error === null) resolve({ lines: stdout.trim().split("\n"), stderr });
       else reject(new Error(`${file} ended with ${error.code ?? error.signal}:\n${stdout}${stderr}`));
     });

@@ -22,31 +22,45 @@ export const spansFile = "spans.ts";
 /** Their libraries are not in the workspace. The system tests of the recipes install them, compile and run. */
 const pagesTestedElsewhere = ["docs/nestjs.md", "docs/recipes/nextjs.md"];
 
+const packagePages = [...clientPages, ...selfContainedPages].filter((page) => page.startsWith("packages/"));
+
+/** @param path from the repository root. */
+export function isManualPage(path: string): boolean {
+  return /^(README|docs\/(?!decisions\/|formats\/).*)\.md$/.test(path) || packagePages.includes(path);
+}
+
 export const pages: readonly string[] = [
   "README.md",
-  ...globSync("docs/**/*.md", { cwd: root, exclude: ["docs/decisions", "docs/formats"] })
+  ...globSync("docs/**/*.md", { cwd: root })
     .map((path) => path.replaceAll(sep, "/"))
+    .filter(isManualPage)
     .sort(),
-  ...[...clientPages, ...selfContainedPages].filter((page) => page.startsWith("packages/")),
+  ...packagePages,
 ];
 
-function filesOf(page: string, keep: (block: Block) => boolean): Files {
+function filesOf(page: string, markdown: string, keep: (block: Block) => boolean): Files {
   if (pagesTestedElsewhere.includes(page)) return {};
   const files: Record<string, string> = {};
-  for (const { file = mainFile, text } of blocksOf(page).filter(keep)) files[file] = (files[file] ?? "") + text;
-  const table = tableProgramOf(page);
+  for (const { file = mainFile, text } of blocksOf(markdown).filter(keep)) files[file] = (files[file] ?? "") + text;
+  const table = tableProgramOf(page, markdown);
   return table === undefined ? files : { ...files, [tableFile]: table };
 }
 
 export function compiledFilesOf(page: string): Files {
-  const files = filesOf(page, () => true);
+  const files = filesOf(page, readPage(page), () => true);
   const calls = [...readPage(page).matchAll(/`((?:await )?varve\.[\w.]+\([^`…\n]+\))`/g)].map((match) => match[1]);
   if (calls.length === 0) return files;
   return { ...files, [spansFile]: `declare const varve: import("@varve/client").Varve;\n${calls.join(";\n")}\n` };
 }
 
-export function runnableFilesOf(page: string): Files {
-  return filesOf(page, (block) => !block.isCompileOnly);
+/** @param markdown the page's text, if not that of the checkout. */
+export function runnableFilesOf(page: string, markdown = readPage(page)): Files {
+  return filesOf(page, markdown, (block) => !block.isCompileOnly);
+}
+
+/** Whether a program connects to a node that it does not start itself. */
+export function needsNode(source: string): boolean {
+  return /127\.0\.0\.1|localhost|\bport: |VARVE_BOOTSTRAP|PubSub/.test(source);
 }
 
 /** The files that no other file imports. */
@@ -59,10 +73,10 @@ const tableWaits: Readonly<Record<string, { records: number; before: string }>> 
   "docs/from-kafkajs.md": { records: 4, before: "varve.consume" },
 };
 
-function tableProgramOf(page: string): string | undefined {
+function tableProgramOf(page: string, markdown: string): string | undefined {
   const wait = tableWaits[page];
   if (wait === undefined) return undefined;
-  const rows = readPage(page).split("`@varve/client` |\n|---|---|\n")[1]!.split("\n\n")[0]!.split("\n");
+  const rows = markdown.split("`@varve/client` |\n|---|---|\n")[1]!.split("\n\n")[0]!.split("\n");
   const calls = rows.map((row) => /\| `([^`]+)` \|$/.exec(row)![1]!);
   return `
     import { type ConsumerRecord, connect } from "@varve/client";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, test } from "vitest";
 import { runProgram, startExampleNode, withPortsOf } from "./example-node.ts";
 import { expectedOutputs } from "./expected-outputs.ts";
-import { createDirectory, entryPointsOf, runnableFilesOf, writeFiles } from "./programs.ts";
+import { createDirectory, entryPointsOf, needsNode, runnableFilesOf, writeFiles } from "./programs.ts";
 
 /** Whether the page's examples use only features that have a guide of their own. */
 export function isSecondaryPage(page: string): boolean {
@@ -26,8 +26,7 @@ function testPage(page: string, directory: string): void {
 
   test(page, async ({ expect, signal }) => {
     const source = Object.values(files).join("");
-    const needsNode = /127\.0\.0\.1|localhost|\bport: |VARVE_BOOTSTRAP|PubSub/.test(source);
-    await using node = needsNode ? await startExampleNode(source) : undefined;
+    await using node = needsNode(source) ? await startExampleNode(source) : undefined;
     const rewritten = node && Object.fromEntries(sources.map(([name, text]) => [name, withPortsOf(node, text)]));
     writeFiles(join(directory, page), rewritten ?? files);
 

@@ -267,7 +267,7 @@ export const parts: readonly Part[] = [
     tier: "system",
     load: "processes",
     budgetSeconds: 1_260,
-    files: /^test\/system\/upgrade\/(?!(last-release|released-names)\.test)/,
+    files: /^test\/system\/upgrade\/(?!(last-release|released-names|oracle)\.test)/,
     paths: ["docs/production.md", "proto/", "test/system/upgrade/"],
   },
   {

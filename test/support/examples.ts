@@ -18,8 +18,8 @@ export interface Block {
   readonly isCompileOnly: boolean;
 }
 
-export function blocksOf(page: string): readonly Block[] {
-  const matches = readPage(page).matchAll(/^(<!-- compile only: [^\n]+ -->\n+)?```ts\n(.*?)^```$/gms);
+export function blocksOf(markdown: string): readonly Block[] {
+  const matches = markdown.matchAll(/^(<!-- compile only: [^\n]+ -->\n+)?```ts\n(.*?)^```$/gms);
   return [...matches].map(([, marker, text]) => ({
     text: text!,
     file: /^\/\/ (\S+\.ts)\n/.exec(text!)?.[1],
@@ -29,7 +29,7 @@ export function blocksOf(page: string): readonly Block[] {
 
 /** @throws if the page has no example. */
 export function examplesOf(page: string): readonly string[] {
-  const blocks = blocksOf(page);
+  const blocks = blocksOf(readPage(page));
   if (blocks.length === 0) throw new Error(`${page} has no example`);
   return blocks.map(({ text }) => text);
 }

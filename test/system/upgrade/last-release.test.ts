@@ -1,6 +1,6 @@
 // The rolling upgrade from the latest release, which every CI run makes.
 
-import { level7ReleaseCommit } from "./release.ts";
+import { lastRelease } from "./release.ts";
 import { testSecuredUpgrade } from "./rolling-secured.ts";
 
-testSecuredUpgrade(7, level7ReleaseCommit);
+testSecuredUpgrade(lastRelease.featureLevel, lastRelease.commit);

@@ -14,8 +14,12 @@ export const level4ReleaseCommit = "d695f719d9a8e9daef225e6a0dc58d97d7eec037";
 export const level5ReleaseCommit = "75eb1105a6ae9a86e1f76a47c8aa199a9ba17504";
 /** The release that follows 0.3.0 and has no number: feature level 6, queue objects, backups and mirrors. */
 export const level6ReleaseCommit = "f232daffeaf66c3a7d88d82e6f5e4d10246d6b2b";
-/** The latest release, 0.4.0, at feature level 7. */
+/** The release 0.4.0, at feature level 7. */
 export const level7ReleaseCommit = "59606bf4ab9d4d115a7162f69ed47dbf499f33b9";
+/** The release 0.5.0, at feature level 8. */
+export const level8ReleaseCommit = "20d52d13fbe27c60bf3a122cde8d289b6ef23d0a";
+/** The release from which every CI run upgrades, and with which it compares the checkout. */
+export const lastRelease = { version: "0.5.0", featureLevel: 8, commit: level8ReleaseCommit } as const;
 export const root = join(import.meta.dirname, "../../..");
 
 export interface Release {

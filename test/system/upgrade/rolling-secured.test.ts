@@ -1,6 +1,6 @@
 // Rolling upgrades with access control from the releases before the latest one.
 
-import { level4ReleaseCommit, level5ReleaseCommit, level6ReleaseCommit } from "./release.ts";
+import { level4ReleaseCommit, level5ReleaseCommit, level6ReleaseCommit, level7ReleaseCommit } from "./release.ts";
 import { testSecuredUpgrade } from "./rolling-secured.ts";
 
 testSecuredUpgrade(4, level4ReleaseCommit, {
@@ -12,3 +12,4 @@ testSecuredUpgrade(4, level4ReleaseCommit, {
 });
 testSecuredUpgrade(5, level5ReleaseCommit, { hasGateways: true });
 testSecuredUpgrade(6, level6ReleaseCommit);
+testSecuredUpgrade(7, level7ReleaseCommit);

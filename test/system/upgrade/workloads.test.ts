@@ -22,6 +22,7 @@ import {
   level5ReleaseCommit,
   level6ReleaseCommit,
   level7ReleaseCommit,
+  level8ReleaseCommit,
   releaseCommit,
 } from "./release.ts";
 
@@ -53,6 +54,7 @@ test.for([
   [5, level5ReleaseCommit],
   [6, level6ReleaseCommit],
   [7, level7ReleaseCommit],
+  [8, level8ReleaseCommit],
 ] as const)(
   "the workloads keep their guarantees through an upgrade from level %i",
   { timeout: 600_000 },
