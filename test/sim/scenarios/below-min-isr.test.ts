@@ -2,6 +2,7 @@
 // ISR, and knows only 19 of the 20 records to be committed.
 
 import { type ConsumerRecord, connect, type Varve } from "@varve/client";
+import { locateRange, readPage } from "@varve/gateway";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { inSmallCluster, type SmallCluster } from "./small-world.ts";
@@ -98,6 +99,18 @@ test("a tailing reader warns what it waits for, and continues when the node retu
     expect(warnings.filter((line) => line.startsWith("a consumer of orders is waiting"))).toEqual([advice]);
     startLeader();
     await world.runUntil(() => fromStart.texts.length === 20 && fromTime.texts.length === 20, 10_000);
+  }));
+
+test("a gateway's page has the committed records, and the next page fails in time", () =>
+  inOutage(async ({ world, varve, error }) => {
+    const { signal } = new AbortController();
+    const query = { topic: "orders", allowPendingEnd: true };
+    const range = await world.run(locateRange(varve, { ...query, start: "earliest" }, signal), 1_000);
+    expect(range.isEndPending).toBe(true);
+    const page = await world.run(readPage(varve, range, { limit: 100 }, signal), 1_000);
+    expect(page.records.map((record) => record.text())).toEqual(committed);
+    const next = locateRange(varve, { ...query, start: { cursor: page.newer } }, signal);
+    await expect(world.run(next, requestTimeoutMs + 1_000)).rejects.toMatchObject(error);
   }));
 
 test("the lag and a lookup that allows a pending end show what is known at once", () =>

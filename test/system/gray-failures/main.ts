@@ -22,7 +22,7 @@ const usage = `node test/system/gray-failures/main.ts FAULT… | all
   --seconds N      how long a fault lasts at least (default: 24)
   --patience N     how many more seconds it lasts while a check is unmet (default: 60)
   --commit COMMIT  runs the server and SDK of that commit
-  --older ID,…     only these nodes run that commit (default: the latest release), as in a rolling upgrade;
+  --older ID,…     only these nodes run that commit (default: 0.4.0), as in a rolling upgrade;
                    node 3 is then the active controller, and in the other roles node 1 is sick
   --checkout DIR   runs the server of that checkout
   --logs           also prints the nodes' log lines and the SDK's warnings

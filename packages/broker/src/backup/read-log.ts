@@ -20,7 +20,7 @@ export async function describeExtents(
     const led = context.partitions.led(id, undefined);
     if (led.kind === "failed") return led;
     const { highWatermark: endOffset, leaderEpoch } = led.leadership;
-    const failure = barrierFailure ?? unknownEndFailure(led);
+    const failure = barrierFailure ?? unknownEndFailure(led.partition, led.leadership);
     if (failure !== undefined) return { kind: "failed", failure };
     return { kind: "ok", value: { startOffset: led.partition.history.logStart, endOffset, leaderEpoch } };
   });

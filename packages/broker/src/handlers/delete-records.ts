@@ -33,7 +33,7 @@ async function deleteBelow(
   const readOnly = readOnlyFailure(context.metadata.image, partition);
   if (readOnly !== undefined) return { kind: "failed", failure: readOnly };
   const before = entry.before ?? leadership.highWatermark;
-  const unknown = unknownEndFailure(led);
+  const unknown = unknownEndFailure(partition, leadership);
   if (
     unknown !== undefined &&
     (entry.before === undefined || (before > leadership.highWatermark && before <= partition.log.logEnd))

@@ -66,7 +66,7 @@ async function listOne(
   const { leaderEpoch } = leadership;
   const end = readableEnd(leadership, entry.isolation);
   const pendingEnd = entry.allowsPendingEnd ? leadership.pendingEnd : undefined;
-  const endUnknown = pendingEnd === undefined ? unknownEndFailure(led) : undefined;
+  const endUnknown = pendingEnd === undefined ? unknownEndFailure(partition, leadership) : undefined;
   const caveat = pendingEnd && { pendingEnd };
   const scope = { leadership, partition, end, endUnknown, caveat, skipsAborted: entry.isolation === "read-committed" };
   switch (entry.position.kind) {

@@ -3,13 +3,8 @@
 import { type Failure, pendingEndFailure } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 
-interface LedLog {
-  readonly partition: Partition;
-  readonly leadership: Leadership;
-}
-
 /** Returns why the leader withholds the end offset, or undefined if it does not. */
-export function unknownEndFailure({ partition: { topicName, id }, leadership }: LedLog): Failure | undefined {
+export function unknownEndFailure({ topicName, id }: Partition, leadership: Leadership): Failure | undefined {
   const { pendingEnd } = leadership;
   return pendingEnd === undefined ? leadership.endUnknown : pendingEndFailure(topicName, id.partition, pendingEnd);
 }

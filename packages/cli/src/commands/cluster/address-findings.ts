@@ -47,13 +47,10 @@ export async function addressFindings(
     const other = reached.find(
       (one) => one.listener === listener && nodeOfBroker(one.brokerId) !== nodeOfBroker(brokerId),
     );
-    if (failure === undefined || other === undefined || (isLocal(address) && !failure.isSilent)) return [];
+    const isLocal = isLoopback(hostOf(address) ?? "");
+    if (failure === undefined || other === undefined || (isLocal && !failure.isSilent)) return [];
     const what = `broker ${brokerId}'s ${protocol} address ${address} is unreachable from here, unlike ${other.address}: ${failure.message}`;
     const next = `check its firewall and its advertised address; if clients cannot reach it either, \`varve cluster demote ${nodeOfBroker(brokerId)}\` keeps leaderships off it`;
     return [{ kind: "address-unreachable", severity: "warning", what, next, brokerId, resources: [] }];
   });
-}
-
-function isLocal(address: string): boolean {
-  return isLoopback(hostOf(address) ?? "");
 }

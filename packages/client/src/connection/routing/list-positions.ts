@@ -20,7 +20,7 @@ export interface PartitionOffset extends TopicPartition {
   readonly pendingEnd?: PendingEnd | undefined;
 }
 
-interface PositionQuery extends TopicPartition {
+export interface PositionQuery extends TopicPartition {
   readonly position: Position;
   readonly isolation?: Isolation | undefined;
   /** Whether a result with `pendingEnd` suffices. If not, the lookup waits for the true end. */

@@ -6,7 +6,7 @@ import { type Backoff, sleep } from "@varve/runtime";
 import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { knownTopic, type TopicPartition } from "../../connection/routing/leader-calls.ts";
-import { listPositions, type Position } from "../../connection/routing/list-positions.ts";
+import { listPositions, type Position, type PositionQuery } from "../../connection/routing/list-positions.ts";
 
 /**
  * A place in a partition's log: "earliest", "latest", a timestamp or an offset. A timestamp after the newest
@@ -111,12 +111,7 @@ async function offsetsOf(
   signal: AbortSignal,
 ): Promise<readonly (Omit<Located, "topicId"> | undefined)[]> {
   const offsets = new Map<PlacedPartition, Omit<Located, "topicId">>();
-  const lookups: (TopicPartition & {
-    readonly item: PlacedPartition;
-    readonly position: Position;
-    readonly isolation: Isolation;
-    readonly allowPendingEnd: boolean;
-  })[] = [];
+  const lookups: (PositionQuery & { readonly item: PlacedPartition })[] = [];
   for (const item of items) {
     const { place, topic, partition, isolation = "read-committed" } = item;
     const allowPendingEnd = place === "latest" && item.ifEndPending === "accept";

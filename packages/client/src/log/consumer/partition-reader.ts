@@ -282,11 +282,9 @@ export class PartitionReader implements BatchSource {
 
   /** While a partition's end is pending, it is read without one. The consumer fails if that lasts. */
   #setEnd(position: PartitionPosition, end: ReadEnd): void {
-    if (end !== "pending") {
-      position.end = end;
-      return;
-    }
-    awaitEnd(position, { positions: this.positions, isolation: this.#isolation, locate: this.#locate }).then(
+    position.end = end === "pending" ? undefined : end;
+    if (end !== "pending") return;
+    awaitEnd(position, this.positions, (end) => this.#locate([{ ...end, isolation: this.#isolation }])).then(
       (offset) => {
         if (offset === undefined) return;
         // Records that were committed since the lookup may have been delivered already.

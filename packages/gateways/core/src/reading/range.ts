@@ -20,6 +20,8 @@ export interface RangeQuery {
   readonly until?: LogPlace | undefined;
   /** Looks up leader epochs. Needed to resume from a client's cursor, or to give the client one. */
   readonly logs?: LogEpochs | undefined;
+  /** Whether a forward read may stop at the known end below min ISR, as long as it finds records before that. */
+  readonly allowPendingEnd?: boolean;
 }
 
 export interface ReadRange {
@@ -30,6 +32,8 @@ export interface ReadRange {
   readonly bounds: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
   /** The number of offsets after the given cursor that retention has deleted. */
   readonly expired: number;
+  /** Whether records after `bounds` may have been acknowledged. Needs `allowPendingEnd`. */
+  readonly isEndPending: boolean;
 }
 
 /**
@@ -37,9 +41,9 @@ export interface ReadRange {
  * @throws {ClusterError} including UNKNOWN_TOPIC_OR_PARTITION, and INCONSISTENT_TOPIC_ID for a cursor of another
  * topic.
  */
-export async function locateRange({ admin }: Varve, query: RangeQuery, signal: AbortSignal): Promise<ReadRange> {
+export async function locateRange(varve: Varve, query: RangeQuery, signal: AbortSignal): Promise<ReadRange> {
   const { topic, start, logs, until = "latest" } = query;
-  const described = await admin.describeTopic(topic, { signal });
+  const described = await varve.admin.describeTopic(topic, { signal });
   const topicTag = described.topicId.slice(0, topicTagLength);
   const given = typeof start === "object" && "cursor" in start ? start.cursor : undefined;
   if (given !== undefined && given.topicTag !== topicTag) {
@@ -52,8 +56,10 @@ export async function locateRange({ admin }: Varve, query: RangeQuery, signal: A
   const selection = given?.isWholeTopic ? undefined : (explicit?.keys() ?? query.partitions);
   const partitions = choosePartitions(topic, described.partitions.length, selection);
 
+  const direction = given?.direction ?? (start === "latest" ? "older" : "newer");
+  const allowPendingEnd = query.allowPendingEnd && direction === "newer" && (start === "earliest" || !!explicit);
   const lookUp = (position: Position) =>
-    admin.listOffsets(topic, position, { partitions, isolation: "read-committed", signal });
+    varve.admin.listOffsets(topic, position, { partitions, isolation: "read-committed", allowPendingEnd, signal });
   const list = async (position: Position) => (await lookUp(position)).map(({ offset }) => offset);
   const [starts, latest] = await Promise.all([list("earliest"), lookUp("latest")]);
   const ends = latest.map(({ offset }) => offset);
@@ -77,7 +83,9 @@ export async function locateRange({ admin }: Varve, query: RangeQuery, signal: A
     if (epochs !== undefined && wanted[at]! > ends[at]!)
       epochs[partition] = Math.max(epochs[partition]!, given?.epochs?.[partition] ?? 0);
   }
-  const direction = given?.direction ?? (start === "latest" ? "older" : "newer");
+  const isEndPending = latest.some(({ pendingEnd }) => pendingEnd !== undefined);
+  if (isEndPending && untils.every((end, at) => Math.max(starts[at]!, wanted[at]!) >= end))
+    return locateRange(varve, { ...query, allowPendingEnd: false }, signal);
   const isResumed = given?.direction === "newer";
   return {
     topic,
@@ -95,6 +103,7 @@ export async function locateRange({ admin }: Varve, query: RangeQuery, signal: A
       ),
     },
     bounds: new Map(partitions.map((partition, at) => [partition, { start: starts[at]!, end: untils[at]! }])),
+    isEndPending,
     expired: isResumed ? wanted.reduce((sum, offset, at) => sum + Math.max(0, starts[at]! - offset), 0) : 0,
   };
 }

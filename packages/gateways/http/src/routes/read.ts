@@ -98,8 +98,9 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
     const { varve, isShared } = await caller.clientFor(topic);
     const quota = isShared ? caller.fetchQuota : undefined;
     const { logs } = gateway.subscriptions.feeds;
-    const range = await locateRange(varve, { topic, start, until, partitions: query.partition, logs }, signal);
     const format = query.format ?? formatOf(request.headers.accept);
+    const options = { partitions: query.partition, logs, allowPendingEnd: format === "json" && until === "latest" };
+    const range = await locateRange(varve, { topic, start, until, ...options }, signal);
     const read: ReadNextPage = async (part, limit) => {
       const pageQuery = { limit, filter, decoding, quota, mayBeShort: format !== "json" };
       const page = await slots.run(caller, (within) => readPage(varve, part, pageQuery, within));
@@ -120,7 +121,7 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
       const rest = JSON.stringify({
         cursor: encodeCursor(newer),
         previous: encodeCursor(older),
-        more,
+        more: more || range.isEndPending,
         scanned,
         warning,
       });
