@@ -11,7 +11,7 @@ import { drawKafkaConfiguration } from "./kafka/configuration.ts";
 import { allEvents } from "./product/events/index.ts";
 import { type Chances, drawPlan, planOf } from "./product/plan.ts";
 import { productSeed } from "./product/run.ts";
-import { ageingWorkloads, operatingWorkloads, portableWorkloads } from "./product/workloads/index.ts";
+import { ageingWorkloads, liveWorkloads, operatingWorkloads, portableWorkloads } from "./product/workloads/index.ts";
 import { statefulPipelines } from "./product/workloads/state.ts";
 import { drawSecureConfiguration } from "./security/configuration.ts";
 import type { SeedPlan } from "./seed-plan.ts";
@@ -35,8 +35,10 @@ const copied: Chances = {
 const product: Chances = {
   ...each(portableWorkloads, 0.1),
   ...each(operatingWorkloads, 0.07),
+  ...each(liveWorkloads, 0.12),
   ...each(allEvents, 0.22),
   faults: 0.45,
+  "node-outage": 0.18,
 };
 
 /** A mixed preset draws workloads and events. A feature without a chance is never drawn. */

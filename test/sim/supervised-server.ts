@@ -204,6 +204,16 @@ export class SupervisedServer {
     this.stop();
   }
 
+  /** Kills the process, which stays down until the returned function is called. */
+  holdDown(): () => void {
+    this.#shouldRestart = false;
+    this.kill("process");
+    return () => {
+      this.#shouldRestart = true;
+      this.#boot();
+    };
+  }
+
   /** Cuts the power, and never restarts. */
   retire(): void {
     this.#shouldRestart = false;

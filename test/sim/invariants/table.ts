@@ -465,6 +465,11 @@ export const invariantTable = {
     checkedBy: ["test/sim/liveness/deadlines.ts", "test/sim/liveness/canary.ts"],
     provenBy: ["292-wrong-clock-trusted"],
   },
+  L11: {
+    statement: "While the writes go on, each record of a healthy partition reaches each live reader within a bound.",
+    checkedBy: ["test/sim/product/workloads/live-readers.ts"],
+    provenBy: ["276-reader-misses-added-partitions", "277-waiting-batches-not-merged"],
+  },
 } as const satisfies Readonly<Record<string, Invariant>>;
 
 export type InvariantId = keyof typeof invariantTable;

@@ -16,6 +16,9 @@ export interface ApplicationHost {
   connect(node: SimNode, random: Random, signal: AbortSignal, isLazy?: boolean): Promise<Client>;
 }
 
+/** The time between two writes of a steady run. */
+const steadyPauseMs = 150;
+
 interface Process {
   readonly stopping: AbortController;
   /** Resolves when the process has shut down or is killed. */
@@ -127,6 +130,7 @@ export class Application implements ClientNode {
 
   async #write(process: Process, run: WorkloadRun, client: Client): Promise<void> {
     const { ports, random, signal } = client;
+    const { costs, nowMs } = this.#product;
     while (!signal.aborted && !this.isResting) {
       process.isWriting = true;
       try {
@@ -136,7 +140,10 @@ export class Application implements ClientNode {
         this.lastError = error;
       }
       process.isWriting = false;
-      await new Promise<void>((resolve) => ports.clock.setTimer(random.exponential(this.writePauseMs), resolve));
+      // No bound applies during a delay of all partitions, so a steady load would only cost CPU time.
+      const isSteady = run.isSteady === true && costs.delayedUntilMs() <= nowMs();
+      const pauseMs = isSteady ? steadyPauseMs : random.exponential(this.writePauseMs);
+      await new Promise<void>((resolve) => ports.clock.setTimer(pauseMs, resolve));
     }
   }
 }

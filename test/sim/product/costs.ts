@@ -10,8 +10,22 @@ export interface Switch {
   readonly isTorn?: boolean;
 }
 
+export interface Place {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/** A period, beginning now, in which acks and deliveries may wait. */
+export interface Delay {
+  /** Infinite until the event knows the end. */
+  untilMs: number;
+  /** The partitions that may wait. Default: all. */
+  readonly places?: readonly Place[];
+}
+
 export class Costs {
   readonly #switches: Switch[] = [];
+  readonly #delays: Delay[] = [];
   readonly #discardingHosts = new Set<string>();
 
   /** Declares that `hosts` may truncate committed records, which they log as an error. It forgives no lost record. */
@@ -25,6 +39,18 @@ export class Costs {
 
   declare(change: Switch): void {
     this.#switches.push(change);
+  }
+
+  /** @returns `delay`, whose end the event sets later. */
+  declareDelay(delay: Delay): Delay {
+    this.#delays.push(delay);
+    return delay;
+  }
+
+  /** The end of the last delay of a partition, which may lie ahead. Without `place`, only delays of all partitions count. */
+  delayedUntilMs(place?: Place): number {
+    const isHit = ({ topic, partition }: Place) => topic === place?.topic && partition === place.partition;
+    return Math.max(...this.#delays.filter(({ places }) => places?.some(isHit) ?? true).map(({ untilMs }) => untilMs));
   }
 
   /** Whether what was acknowledged at this time may be undone. */

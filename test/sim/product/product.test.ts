@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { mixedPresets } from "../presets.ts";
 import { Costs } from "./costs.ts";
+import { Deadlines } from "./deadlines.ts";
 import { exclusions } from "./exclusions.ts";
 import { Ledger } from "./ledger.ts";
 import { pairCounter, rarePairs } from "./pairs.ts";
@@ -41,6 +42,38 @@ test("a ledger reports a skipped message, and a finished one that the next clust
     "1 messages were never delivered, such as r-2",
     "1 finished messages were delivered again by another cluster, such as r-0",
   ]);
+});
+
+test("a record is overdue after its bound, which only a delay of its own partition restarts", () => {
+  const costs = new Costs();
+  const clock = { nowMs: 0 };
+  const deadlines = new Deadlines({ costs, nowMs: () => clock.nowMs }, "records have no ack", 100);
+  const [down, up] = [0, 1].map((partition) => ({ topic: "t", partition }));
+  const delay = costs.declareDelay({ untilMs: Number.POSITIVE_INFINITY, places: [down] });
+  deadlines.begin("a", down);
+  deadlines.begin("b", up);
+  clock.nowMs = 100;
+  expect(deadlines.overdue()).toEqual([]);
+  clock.nowMs = 500;
+  expect(deadlines.overdue()).toEqual(["1 records have no ack after 100 ms, such as b in t-1"]);
+  deadlines.end("b");
+  delay.untilMs = 500;
+  clock.nowMs = 600;
+  expect(deadlines.overdue()).toEqual([]);
+  clock.nowMs = 601;
+  expect(deadlines.overdue()).toEqual(["1 records have no ack after 100 ms, such as a in t-0"]);
+});
+
+test("a failed send is forgiven only if it met a declared delay", () => {
+  const costs = new Costs();
+  const clock = { nowMs: 0 };
+  const deadlines = new Deadlines({ costs, nowMs: () => clock.nowMs }, "records have no ack", 100);
+  costs.declareDelay({ untilMs: 50 });
+  deadlines.begin("during", { topic: "t", partition: 0 });
+  clock.nowMs = 60;
+  deadlines.begin("after", { topic: "t", partition: 0 });
+  for (const value of ["during", "after"]) deadlines.fail(value);
+  expect(deadlines.unmet()).toEqual(["1 records have no ack, such as after"]);
 });
 
 test("a result may repeat after a forced promotion, but not after a restore", () => {

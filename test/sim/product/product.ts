@@ -14,6 +14,8 @@ import type { Client, Workload } from "./workload.ts";
 
 /** A step that takes longer in simulated time has stalled. Faults end well within it. */
 export const stepMsMax = 180_000;
+/** What clients may need once a cluster is healthy: a request times out, or the session of a killed member ends. */
+const recoveryMs = 12_000;
 const retryMs = 500;
 const pollMs = 100;
 const requestTimeoutMs = 10_000;
@@ -139,7 +141,21 @@ export class Product implements ApplicationHost {
   resumeOn(site: Site): void {
     this.note(`the applications move to ${site.name}`);
     this.#site = site;
+    this.costs.declareDelay({ untilMs: this.nowMs() + recoveryMs });
     for (const application of this.applications) application.start();
+  }
+
+  /** Declares that all records may wait during `work`, and until the cluster and its clients have recovered from it. */
+  async delaying<T>(work: () => Promise<T>): Promise<T> {
+    const delay = this.costs.declareDelay({ untilMs: Number.POSITIVE_INFINITY });
+    const result = await work();
+    const endOnceHealthy = () => {
+      const isHealthy = this.site.whyUnhealthy() === undefined && !this.site.servers.some(({ node }) => node.isPaused);
+      if (isHealthy) delay.untilMs = this.nowMs() + recoveryMs;
+      else this.world.after(pollMs, endOnceHealthy);
+    };
+    endOnceHealthy();
+    return result;
   }
 
   /** Operators take turns, so that none changes a cluster which is being replaced. */
@@ -182,7 +198,16 @@ export class Product implements ApplicationHost {
     const varve = await this.connectAs(login, site, ports, random.pick([2_000, undefined]), isLazy);
     const address: Client["address"] = (protocol) => listenerOf(random.pick(site.servers), protocol);
     const operator = { ports: { ...ports, objectStore }, connect: () => this.connectAs(this.superUser, site, ports) };
-    return { varve, ports, random, signal, login, operator, address };
+    return {
+      varve,
+      ports,
+      random,
+      signal,
+      login,
+      operator,
+      address,
+      connect: () => this.connectAs(login, site, ports),
+    };
   }
 
   /** The topics of the workloads that this event may change. */

@@ -19,6 +19,8 @@ const eventDelayMsMax = 10_000;
 const finalWritesMin = 4;
 /** How long consumers may need to catch up. It covers a lock, a session and a transaction that a fault has left behind. */
 const catchUpMsMax = 90_000;
+/** Longer than every bound of a delay. */
+const steadyTailMs = 9_000;
 const checkIntervalMs = 2_000;
 const seedMsMax = 1_800_000;
 
@@ -77,7 +79,7 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   );
   await product.awaitHealthy(product.site);
   await awaitWrites(product, finalWritesMin);
-  for (const application of applications) application.isResting = true;
+  await endLoad(product);
   await product.until("the writes end", () => applications.every(({ isWriting }) => !isWriting));
   recordCalls();
   product.note("the checks begin");
@@ -92,6 +94,16 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   await Promise.all(applications.map((application) => application.stop()));
   await product.until("the replicas are equal", () => product.site.whyReplicasDiffer() ?? true);
   for (const problem of invalidEstimates(product.site.servers)) product.report(problem);
+}
+
+/** A steady load ends last, so that a client which an event has left behind for good exceeds its bound. */
+async function endLoad(product: Product): Promise<void> {
+  const { applications, costs } = product;
+  for (const application of applications) application.isResting = application.run.isSteady !== true;
+  if (applications.every(({ isResting }) => isResting)) return;
+  await product.until("the declared delays end", () => costs.delayedUntilMs() <= product.nowMs());
+  await product.sleep(steadyTailMs);
+  for (const application of applications) application.isResting = true;
 }
 
 /** For a seed without faults. */

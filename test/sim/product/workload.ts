@@ -17,6 +17,8 @@ export interface Client {
   readonly signal: AbortSignal;
   /** Undefined without access control. */
   readonly login: (Login & { readonly accessKey: { readonly id: string; readonly secret: string } }) | undefined;
+  /** Connects a further client with the same login, which shares no metadata with `varve`. Only simulated clients can. */
+  connect?(): Promise<Varve>;
   /** The operator's login and object store, on the client's machine. Only simulated clients have them. */
   readonly operator?: { readonly ports: Repository["ports"]; connect(): Promise<Varve> };
   /** The listener of a random node. "varve" is the client listener. */
@@ -40,6 +42,11 @@ export interface RunContext {
 export interface WorkloadRun {
   /** Whether a simulated process uses `createClient`, and so may start to serve while the cluster is down. */
   readonly connectsLazily?: boolean;
+  /**
+   * Whether the run bounds delays. Its load then has no gaps, in which a client could catch up unnoticed, and outlasts
+   * the last event by more than any bound. Only product seeds have such runs, since a real clock keeps no bound.
+   */
+  readonly isSteady?: boolean;
   /** Creates the resources. It is repeated until it succeeds. */
   setUp(client: Client): Promise<unknown>;
   /** One step of the load. A failure is no violation, since a fault explains it. */

@@ -133,4 +133,8 @@ export class SimNode {
   pause(durationMs: number): void {
     this.#machine.pause(durationMs);
   }
+
+  get isPaused(): boolean {
+    return this.#machine.incarnation?.stalled ?? false;
+  }
 }

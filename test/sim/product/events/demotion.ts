@@ -5,10 +5,11 @@ import { featureLevels, type NodeId, nodeOfBroker, toFailure } from "@varve/mode
 import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
 import type { Product } from "../product.ts";
+import { restart } from "./restart.ts";
 
 export const demotion: ProductEvent = {
   name: "demotion",
-  cost: "nothing",
+  cost: "the delays of a restart",
   start: (product, random) => ({ run: () => product.operate(() => demoteAndReadmit(product, random)) }),
 };
 
@@ -19,7 +20,7 @@ async function demoteAndReadmit(product: Product, random: Random): Promise<void>
   if (site.image.featureLevel < featureLevels.demotions) return expectRejection(product, nodeId, "UNSUPPORTED_VERSION");
   if (site.bootstrap.length === 1) return expectRejection(product, nodeId, "INVALID_REQUEST");
   await product.administer("demoting a node", (admin) => admin.setDemoted(nodeId, true));
-  if (random.chance(0.3)) server.stop();
+  if (random.chance(0.3)) await restart(product, server);
   await product.sleep(random.below(6_000));
   await product.until("the demoted node has no needless duty", () => whyStillUsed(site.image, nodeId) ?? true);
   await product.awaitProgress();

@@ -32,7 +32,7 @@ const pauseMsMean = 2_500;
 
 export const faults: ProductEvent = {
   name: "faults",
-  cost: "nothing",
+  cost: "delays, until the clients have recovered",
   harmsNodes: true,
   start(product, random) {
     const { world } = product;
@@ -84,14 +84,15 @@ export const faults: ProductEvent = {
     }
 
     return {
-      async run() {
-        for (let left = random.integer(4, 12); left > 0; left -= 1) {
-          await product.until("faults may go on", () => !isSuspended);
-          inject();
-          await product.sleep(random.exponential(pauseMsMean));
-        }
-        if (!isSuspended) healAll();
-      },
+      run: () =>
+        product.delaying(async () => {
+          for (let left = random.integer(4, 12); left > 0; left -= 1) {
+            await product.until("faults may go on", () => !isSuspended);
+            inject();
+            await product.sleep(random.exponential(pauseMsMean));
+          }
+          if (!isSuspended) healAll();
+        }),
     };
   },
 };

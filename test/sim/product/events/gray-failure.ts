@@ -10,7 +10,7 @@ const writePauseFactor = 5;
 
 export const grayFailure: ProductEvent = {
   name: "gray-failure",
-  cost: "nothing",
+  cost: "delays, which the targets of its kind bound",
   harmsNodes: true,
   nodeCounts: [3, 3, 3, 4, 5],
   config: {
@@ -31,16 +31,18 @@ export const grayFailure: ProductEvent = {
         await product.awaitProgress();
         await product.awaitHealthy(site);
         for (const application of applications) application.writePauseMs *= writePauseFactor;
-        await holdGrayFailure(
-          {
-            world,
-            observer: site.observer,
-            slackMs: 0,
-            connect: (ports) => product.connectAs(product.superUser, site, ports),
-            watchWorkloads: () => product.watchWorkloads(),
-            report: (what) => product.report(what),
-          },
-          random,
+        await product.delaying(() =>
+          holdGrayFailure(
+            {
+              world,
+              observer: site.observer,
+              slackMs: 0,
+              connect: (ports) => product.connectAs(product.superUser, site, ports),
+              watchWorkloads: () => product.watchWorkloads(),
+              report: (what) => product.report(what),
+            },
+            random,
+          ),
         );
         for (const application of applications) application.writePauseMs /= writePauseFactor;
         resumeFaults();

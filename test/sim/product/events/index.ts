@@ -7,6 +7,7 @@ import { demotion } from "./demotion.ts";
 import { faults } from "./faults.ts";
 import { grayFailure } from "./gray-failure.ts";
 import { heavyLoad } from "./heavy-load.ts";
+import { nodeOutage } from "./node-outage.ts";
 import { moves, secondBrokers } from "./placement.ts";
 import { recreation } from "./recreation.ts";
 import { restore } from "./restore.ts";
@@ -32,4 +33,5 @@ export const allEvents: readonly ProductEvent[] = [
   grayFailure,
   demotion,
   commands,
+  nodeOutage,
 ];

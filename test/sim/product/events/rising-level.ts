@@ -2,13 +2,14 @@
 
 import { supportedFeatureLevels } from "@varve/model";
 import type { ProductEvent } from "../event.ts";
+import { restart } from "./restart.ts";
 
 /** The first level with the catalog, and so with gateways, schedules and the registry. */
 const levelMin = 5;
 
 export const risingLevel: ProductEvent = {
   name: "rising-level",
-  cost: "nothing",
+  cost: "the delays of its restarts",
   start(product, random) {
     const { max } = supportedFeatureLevels;
     const needed = [...product.plan.workloads, ...product.plan.events].map(
@@ -25,8 +26,7 @@ export const risingLevel: ProductEvent = {
             for (const server of site.servers) {
               await product.awaitHealthy(site);
               server.reconfigure({ "feature.level.max": max });
-              server.stop();
-              await product.sleep(1_000);
+              await restart(product, server);
             }
             await product.until("the feature level rises", () => site.image.featureLevel === max);
           }

@@ -9,7 +9,7 @@ const stallMs = 9_000;
 
 export const stalledRejoin: ProductEvent = {
   name: "stalled-rejoin",
-  cost: "nothing",
+  cost: "delays, until the node has rejoined",
   harmsNodes: true,
   nodeCounts: [3],
   start: (product) => ({
@@ -24,11 +24,13 @@ export const stalledRejoin: ProductEvent = {
         const heal = world.network.links.drop(
           ({ from, to, bytes }) => from === other!.name && to === restarted!.name && bytes > packetBytesMax,
         );
-        restarted!.kill("process", 500);
-        const records = [0, 1, 2].map((partition) => ({ partition, value: "x".repeat(4 * packetBytesMax) }));
-        await product.persist("writing large records", () => varve.send(topic, records));
-        await product.sleep(stallMs);
-        heal();
+        await product.delaying(async () => {
+          restarted!.kill("process", 500);
+          const records = [0, 1, 2].map((partition) => ({ partition, value: "x".repeat(4 * packetBytesMax) }));
+          await product.persist("writing large records", () => varve.send(topic, records));
+          await product.sleep(stallMs);
+          heal();
+        });
         await varve.close();
       }),
   }),

@@ -61,7 +61,7 @@ export const changedSettings: ProductEvent = {
 
 export const tiering: ProductEvent = {
   name: "tiering",
-  cost: "nothing",
+  cost: "delays, while the object store throttles",
   config: { "remote.storage.url": "s3://simulated", "log.retention.check.interval.ms": 1_000 },
   start: (product, random) => ({
     // A cluster with tiered topics cannot return, so this waits until no cluster is about to.
@@ -75,7 +75,7 @@ export const tiering: ProductEvent = {
           await configure(product, topics, set);
           // Some segments leave the disks before the workloads are checked.
           await product.sleep(6_000);
-          if (random.chance(0.5)) await throttleStore(product, random);
+          if (random.chance(0.5)) await product.delaying(() => throttleStore(product, random));
         }),
       ),
   }),

@@ -9,6 +9,7 @@ import { flows } from "./flows.ts";
 import { groups } from "./groups.ts";
 import { jobRefs } from "./job-refs.ts";
 import { kafka, kafkaTransactions } from "./kafka.ts";
+import { liveReaders } from "./live-readers.ts";
 import { log } from "./log.ts";
 import { monitoring } from "./monitoring.ts";
 import { orderedSends } from "./ordered-sends.ts";
@@ -85,7 +86,10 @@ export const operatingWorkloads: readonly Workload[] = [
   monitoring,
 ];
 
-export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads];
+/** The workloads that bound delays on the simulated clock, or whose application has faults of its own. */
+export const liveWorkloads: readonly Workload[] = [liveReaders];
+
+export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads, ...liveWorkloads];
 
 /** The workloads that need the scaled-down limits of an ageing seed. */
 export const ageingWorkloads: readonly Workload[] = [piledJobs];

@@ -14,6 +14,11 @@ export async function createTopics({ varve }: Client, names: readonly string[], 
   for (const name of names) await varve.admin.createTopic({ name, partitions, config, ifNotExists: true });
 }
 
+/** Creates a topic with one replica, so that a cluster of three nodes loses one of its partitions with each node. */
+export async function createUnreplicatedTopic({ varve }: Client, name: string): Promise<void> {
+  await varve.admin.createTopic({ name, partitions: 3, replicationFactor: 1, ifNotExists: true });
+}
+
 /** Deletes the groups, queues and topics that have the workload's name, or start with it and a dot. */
 export async function removeAll({ varve: { admin } }: Pick<Client, "varve">, workload: string): Promise<void> {
   const isOwn = (name: string) => [workload, `dlq.${workload}`].some((own) => `${name}.`.startsWith(`${own}.`));
