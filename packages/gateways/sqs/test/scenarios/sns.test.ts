@@ -81,7 +81,11 @@ test.each([{ "max.message.bytes": 1_024 }, { "cleanup.policy": "compact" }, { "m
     await stage.settle();
     const { leader } = (await stage.run(stage.varve.admin.describeTopic(queue))).partitions[0]!;
     const Message = "x".repeat(2_000);
+    // A copy can arrive within the millisecond of its timestamp, so the leader's clock must be ahead.
+    const { clock } = stage.world.node(`n${leader}`);
+    clock.jump(5);
     await root.sns("Publish", { TopicArn, Message }, (leader! % 3) + 1);
+    clock.jump(-5);
     expect(await bodiesIn(letters)).toEqual([Message]);
     expect(await findingsOn(log)).toMatchObject([{ what: expect.stringContaining("dead-lettered 1 ") }]);
   },
