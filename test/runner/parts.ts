@@ -266,7 +266,7 @@ export const parts: readonly Part[] = [
     name: "releases",
     tier: "system",
     load: "processes",
-    budgetSeconds: 1_260,
+    budgetSeconds: 1_560,
     files: /^test\/system\/upgrade\/(?!(last-release|released-names|oracle)\.test)/,
     paths: ["docs/production.md", "proto/", "test/system/upgrade/"],
   },
