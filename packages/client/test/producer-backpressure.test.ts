@@ -5,7 +5,7 @@ import { withBroker } from "./broker-fixture.ts";
 import { never, postUntilFull, rejection } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
 
-test("post returns false when the buffer fills, and throws until ready resolves", () =>
+test("post returns false when the buffer fills, and throws once posts that did not wait have filled it twice", () =>
   withBroker(async ({ broker, cluster, run, serveAgain, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 100_000, batchBytes: 10_000 });
@@ -18,16 +18,18 @@ test("post returns false when the buffer fills, and throws until ready resolves"
     await run(producer.ready());
     posted += postUntilFull(producer, 1_000);
     expect(posted).toBeLessThan(110);
-    expect(() => producer.post("orders", { value: "x" })).toThrowError(
-      expect.objectContaining({ code: "THROTTLING_QUOTA_EXCEEDED" }),
-    );
+    expect(producer.bufferedBytes).toBeLessThan(120_000);
+    const ignoreBackpressure = () => {
+      for (; ; posted += 1) expect(producer.post("orders", { value: "x".repeat(1_000) })).toBe(false);
+    };
+    expect(ignoreBackpressure).toThrowError(expect.objectContaining({ code: "THROTTLING_QUOTA_EXCEEDED" }));
     let isReady = false;
     const ready = producer.ready().then(() => {
       isReady = true;
     });
     await world.runFor(10_000);
     expect(isReady).toBe(false);
-    expect(producer.bufferedBytes).toBeLessThan(120_000);
+    expect(producer.bufferedBytes).toBeLessThan(220_000);
 
     cluster.onProduce = (_entry, store) => store();
     broker.restart("process");

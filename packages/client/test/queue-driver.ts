@@ -7,6 +7,7 @@ import { readRecords } from "@varve/record";
 import { Backoff } from "@varve/runtime";
 import type { Receipt } from "../src/base/records/receipt.ts";
 import type { DeliveryError } from "../src/index.ts";
+import type { BatchFormat } from "../src/log/producer/batch-format.ts";
 import { BatchQueue } from "../src/log/producer/batch-queue.ts";
 import { BuilderPool } from "../src/log/producer/builder-pool.ts";
 import type { Attempt, PendingBatch } from "../src/log/producer/pending-batch.ts";
@@ -66,12 +67,14 @@ export class QueueDriver {
   failure: string | undefined;
   readonly #isIdempotent: boolean;
   readonly #firstEpoch: number;
+  readonly #format: BatchFormat;
   readonly #streams: Stream[] = [];
   #stream: Stream = { isOpen: true, toLeader: [], unanswered: new Set(), toProducer: [] };
   #sent = 0;
 
   constructor(options: DriverOptions = {}) {
     const { acks = "all", isIdempotent = true, deliveryTimeoutMs = 1_000, firstEpoch = 0 } = options;
+    this.#format = { acks, codec: "none" };
     this.#firstEpoch = firstEpoch;
     this.#isIdempotent = isIdempotent;
     const entropy = { u32: () => 2 ** 31, bytes: (length: number) => new Uint8Array(length) };
@@ -82,9 +85,7 @@ export class QueueDriver {
       fullDiskTimeoutMs: Number.POSITIVE_INFINITY,
       progressMs: () => Number.NEGATIVE_INFINITY,
       stopOnError: options.stopOnError ?? false,
-      reportLoss: options.reportLoss ?? acks === "all",
-      acks,
-      codec: "none",
+      reportLoss: options.reportLoss,
       lingerMs: 0,
       deliveryTimeoutMs,
       inFlightMax: 5,
@@ -127,10 +128,15 @@ export class QueueDriver {
   send(): void {
     const value = `v${this.#sent}`;
     this.#sent += 1;
-    this.queue.append(0, 1, null, value.padEnd(this.#sent % 3 === 0 ? 150 : 10, "."), undefined, (error, receipt) => {
+    const settled = (error, receipt) => {
       if (this.outcomes.has(value)) throw new Error(`${value} has two outcomes`);
       this.outcomes.set(value, { error, receipt });
-    });
+    };
+    const padded = value.padEnd(this.#sent % 3 === 0 ? 150 : 10, ".");
+    this.queue.append(
+      { timestamp: 1, key: null, value: padded, headers: undefined, settled, ticket: 0, format: this.#format },
+      0,
+    );
   }
 
   /** Sends and acks batches one by one, while withholding the oldest response. */

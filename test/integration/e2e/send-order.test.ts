@@ -37,18 +37,6 @@ test("a waiting send keeps its bytes, outlasts an aborted one, and is flushed by
     expect(texts(await read("jobs"))).toEqual(counted(2));
   }));
 
-test("sends to different keys share batches, although their options alternate", () =>
-  scenario({}, async ({ varve, read }) => {
-    const optionsAt = (at: number) => ({ compression: at % 2 === 0 ? "gzip" : "none" }) as const;
-    for (const at of [0, 1]) await varve.send("jobs", record(at), optionsAt(at));
-    await Promise.all(counted(6).map((value, at) => varve.send("jobs", { key: value, value }, optionsAt(at))));
-    expect(["024135", "135024"]).toContain(
-      texts(await read("jobs"))
-        .slice(2)
-        .join(""),
-    );
-  }));
-
 test("a pipeline's sends keep their order behind one with an expiry", () =>
   scenario({}, async ({ varve, read }) => {
     await varve.admin.createTopic({ name: "input", partitions: 1 });

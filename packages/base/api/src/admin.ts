@@ -230,7 +230,24 @@ export interface MetadataVersion {
 }
 
 /** The result of looking up, creating or deleting a topic. An older broker, and feature level 1, give no version. */
-export type TopicOutcome<T> = Outcome<T> & { readonly metadataVersion?: MetadataVersion | undefined };
+export type TopicOutcome<T> = Outcome<T> & {
+  readonly metadataVersion?: MetadataVersion | undefined;
+  /** Set by a lookup that has found the topic. */
+  readonly recordLimits?: RecordLimits | undefined;
+};
+
+/** What a topic demands of each record, so that a producer can check a list before it sends any of it. */
+export interface RecordLimits {
+  /** The topic's `max.message.bytes`. */
+  readonly batchBytesMax: number;
+  /** The topic's `segment.bytes`. */
+  readonly segmentBytes: number;
+  /** Whether the topic is compacted. */
+  readonly needsKey: boolean;
+  /** The earliest and latest timestamps that the broker accepted when it responded. Infinite without a bound. */
+  readonly timestampMsMin: number;
+  readonly timestampMsMax: number;
+}
 
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };
 

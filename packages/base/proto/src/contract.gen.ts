@@ -1104,6 +1104,10 @@ export interface DescribeTopicsResponseInput {
    */
   topics?: readonly TopicDescriptionInput[] | undefined;
   metadataVersion?: MetadataVersionInput | null | undefined;
+  /**
+   * One for each topic that has no error, in the same order. Empty before 0.6.0.
+   */
+  recordLimits?: readonly RecordLimitsInput[] | undefined;
 }
 
 export interface DescribeTopicsResponse {
@@ -1112,6 +1116,10 @@ export interface DescribeTopicsResponse {
    */
   topics: readonly TopicDescription[];
   metadataVersion: MetadataVersion | null;
+  /**
+   * One for each topic that has no error, in the same order. Empty before 0.6.0.
+   */
+  recordLimits: readonly RecordLimits[];
 }
 
 export interface DescribeTrafficRequestInput {
@@ -2154,6 +2162,52 @@ export interface RecordBackupResponseInput {
 }
 
 export interface RecordBackupResponse {
+}
+
+/**
+ * What a topic demands of each record, so that a producer can check a list before it sends any of it.
+ */
+export interface RecordLimitsInput {
+  /**
+   * max.message.bytes
+   */
+  batchBytesMax?: number | undefined;
+  /**
+   * segment.bytes
+   */
+  segmentBytes?: number | undefined;
+  /**
+   * Set for a compacted topic.
+   */
+  needsKey?: boolean | undefined;
+  /**
+   * The timestamps that the broker accepts now, in milliseconds since the Unix epoch. Infinite without a bound.
+   */
+  timestampMsMin?: (number | string) | undefined;
+  timestampMsMax?: (number | string) | undefined;
+}
+
+/**
+ * What a topic demands of each record, so that a producer can check a list before it sends any of it.
+ */
+export interface RecordLimits {
+  /**
+   * max.message.bytes
+   */
+  batchBytesMax: number;
+  /**
+   * segment.bytes
+   */
+  segmentBytes: number;
+  /**
+   * Set for a compacted topic.
+   */
+  needsKey: boolean;
+  /**
+   * The timestamps that the broker accepts now, in milliseconds since the Unix epoch. Infinite without a bound.
+   */
+  timestampMsMin: number;
+  timestampMsMax: number;
 }
 
 export interface ReleaseCommitsRequestInput {

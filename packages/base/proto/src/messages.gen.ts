@@ -753,6 +753,7 @@ return DescribeTopicsRequest;
 v1.DescribeTopicsResponse = (function() {
 function DescribeTopicsResponse(p) {
 this.topics = [];
+this.recordLimits = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -760,6 +761,7 @@ this[ks[i]] = p[ks[i]];
 }
 DescribeTopicsResponse.prototype.topics = $util.emptyArray;
 DescribeTopicsResponse.prototype.metadataVersion = null;
+DescribeTopicsResponse.prototype.recordLimits = $util.emptyArray;
 DescribeTopicsResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -773,6 +775,10 @@ $root.varve.v1.TopicDescription.encode(m.topics[i], w.uint32(10).fork(), q + 1).
 }
 if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion"))
 $root.varve.v1.MetadataVersion.encode(m.metadataVersion, w.uint32(18).fork(), q + 1).ldelim();
+if (m.recordLimits != null && m.recordLimits.length) {
+for (var i = 0; i < m.recordLimits.length; ++i)
+$root.varve.v1.RecordLimits.encode(m.recordLimits[i], w.uint32(26).fork(), q + 1).ldelim();
+}
 return w;
 };
 DescribeTopicsResponse.decode = function decode(r, l, e, n) {
@@ -798,6 +804,12 @@ case 2: {
 m.metadataVersion = $root.varve.v1.MetadataVersion.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
+case 3: {
+if (!(m.recordLimits && m.recordLimits.length))
+m.recordLimits = [];
+m.recordLimits.push($root.varve.v1.RecordLimits.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -815,6 +827,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.topics = [];
+d.recordLimits = [];
 }
 if (o.defaults) {
 d.metadataVersion = null;
@@ -828,9 +841,129 @@ d.topics[j] = $root.varve.v1.TopicDescription.toObject(m.topics[j], o, q + 1);
 if (m.metadataVersion != null && Object.hasOwnProperty.call(m, "metadataVersion")) {
 d.metadataVersion = $root.varve.v1.MetadataVersion.toObject(m.metadataVersion, o, q + 1);
 }
+if (m.recordLimits && m.recordLimits.length) {
+d.recordLimits = [];
+for (var j = 0; j < m.recordLimits.length; ++j) {
+d.recordLimits[j] = $root.varve.v1.RecordLimits.toObject(m.recordLimits[j], o, q + 1);
+}
+}
 return d;
 };
 return DescribeTopicsResponse;
+})();
+v1.RecordLimits = (function() {
+function RecordLimits(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RecordLimits.prototype.batchBytesMax = 0;
+RecordLimits.prototype.segmentBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RecordLimits.prototype.needsKey = false;
+RecordLimits.prototype.timestampMsMin = 0;
+RecordLimits.prototype.timestampMsMax = 0;
+RecordLimits.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.batchBytesMax != null && Object.hasOwnProperty.call(m, "batchBytesMax"))
+w.uint32(8).int32(m.batchBytesMax);
+if (m.segmentBytes != null && Object.hasOwnProperty.call(m, "segmentBytes"))
+w.uint32(16).int64(m.segmentBytes);
+if (m.needsKey != null && Object.hasOwnProperty.call(m, "needsKey"))
+w.uint32(24).bool(m.needsKey);
+if (m.timestampMsMin != null && Object.hasOwnProperty.call(m, "timestampMsMin"))
+w.uint32(33).double(m.timestampMsMin);
+if (m.timestampMsMax != null && Object.hasOwnProperty.call(m, "timestampMsMax"))
+w.uint32(41).double(m.timestampMsMax);
+return w;
+};
+RecordLimits.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordLimits();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.batchBytesMax = r.int32();
+break;
+}
+case 2: {
+m.segmentBytes = r.int64();
+break;
+}
+case 3: {
+m.needsKey = r.bool();
+break;
+}
+case 4: {
+m.timestampMsMin = r.double();
+break;
+}
+case 5: {
+m.timestampMsMax = r.double();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RecordLimits.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.batchBytesMax = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.segmentBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.segmentBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.needsKey = false;
+d.timestampMsMin = 0;
+d.timestampMsMax = 0;
+}
+if (m.batchBytesMax != null && Object.hasOwnProperty.call(m, "batchBytesMax")) {
+d.batchBytesMax = m.batchBytesMax;
+}
+if (m.segmentBytes != null && Object.hasOwnProperty.call(m, "segmentBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.segmentBytes = typeof m.segmentBytes === "number" ? BigInt(m.segmentBytes) : $util.Long.fromBits(m.segmentBytes.low >>> 0, m.segmentBytes.high >>> 0, false).toBigInt();
+else if (typeof m.segmentBytes === "number")
+d.segmentBytes = o.longs === String ? String(m.segmentBytes) : m.segmentBytes;
+else
+d.segmentBytes = o.longs === String ? $util.Long.prototype.toString.call(m.segmentBytes) : o.longs === Number ? new $util.LongBits(m.segmentBytes.low >>> 0, m.segmentBytes.high >>> 0).toNumber() : m.segmentBytes;
+}
+if (m.needsKey != null && Object.hasOwnProperty.call(m, "needsKey")) {
+d.needsKey = m.needsKey;
+}
+if (m.timestampMsMin != null && Object.hasOwnProperty.call(m, "timestampMsMin")) {
+d.timestampMsMin = o.json && !isFinite(m.timestampMsMin) ? String(m.timestampMsMin) : m.timestampMsMin;
+}
+if (m.timestampMsMax != null && Object.hasOwnProperty.call(m, "timestampMsMax")) {
+d.timestampMsMax = o.json && !isFinite(m.timestampMsMax) ? String(m.timestampMsMax) : m.timestampMsMax;
+}
+return d;
+};
+return RecordLimits;
 })();
 v1.MetadataVersion = (function() {
 function MetadataVersion(p) {

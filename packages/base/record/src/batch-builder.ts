@@ -249,7 +249,7 @@ export class BatchBuilder {
 
   #grow(neededBytes: number): void {
     const { bytesTarget } = this.#limits;
-    const doubled = Math.min(Math.max(initialBytesMax, 2 * this.#bytes.length), bytesTarget);
+    const doubled = Math.min(2 * this.#bytes.length || initialBytesMax, bytesTarget);
     const grown = this.#allocator.take(Math.max(doubled, neededBytes));
     if (this.#recordCount > 0) grown.set(this.#bytes.subarray(0, this.#at));
     this.#allocator.release(this.#bytes);

@@ -4,6 +4,7 @@ import type {
   ClusterLayout,
   ConfigEntry,
   Outcome,
+  RecordLimits,
   TopicDescription,
   TopicOutcome,
   TopicPage,
@@ -75,13 +76,26 @@ export function findTopic({ metadata }: BrokerContext, reference: TopicReference
 }
 
 export function describeTopics(
-  { metadata }: BrokerContext,
+  { metadata, clock }: BrokerContext,
   references: readonly TopicReference[],
-): readonly Outcome<TopicDescription>[] {
+): readonly TopicOutcome<TopicDescription>[] {
   return references.map((reference) => {
     const found = find(metadata.image, reference);
-    return "code" in found ? { kind: "failed", failure: found } : { kind: "ok", value: describe(found) };
+    if ("code" in found) return { kind: "failed", failure: found };
+    return { kind: "ok", value: describe(found), recordLimits: recordLimitsOf(found, clock) };
   });
+}
+
+function recordLimitsOf({ config }: TopicImage, clock: BrokerContext["clock"]): RecordLimits {
+  // While a leap of the clock is unconfirmed, the leader has such records retried instead of rejecting them.
+  const isChecked = config["message.timestamp.type"] === "CreateTime" && !clock.hasPendingLeap;
+  return {
+    batchBytesMax: config["max.message.bytes"],
+    segmentBytes: config["segment.bytes"],
+    needsKey: config["cleanup.policy"].includes("compact"),
+    timestampMsMin: isChecked ? clock.wallMs() - config["message.timestamp.before.max.ms"] : -Infinity,
+    timestampMsMax: isChecked ? clock.wallMs() + config["message.timestamp.after.max.ms"] : Infinity,
+  };
 }
 
 /**

@@ -1,6 +1,5 @@
 // Creates what a client owns, and closes it in a safe order.
 
-import type { Receipt } from "../base/records/receipt.ts";
 import { abandonable } from "../base/retries/deadline.ts";
 import { closedError } from "../connection/brokers/brokers.ts";
 import type { ClientContext } from "../connection/client-context.ts";
@@ -17,7 +16,6 @@ import type { Member } from "../log/group/member.ts";
 import type { WaitOptions } from "../log/producer/producer-options.ts";
 import { Transactions } from "../log/transaction/transactions.ts";
 import { ClientProducers } from "../log/typed/client-producers.ts";
-import { SendOrder } from "../log/typed/send-order.ts";
 import { Admin } from "./admin.ts";
 import { RawClient } from "./raw-client.ts";
 
@@ -34,7 +32,6 @@ export class ClientResources {
   readonly members: Set<Member> = new Set();
   readonly transactions: Transactions;
   readonly queues: Queues;
-  readonly order: SendOrder;
   #jobs: JobLookups | undefined;
   #queueHost: QueueHost | undefined;
   readonly #definedQueues = new WeakMap<QueueDefinition, Queue>();
@@ -45,7 +42,6 @@ export class ClientResources {
     this.#context = context;
     this.admin = new Admin(context);
     this.producers = new ClientProducers(context);
-    this.order = new SendOrder(context);
     this.raw = new RawClient(context, this.members);
     this.transactions = new Transactions(context, this.members);
     this.queues = new Queues(context, send);
@@ -81,9 +77,7 @@ export class ClientResources {
       queues: this.queues,
       adds: new PendingAdds(),
       isClosing: () => this.#closing !== undefined,
-      send: (topic, records, signal, sends) =>
-        this.producers.send(topic, records, { signal }, sends) as Promise<readonly Receipt[]>,
-      sendWhole: (topic, records) => this.producers.sendWhole(topic, records),
+      producer: () => this.producers.shared,
     };
     if (!(name instanceof QueueDefinition))
       return new Queue(this.#queueHost, new QueueDefinition(name, options === undefined ? {} : options));
@@ -107,7 +101,6 @@ export class ClientResources {
     // Handlers that are finishing may still send.
     if (this.members.size + this.queues.workers.size > 0) await this.#closeMembers(options.signal);
     if (this.#queueHost !== undefined) await abandonable(this.#queueHost.adds.drain(), options.signal).catch(() => {});
-    if (this.order.waiting > 0) await this.order.passed(options.signal).catch(() => this.order.abandon(closedError()));
     this.queues.requester.close();
     await this.transactions.close(options);
     const ended = await this.producers.close(options);

@@ -1,10 +1,13 @@
 // The client returned by `connect` and `createClient`. It creates producers and consumers, and closes
 // them with itself.
 
+import { andThen, type MaybePromise } from "../base/async/maybe-promise.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
+import { producerBounds } from "../base/options/options.ts";
 import type { ConsumerRecord } from "../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../base/records/producer-record.ts";
 import type { Receipt } from "../base/records/receipt.ts";
+import { abandonable, withDeadline } from "../base/retries/deadline.ts";
 import type { ClientContext } from "../connection/client-context.ts";
 import type {
   BatchReturn,
@@ -47,6 +50,7 @@ import type { Pipeline, PipelineOptions, TransactionOptions } from "../log/trans
 import { attachState, type StateDefinition, type StateInputOptions } from "../log/transaction/pipeline-extension.ts";
 import type { VarveSendOptions } from "../log/typed/client-producers.ts";
 import { decodeConsumer } from "../log/typed/consumers.ts";
+import { encodeRecords } from "../log/typed/encode-records.ts";
 import { decodingHandler, untypedPipeline } from "../log/typed/handlers.ts";
 import type {
   IfTyped,
@@ -61,7 +65,7 @@ import type {
   TypedPipelineOptions,
 } from "../log/typed/inference.ts";
 import type { Producer } from "../log/typed/producer.ts";
-import { isTopic, type Topic, type TopicRef, type WithTopicRef, withTopicName } from "../log/typed/topic.ts";
+import { isTopic, type Topic, type TopicRef, topicName, type WithTopicRef, withTopicName } from "../log/typed/topic.ts";
 import { TopicReader, topicNames, untypedOptions } from "../log/typed/topic-reader.ts";
 import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from "../log/typed/transactions.ts";
 import type { Admin } from "./admin.ts";
@@ -197,7 +201,8 @@ export class Varve implements AsyncDisposable {
    * in `options`, such as `delayMs` or `jobId`, apply to all records. To set them for one record, use
    * that record's `jobOptions` field.
    * @returns a receipt for each record.
-   * @throws as `Producer.send`. For an array, the first failure; other records may still be stored.
+   * @throws as `Producer.send`. An invalid record fails its whole array before anything is sent. After any other
+   * failure, the `DeliveryError` has each record's result in `results`.
    */
   send(topic: string, record: ProducerRecord, options?: VarveSendOptions): Promise<Receipt>;
   send(topic: string, records: readonly ProducerRecord[], options?: VarveSendOptions): Promise<readonly Receipt[]>;
@@ -208,12 +213,7 @@ export class Varve implements AsyncDisposable {
     options?: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]>;
   send(topic: TopicRef, records: unknown, options: VarveSendOptions = {}): Promise<Receipt | readonly Receipt[]> {
-    if (this.#resources.order.isDirect(topic))
-      return this.#resources.producers.send(topic, records as ProducerRecord, options);
-    return this.#resources.order.send(topic, records, {
-      pass: (name, encoded) => this.#resources.producers.send(name, encoded, options),
-      signal: options?.signal,
-    });
+    return this.#resources.producers.send(topic, records, options);
   }
 
   /**
@@ -227,10 +227,9 @@ export class Varve implements AsyncDisposable {
   delayed(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord>;
   async delayed(topic: TopicRef, record: unknown, options: JobOptions & CallOptions): Promise<ProducerRecord> {
     this.#context.unknownOptions.check("delayed", options);
-    return this.#resources.order.send(topic, record, {
-      pass: (name, encoded) => this.#resources.queues.prepare(name, encoded as ProducerRecord, options ?? {}),
-      signal: options?.signal,
-    });
+    return andThen(this.#encode(topic, record, options?.signal), (encoded) =>
+      this.#resources.queues.prepare(topicName(topic), encoded, options ?? {}),
+    );
   }
 
   /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */
@@ -386,10 +385,9 @@ export class Varve implements AsyncDisposable {
   request(topic: string, record: ProducerRecord, options?: RequestOptions): Promise<ConsumerRecord>;
   async request(topic: TopicRef, record: unknown, options: RequestOptions = {}): Promise<unknown> {
     this.#context.unknownOptions.check("request", options);
-    const reply = await this.#resources.order.send(topic, record, {
-      pass: (name, encoded) => this.#resources.queues.requester.request(name, encoded as ProducerRecord, options),
-      signal: options?.signal,
-    });
+    const reply = await andThen(this.#encode(topic, record, options?.signal), (encoded) =>
+      this.#resources.queues.requester.request(topicName(topic), encoded, options),
+    );
     return isTopic(topic) && topic.reply !== undefined ? topic.reply.decode(reply) : reply;
   }
 
@@ -488,6 +486,16 @@ export class Varve implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Encodes a record outside a producer, within the time that a send gives to an async schema or codec. */
+  #encode(topic: TopicRef, record: unknown, signal: AbortSignal | undefined): MaybePromise<ProducerRecord> {
+    const encoded = encodeRecords(topic, record) as MaybePromise<ProducerRecord>;
+    if (!(encoded instanceof Promise)) return encoded;
+    encoded.catch(() => {});
+    const what = `the schema or codec of topic ${topicName(topic)}`;
+    const timeoutMs = producerBounds.deliveryTimeoutMs.default;
+    return withDeadline(this.#context.ports.clock, timeoutMs, what, signal, (within) => abandonable(encoded, within));
   }
 }
 

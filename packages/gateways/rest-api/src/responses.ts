@@ -15,7 +15,9 @@ export const problemSchema = {
     },
     {
       index: integer("The position of the bad record, from 0."),
-      outcome: text("Whether a failed change may have taken effect.", { enum: ["refused", "unknown"] }),
+      outcome: text("Whether a failed change or produce may have taken effect, even in part.", {
+        enum: ["refused", "unknown"],
+      }),
       records: array(
         { type: "object" },
         "After a failed produce: each record's outcome (stored, refused or unknown), with its offset or code.",

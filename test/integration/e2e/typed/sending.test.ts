@@ -130,11 +130,11 @@ test("post applies backpressure while values are being validated", () =>
     const producer = varve.producer();
     let posted = 1;
     while (producer.post(slow, { value: posted })) posted += 1;
-    expect(posted).toBe(4_096);
+    expect(posted).toBe(3_856);
     await producer.ready();
     producer.post(slow, { value: 0 });
     await producer.close();
-    expect(await stored(counts)).toHaveLength(4_097);
+    expect(await stored(counts)).toHaveLength(3_857);
   }));
 
 test("a validator that hangs holds up only its topic, until the timeout or the signal", () =>

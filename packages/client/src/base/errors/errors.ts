@@ -1,6 +1,7 @@
 // The SDK's error classes, which carry what an application needs to recover.
 
 import { brandClass, brandKey, ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
+import type { Receipt } from "../records/receipt.ts";
 
 /**
  * Whether a failed write may have taken effect.
@@ -22,7 +23,7 @@ export class ConnectError extends ClusterError {
   }
 }
 
-/** The error for a sent record that was not acknowledged. */
+/** The error for a sent record that was not acknowledged, or for a list of records with such a one. */
 export class DeliveryError extends ClusterError {
   static {
     brandClass(DeliveryError, "DeliveryError");
@@ -32,10 +33,16 @@ export class DeliveryError extends ClusterError {
   readonly topic: string;
   /** The record's partition. Undefined if the record failed before it was assigned a partition. */
   readonly partition: number | undefined;
-  /** "refused" if the record is certainly not stored, and "unknown" if it may be. */
+  /** "refused" if certainly no record of the call is stored, so that it is safe to repeat; otherwise "unknown". */
   readonly outcome: DeliveryOutcome;
-  /** With `stopOnError`: the record failed only because an earlier one did, whose `code` it carries. */
+  /**
+   * Whether the record failed only because another did, whose `code` it carries: an invalid one in its list, or with
+   * `stopOnError` an earlier one.
+   */
   readonly skipped: boolean;
+  /** For a list: the index of the first record that failed by itself. `code` and `partition` are that record's. */
+  readonly index: number | undefined;
+  readonly #results: DeliveryErrorFields["results"];
 
   constructor(code: ErrorCode, message: string, about: DeliveryErrorFields) {
     super(code, message, { cause: about.cause });
@@ -43,6 +50,13 @@ export class DeliveryError extends ClusterError {
     this.partition = about.partition;
     this.outcome = about.outcome;
     this.skipped = about.skipped ?? false;
+    this.index = about.index;
+    this.#results = about.results;
+  }
+
+  /** For a list: each record's receipt, or its own error. Loggers leave it out, since it can be long. */
+  get results(): readonly (Receipt | DeliveryError)[] | undefined {
+    return this.#results;
   }
 }
 
@@ -51,6 +65,8 @@ export interface DeliveryErrorFields {
   readonly partition: number | undefined;
   readonly outcome: DeliveryOutcome;
   readonly skipped?: boolean;
+  readonly index?: number;
+  readonly results?: readonly (Receipt | DeliveryError)[];
   readonly cause?: unknown;
 }
 

@@ -75,13 +75,15 @@ export const producerBounds = {
     default: 16_777_216,
     min: 1_024,
     max: 4_294_967_296,
-    about: "Memory for unacknowledged records. When it is full, `post` returns false and `send` waits.",
+    about:
+      "Memory for unacknowledged records. Once a partition has used up its share, `post` returns false and `send` waits.",
   },
   waitingSendsMax: {
     default: 65_536,
     min: 0,
     max: 16_777_216,
-    about: "How many `send` calls may wait for buffer space. Further calls fail with THROTTLING_QUOTA_EXCEEDED.",
+    about:
+      "How many `send` calls may wait for buffer space or an async schema. Further calls that would wait behind them fail with THROTTLING_QUOTA_EXCEEDED.",
   },
   deliveryTimeoutMs: {
     default: 120_000,

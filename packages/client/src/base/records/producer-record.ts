@@ -67,6 +67,12 @@ export function checkNumbers({ partition, timestamp }: ProducerRecord): void {
   }
 }
 
+/** Makes the validation error of a list's record name that record. */
+export function namingRecord(error: unknown, index: number, count: number): unknown {
+  if (count === 1 || !(error instanceof ClusterError)) return error;
+  return new ClusterError(error.code, `record ${index} of the list: ${error.message}`, { cause: error });
+}
+
 /**
  * Deep-copies a record that has to wait, since the caller may reuse its buffers.
  * @throws {ClusterError} as `checkFields`.
@@ -81,7 +87,8 @@ export function copyOf(record: ProducerRecord): ProducerRecord {
   return isObject ? { ...copy, jobOptions: { ...jobOptions } } : copy;
 }
 
-function ownField(field: RecordField): RecordField {
+/** Copies a key or value that is bytes. */
+export function ownField(field: RecordField): RecordField {
   return field instanceof Uint8Array ? new Uint8Array(field) : field;
 }
 

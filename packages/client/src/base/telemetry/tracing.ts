@@ -11,7 +11,7 @@ import type { HeaderField } from "@varve/record";
 import { describeValue } from "../errors/describe-value.ts";
 import type { DeliveryError } from "../errors/errors.ts";
 import type { ConsumerRecord } from "../records/consumer-record.ts";
-import { checkIsRecord, headerFields, type ProducerRecord } from "../records/producer-record.ts";
+import { checkIsRecord, type HeadersInput, headerFields, type ProducerRecord } from "../records/producer-record.ts";
 import type { Receipt, Settled } from "../records/receipt.ts";
 import { type Registry, rootContext, spanKinds, spanOf, withSpan } from "./open-telemetry.ts";
 import {
@@ -123,6 +123,21 @@ export class Tracing {
         callback(error, receipt);
       }),
     );
+  }
+
+  /**
+   * Starts the producer span of one record of a list.
+   * @returns the record's headers with its trace context, and a callback that ends the span and calls `settled`.
+   */
+  startSend(topic: string, record: ProducerRecord, settled: Settled): { headers: HeadersInput; settled: Settled } {
+    const { span, traced } = this.#startSend(topic, record);
+    return {
+      headers: traced.headers ?? [],
+      settled: (error, receipt) => {
+        this.#end(span, error && { error }, receipt);
+        settled(error, receipt);
+      },
+    };
   }
 
   /** Runs `call`, which sends a request and awaits its reply, in a span. */

@@ -20,7 +20,7 @@ export interface StreamRouteOptions<Call> {
    * Whether to check that the broker is up before opening a stream to it. That is needed with acks "none", where
    * lost requests go unnoticed.
    */
-  readonly needsProbe: boolean;
+  readonly needsProbe?: () => boolean;
   /** Called when the stream can take more requests. */
   readonly ready: () => void;
   /**
@@ -73,7 +73,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
     if (this.#call !== undefined || nowMs < this.#retryAtMs) return this.#call;
     const { brokers, needsProbe, open, ready } = this.#options;
     if (this.#failures > 0) brokers.onStreamLost(this.address);
-    if (needsProbe && this.#probeState !== "passed") {
+    if (needsProbe?.() && this.#probeState !== "passed") {
       void this.#probe();
       return undefined;
     }

@@ -1,7 +1,7 @@
 // Merges a broker's response into a topic's cached metadata. Responses may be stale, so each
 // partition keeps the newest leader state seen.
 
-import type { Outcome, TopicDescription } from "@varve/api";
+import type { RecordLimits, TopicDescription, TopicOutcome } from "@varve/api";
 import type { Failure, NodeId, TopicId } from "@varve/model";
 
 export interface PartitionMetadata {
@@ -16,6 +16,8 @@ export interface TopicMetadata {
   readonly topicId: TopicId;
   /** The metadata of each partition. The array stays the same object while no partition changes. */
   readonly partitions: readonly PartitionMetadata[];
+  /** The limits as of `fetchedAtMs`. Undefined if the broker runs 0.5.0. */
+  readonly recordLimits?: RecordLimits | undefined;
   /** The monotonic time at which a broker last confirmed this topic's metadata. */
   readonly fetchedAtMs: number;
 }
@@ -42,7 +44,7 @@ export interface MergeResult {
 export function mergeTopic(
   known: TopicMetadata | MissingTopic | undefined,
   name: string,
-  response: Outcome<TopicDescription>,
+  response: TopicOutcome<TopicDescription>,
   nowMs: number,
   missingResetMs: number,
 ): MergeResult {
@@ -57,7 +59,10 @@ export function mergeTopic(
   const { topicId, partitions: described } = response.value;
   const before = known?.kind === "known" && known.topicId === topicId ? known.partitions : [];
   const partitions = newestOf(before, described);
-  return { topic: { kind: "known", name, topicId, partitions, fetchedAtMs: nowMs }, hasChanged: partitions !== before };
+  return {
+    topic: { kind: "known", name, topicId, partitions, recordLimits: response.recordLimits, fetchedAtMs: nowMs },
+    hasChanged: partitions !== before,
+  };
 }
 
 /**

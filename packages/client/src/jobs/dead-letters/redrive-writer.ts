@@ -11,7 +11,7 @@ import type { Receipt } from "../../base/records/receipt.ts";
 import { CoordinatorCalls, transactionCoordinators } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";
-import { Producer } from "../../log/producer/producer.ts";
+import { UntypedProducer } from "../../log/producer/untyped-producer.ts";
 import { TransactionalProducer } from "../../log/transaction/transactional-producer.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
 import { type CommitProgress, sessionTimeoutMs } from "./redrive-lock.ts";
@@ -47,7 +47,7 @@ const deniedCodes: readonly ErrorCode[] = ["TRANSACTIONAL_ID_AUTHORIZATION_FAILE
 export class RedriveWriter {
   readonly #context: ClientContext;
   readonly #owner: DeadLetterOwner;
-  #producer: Producer | undefined;
+  #producer: UntypedProducer | undefined;
   #transactions: TransactionalProducer | "denied" | undefined;
 
   constructor(context: ClientContext, owner: DeadLetterOwner) {
@@ -93,7 +93,7 @@ export class RedriveWriter {
   /** Writes requeued dead letters to their original topics without a transaction, and returns where they are stored. */
   async #send(copies: readonly Copy[], signal: AbortSignal): Promise<RedriveTarget[]> {
     const options = { compression, stopOnError: true } as const;
-    this.#producer ??= new Producer(this.#context, options, () => {}, undefined, decompressedBytesMax);
+    this.#producer ??= new UntypedProducer(this.#context, options, () => {}, undefined, decompressedBytesMax);
     const targets = new Map<string, RedriveTarget>();
     let firstError: Error | undefined;
     for (const { topic, topicId, record } of copies) {

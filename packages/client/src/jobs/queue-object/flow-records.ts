@@ -4,6 +4,9 @@ import { childFailureRules, flowJobsMax, printFlowNode, queueHeaders, workerHead
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { checkNames } from "../../base/options/option-names.ts";
 import { checkChoice } from "../../log/group/group-options.ts";
+import { Rejection } from "../../log/typed/errors.ts";
+import { toJson } from "../../log/typed/json.ts";
+import { checkFlowBytes, flowBytesMax } from "./flow-size.ts";
 import type { JobKind, JobKinds } from "./job-kinds.ts";
 import { flowJobOptionNames, type JobRecord, jobRecordOf, markHandled } from "./job-records.ts";
 import type { AnyJobs, Flow, FlowJob } from "./queue-options.ts";
@@ -16,6 +19,11 @@ export interface FlatJob {
   readonly children: number[];
 }
 
+/**
+ * The most JSON text that a flow may hold while async schemas check it. It is far above the flow's limit, since a
+ * schema may drop fields.
+ */
+const pendingBytesMax = 16 * flowBytesMax;
 const fieldNames = ["name", "data", "children", "onChildFailure", ...flowJobOptionNames];
 const rootFieldNames = [...fieldNames, "id"];
 
@@ -46,22 +54,36 @@ export function flatten(kinds: JobKinds, flow: Flow<AnyJobs>): FlatJob[] {
 /**
  * Encodes each job of a parent-child tree as a record whose headers link it to its parent and children.
  * A child without a priority inherits its parent's.
- * @throws {ClusterError} INVALID_CONFIG; {InvalidValueError} for invalid data.
+ * @throws {ClusterError} INVALID_CONFIG, MESSAGE_TOO_LARGE; {InvalidValueError} for invalid data.
  */
-export function flowRecordsOf(kinds: JobKinds, jobs: readonly FlatJob[]): MaybePromise<JobRecord>[] {
+export function flowRecordsOf(queue: string, kinds: JobKinds, jobs: readonly FlatJob[]): MaybePromise<JobRecord>[] {
   // An urgent parent would otherwise wait behind the whole backlog, for its children.
   const priorities: (number | undefined)[] = [];
+  // Jobs may share one large object, so the encoding stops at the limit.
+  let bytes = 0;
+  let pendingBytes = 0;
   return jobs.map(({ kind, job, parent, children }, index) => {
     const priority = job.priority ?? (parent === undefined ? undefined : priorities[parent]);
     priorities.push(priority);
     const node = { index, size: jobs.length, parent, onChildFailure: job.onChildFailure ?? "wait", children };
     const links: [string, string][] = [[queueHeaders.flow, printFlowNode(node)]];
     if (children.length > 0) links.push([workerHeaders.childNames, children.map((at) => jobs[at]!.kind.name).join()]);
+    const encoded = jobRecordOf(kinds, kind, job.data, { ...job, priority }, index);
+    if (encoded instanceof Promise) {
+      pendingBytes += jsonLengthOf(job.data);
+      if (pendingBytes > pendingBytesMax) checkFlowBytes(queue, pendingBytes);
+    }
     return markHandled(
-      andThen(jobRecordOf(kinds, kind, job.data, { ...job, priority }, index), (record) => ({
-        ...record,
-        headers: record.headers.concat(links),
-      })),
+      andThen(encoded, (record) => {
+        bytes += record.value?.length ?? 0;
+        checkFlowBytes(queue, bytes);
+        return { ...record, headers: record.headers.concat(links) };
+      }),
     );
   });
+}
+
+function jsonLengthOf(data: unknown): number {
+  const json = toJson(data ?? null);
+  return json instanceof Rejection ? 0 : json.text.length;
 }

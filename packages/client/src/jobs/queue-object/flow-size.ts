@@ -22,9 +22,18 @@ export function checkFlowSize({ ports }: ClientContext, queue: string, flow: rea
   // The bound counts three bytes per character.
   const limits = { bytesTarget: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY };
   const builder = new BatchBuilder(limits, ports.compression);
-  for (const { key, value, headers } of records) builder.append(0, key, value, headers);
-  const bytes = builder.sizeBytes - batchHeaderBytes;
+  for (const { key, value, headers } of records) {
+    builder.append(0, key, value, headers);
+    checkFlowBytes(queue, builder.sizeBytes - batchHeaderBytes);
+  }
+}
+
+/**
+ * Checks the size of a flow's first jobs, so that the rest need not be encoded.
+ * @throws {ClusterError} MESSAGE_TOO_LARGE
+ */
+export function checkFlowBytes(queue: string, bytes: number): void {
   if (bytes <= flowBytesMax) return;
-  const problem = `the flow has ${bytes} bytes, and the limit is ${flowBytesMax}`;
+  const problem = `the flow has at least ${bytes} bytes, and the limit is ${flowBytesMax}`;
   throw new ClusterError("MESSAGE_TOO_LARGE", `queue ${queue}: ${problem}; put large data elsewhere`);
 }

@@ -1,11 +1,12 @@
 // Adds the jobs and flows of one queue object, in call order, and finds out what became of each.
 
 import { ClusterError, type Offset } from "@varve/model";
-import { CallOrder } from "../../base/async/call-order.ts";
+import type { Timer } from "@varve/runtime";
 import type { MaybePromise } from "../../base/async/maybe-promise.ts";
+import { DeliveryError } from "../../base/errors/errors.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt } from "../../base/records/receipt.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
+import { onAbort } from "../../base/retries/on-abort.ts";
 import { JobChecks } from "../../log/job-records/job-checks.ts";
 import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
 import { isTopicGone } from "../handles/job-status.ts";
@@ -25,20 +26,6 @@ import type { AddedFlow, AddedJob } from "./queue-options.ts";
  */
 const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
 
-/** The callbacks by which `queue.add`, `addBulk` or `addFlow` prepares and sends its jobs' records. */
-interface AddSteps<T> {
-  /**
-   * Transforms the jobs' records before they are sent, once the queue exists. Later `add` calls wait for it, to
-   * keep their order.
-   */
-  readonly prepare?: (records: readonly JobRecord[]) => Promise<readonly ProducerRecord[]>;
-  /**
-   * Hands the jobs' records to the producer, synchronously so that their order is kept. If some may be stored
-   * without the others, it appends each record's promise to `sends`.
-   */
-  readonly pass: (records: readonly ProducerRecord[], sends: Promise<Receipt>[]) => Promise<T>;
-}
-
 /**
  * Implements a queue's `add`, `addBulk` and `addFlow` outside transactions. Jobs are sent in call order
  * even if their validation is async, so that an older job cannot replace a newer one with the same
@@ -51,7 +38,6 @@ export class JobAdder {
   readonly #admissions: Admissions;
   readonly #clashes: IdClashes;
   readonly #checks: JobChecks;
-  readonly #order = new CallOrder();
 
   constructor(host: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
     this.#clashes = clashes;
@@ -74,9 +60,9 @@ export class JobAdder {
         jobs.some(hasMaxWait) &&
         this.#declaration.require("deduplication.maxWaitMs");
       const gated = gate ? records.map((record) => gate.then(() => record)) : records;
-      const receipts = await this.#store(gated, signal, {
-        pass: (ready, sends) => this.#host.send(this.#name, ready, signal, sends),
-      });
+      const receipts = await this.#store(gated, (ready) =>
+        this.#host.producer().sendAll(this.#name, ready, { signal }),
+      );
       const mayBeDuplicate = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
       const outcomes = jobs.some(mayBeDuplicate)
         ? await Promise.all(
@@ -105,13 +91,7 @@ export class JobAdder {
   ): Promise<AddedFlow> {
     this.#host.adds.begin();
     try {
-      const { offset, timestamp } = await this.#store(records, signal, {
-        prepare: (ready) => this.#prepareFlow(ready, signal),
-        pass: (ready) => {
-          signal?.throwIfAborted();
-          return abandonable(this.#host.sendWhole(this.#name, ready), signal);
-        },
-      });
+      const { offset, timestamp } = await this.#store(records, (ready) => this.#sendFlow(ready, signal));
       const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
       const handles = new Array<AddedFlow>(jobs.length);
       for (let at = jobs.length - 1; at >= 0; at -= 1) {
@@ -143,47 +123,62 @@ export class JobAdder {
   }
 
   /**
-   * Sends the records of one add, after those of earlier adds. If another client has deleted the queue
-   * and no record was stored, this creates the queue again and retries once.
+   * Calls `send` at once, which gives the add its place in the order, with records that are ready when they are
+   * encoded and the queue exists. If another client has deleted the queue and no record was stored, this creates the
+   * queue again and retries once.
    */
   async #store<T>(
     records: readonly MaybePromise<JobRecord>[],
-    signal: AbortSignal | undefined,
-    steps: AddSteps<T>,
+    send: (ready: MaybePromise<readonly JobRecord[]>) => Promise<T>,
   ): Promise<T> {
-    const sends: Promise<Receipt>[] = [];
     try {
-      return await this.#passInOrder(records, signal, steps, sends);
+      return await send(this.#whenReady(records));
     } catch (error) {
       if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
       this.#declaration.invalidate();
-      // Records that waited for buffer space may reach the queue's successor, which must not get them twice.
-      const noneStored = Promise.allSettled(sends).then((results) => {
-        if (results.some(({ status }) => status === "fulfilled")) throw error;
-      });
-      const again = records.map((record) => noneStored.then(() => record));
-      return await this.#passInOrder(again, signal, steps, []);
+      // Records that waited for buffer space may have reached the queue's successor, which must not get them twice.
+      if (error instanceof DeliveryError && error.results?.some((result) => !(result instanceof DeliveryError)))
+        throw error;
+      return await send(this.#whenReady(records));
     }
   }
 
-  /**
-   * Calls `pass` to send an add's records, once they are encoded, the queue exists, and all earlier
-   * adds have started their sends. That keeps jobs in the order of the calls.
-   */
-  #passInOrder<T>(
-    records: readonly MaybePromise<JobRecord>[],
-    signal: AbortSignal | undefined,
-    { prepare, pass }: AddSteps<T>,
-    sends: Promise<Receipt>[],
-  ): Promise<T> {
-    const isReady = this.#declaration.isDone && !records.some((record) => record instanceof Promise);
-    if (isReady && prepare === undefined && !this.#order.hasWaiting(this.#name))
-      return pass(records as readonly JobRecord[], sends);
-    const encoded = Promise.all([Promise.all(records), this.#declaration.ensure()]);
-    const prepared = encoded.then<readonly ProducerRecord[]>(([ready]) => prepare?.(ready) ?? ready);
-    const sent = this.#order.enqueue(this.#name, prepared, { pass: (_, ready) => pass(ready, sends), signal });
-    // An invalid job fails at once, without waiting for earlier calls.
-    return Promise.all([sent, prepared]).then(([result]) => result);
+  #whenReady(records: readonly MaybePromise<JobRecord>[]): MaybePromise<readonly JobRecord[]> {
+    if (this.#declaration.isDone && !records.some((record) => record instanceof Promise))
+      return records as readonly JobRecord[];
+    return Promise.all([Promise.all(records), this.#declaration.ensure()]).then(([ready]) => ready);
+  }
+
+  /** Sends a flow, and gives up once its records have been ready for `requestTimeoutMs`. */
+  async #sendFlow(given: MaybePromise<readonly JobRecord[]>, signal: AbortSignal | undefined): Promise<Receipt> {
+    const { ports, requestTimeoutMs } = this.#host.context;
+    const topic = this.#name;
+    const producer = this.#host.producer();
+    const limit = new AbortController();
+    const expire = () => {
+      const cause = producer.retryCauseOf(topic);
+      const why = cause === undefined ? "" : `; the last attempt ended with ${cause.code}: ${cause.message}`;
+      const message = `queue ${topic}: not acknowledged in ${requestTimeoutMs} ms${why} (the flow may be stored)`;
+      limit.abort(
+        new DeliveryError("REQUEST_TIMED_OUT", message, { topic, partition: jobPartition, outcome: "unknown", cause }),
+      );
+    };
+    let timer: Timer | undefined;
+    let hasEnded = false;
+    const records = Promise.resolve(given).then(async (ready) => {
+      const prepared = await this.#prepareFlow(ready, signal);
+      if (!hasEnded) timer = ports.clock.setTimer(requestTimeoutMs, expire);
+      return prepared;
+    });
+    if (signal?.aborted) limit.abort(signal.reason);
+    const stopListening = onAbort(signal, () => limit.abort(signal!.reason));
+    try {
+      return await producer.sendWhole(topic, records, limit.signal);
+    } finally {
+      timer?.cancel();
+      stopListening();
+      hasEnded = true;
+    }
   }
 
   /**

@@ -99,14 +99,11 @@ export function markHandled(record: MaybePromise<JobRecord>): MaybePromise<JobRe
 /**
  * Picks the options of `queue.add` that the producer turns into record headers, such as the priority
  * and the delay.
- * @returns undefined if the job has neither such options nor a deduplication id.
+ * @returns undefined if the job has no such options.
  */
 function jobOptionsOf(options: AddOptions): JobOptions | undefined {
-  const { id: jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt, deduplication } = options;
-  // A job with a deduplication id always gets an object, so that all such jobs take the same path
-  // through the producer and stay in order.
-  if ((jobId ?? priority ?? delayMs ?? deliverAt ?? expiresInMs ?? expiresAt ?? deduplication) === undefined)
-    return undefined;
+  const { id: jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt } = options;
+  if ((jobId ?? priority ?? delayMs ?? deliverAt ?? expiresInMs ?? expiresAt) === undefined) return undefined;
   return { jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt };
 }
 

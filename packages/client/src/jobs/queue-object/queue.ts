@@ -155,7 +155,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   addBulk(list: readonly JobToAdd<Jobs>[], call: InTransaction): Promise<void>;
   /**
    * Adds several jobs, and resolves with a handle for each. If any job is invalid, none is added. After
-   * any other error, some may be stored.
+   * any other error, some may be stored: a `DeliveryError` has each job's result in `results`.
    */
   addBulk(list: readonly JobToAdd<Jobs>[], call?: AddCallOptions): Promise<AddedJob[]>;
   addBulk(list: unknown, call: AnyCall = {}): Promise<unknown> {
@@ -188,7 +188,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
       this.#checkCall("addFlow", call, callNames);
       const flat = flatten(this.#kinds, flow);
       const jobs = flat.map(({ kind, job }) => ({ kind, options: job }));
-      return { flat, jobs, records: flowRecordsOf(this.#kinds, flat) };
+      return { flat, jobs, records: flowRecordsOf(this.name, this.#kinds, flat) };
     };
     const addNow = async () => {
       const { flat, records } = encode();

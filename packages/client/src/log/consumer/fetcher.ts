@@ -345,7 +345,6 @@ export class Fetcher {
       brokers,
       backoff: this.#backoff,
       now: () => ports.clock.monotonicMs(),
-      needsProbe: false,
       open: (to, events) =>
         brokers.openFetch(to, { ...events, borrowsMessages: this.reusesBuffers }, this.#settings.prefetchBytes),
       ready: () => this.schedule(),

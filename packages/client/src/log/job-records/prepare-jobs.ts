@@ -3,7 +3,7 @@
 import { ClusterError, jobIdBytesMax, jobPriorityMax, queueHeaders, uuidToText } from "@varve/model";
 import { describeValue, isDate } from "../../base/errors/describe-value.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
-import { checkNumbers, type ProducerRecord } from "../../base/records/producer-record.ts";
+import { checkNumbers, namingRecord, type ProducerRecord } from "../../base/records/producer-record.ts";
 import { withHeaders } from "../../base/records/with-headers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 
@@ -59,8 +59,7 @@ export function prepareJobs(
     try {
       return prepare(context, record, merged(context, record?.jobOptions ?? null, options), nowMs);
     } catch (error) {
-      if (records.length === 1 || !(error instanceof ClusterError)) throw error;
-      throw new ClusterError(error.code, `record ${at} of the list: ${error.message}`, { cause: error });
+      throw namingRecord(error, at, records.length);
     }
   });
 }

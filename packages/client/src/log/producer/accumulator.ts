@@ -1,41 +1,32 @@
-// Collects records into per-partition batches and accounts for buffer memory. A record whose topic
-// or partition is unknown is left to record-placer.ts.
+// Collects records into per-partition batches and accounts for buffer memory. A record that cannot go into a batch
+// yet waits in send-line.ts.
 
 import { ClusterError, type Failure, type TopicId, validateTopicName } from "@varve/model";
-import { type HeaderList, type RecordField, recordBytesBound } from "@varve/record";
 import type { Entropy } from "@varve/runtime";
 import type { DeliveryError } from "../../base/errors/errors.ts";
-import {
-  checkedHeaders,
-  checkFields,
-  checkNumbers,
-  copyOf,
-  type ProducerRecord,
-} from "../../base/records/producer-record.ts";
-import type { Settled } from "../../base/records/receipt.ts";
 import type { Brokers } from "../../connection/brokers/brokers.ts";
 import { BatchQueue } from "./batch-queue.ts";
-import { ticketOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";
 import { IdleTopics, producerTopicsMax } from "./idle-topics.ts";
+import type { OutgoingRecord } from "./outgoing-record.ts";
 import { StickyPartition } from "./partitioner.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import { ProducerTopic } from "./producer-topic.ts";
-import type { QueueOwner } from "./queue-owner.ts";
-import { type PlacerOptions, type PlacerOwner, type RecordBuffer, RecordPlacer } from "./record-placer.ts";
-import { type PartitionName, skippedError } from "./settlement.ts";
+import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
+import { type LineOptions, type LineOwner, type RecordBuffer, SendLines } from "./send-lines.ts";
+import type { PartitionName } from "./settlement.ts";
+import { TopicUpdates, type UpdateOwner } from "./topic-updates.ts";
 import type { TransactionLink } from "./transaction-link.ts";
-import type { WholeBatch } from "./whole-batch.ts";
 
-export interface AccumulatorOptions extends PlacerOptions {
+export interface AccumulatorOptions extends LineOptions {
   readonly entropy: Entropy;
   readonly brokers: Brokers;
-  readonly bufferBytes: number;
   readonly batchBytes: number;
+  readonly queue: QueueOptions;
   readonly transaction: TransactionLink | undefined;
 }
 
-export interface AccumulatorOwner extends PlacerOwner {
+export interface AccumulatorOwner extends UpdateOwner, LineOwner {
   /** Whether the stream to this broker was lost and it has not responded since. */
   isDisconnected(address: string): boolean;
   /** Called when the producer has dropped its state for an idle topic, to save memory. */
@@ -54,17 +45,19 @@ export interface Destination {
 
 export class Accumulator implements QueueOwner, RecordBuffer {
   readonly flushes: FlushTracker = new FlushTracker();
+  readonly lines: SendLines;
   readonly #options: AccumulatorOptions;
   readonly #owner: AccumulatorOwner;
   readonly #topics = new Map<string, ProducerTopic>();
-  readonly #placer: RecordPlacer;
+  readonly #updates: TopicUpdates;
   readonly #idleTopics: IdleTopics;
   #usedBytes = 0;
 
   constructor(options: AccumulatorOptions, owner: AccumulatorOwner) {
     this.#options = options;
     this.#owner = owner;
-    this.#placer = new RecordPlacer(options, this.#topics, this, owner);
+    this.lines = new SendLines(options, this, owner);
+    this.#updates = new TopicUpdates(options, this.#topics, this, owner);
     this.#idleTopics = new IdleTopics(options.clock, this.#topics, options.transaction, (name) =>
       owner.forgotten(name),
     );
@@ -78,103 +71,12 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     return this.#usedBytes;
   }
 
-  get hasSpace(): boolean {
-    return this.#usedBytes < this.#options.bufferBytes;
-  }
-
   /**
-   * Adds a record to its partition's batch, even if the buffer is full. Without metadata for its partition, the
-   * record waits for a lookup.
-   * @param generation the flush counter's value at the `send` or `post` call, which decides which flushes wait for
-   * the record.
-   * @param deadlineMs the record's delivery deadline, if it has already waited for buffer space.
-   * @throws {ClusterError} INVALID_RECORD, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP,
-   * POLICY_VIOLATION. The record is then not added.
-   */
-  add(
-    topicName: string,
-    record: ProducerRecord,
-    settled: Settled | undefined,
-    generation: number,
-    deadlineMs?: number,
-  ): void {
-    const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
-    const { key = null, value } = record;
-    checkFields(key, value);
-    checkNumbers(record);
-    const headers = record.headers === undefined ? undefined : checkedHeaders(record.headers);
-    const timestamp = record.timestamp ?? this.#options.clock.wallMs();
-    if (topic.stoppedBy !== undefined) throw skippedError(topicName, undefined, topic.stoppedBy);
-    const ticket = ticketOf(topic.recordCount++, record.partition !== undefined);
-    const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
-    const partition = mustWait ? undefined : topic.partitionOf(record.partition, key, value);
-    if (partition === undefined)
-      this.#hold(topic, copyOf(record), headers, timestamp, settled, generation, deadlineMs, ticket);
-    else this.append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
-  }
-
-  /**
-   * Adds records that must get consecutive offsets to a single batch of the partition, even if the buffer is full.
-   * `settled` gets the first record's receipt.
-   */
-  addWhole(topicName: string, partition: number, whole: WholeBatch, settled: Settled, generation: number): void {
-    const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
-    const timestamp = this.#options.clock.wallMs();
-    const ticket = ticketOf(topic.recordCount++, true);
-    const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
-    if (mustWait || topic.partitionOf(partition, null, null) === undefined)
-      this.#hold(
-        topic,
-        { value: null, partition },
-        undefined,
-        timestamp,
-        settled,
-        generation,
-        undefined,
-        ticket,
-        whole,
-      );
-    else this.appendWhole(topic, partition, timestamp, whole, settled, generation, undefined, ticket);
-  }
-
-  appendWhole(
-    topic: ProducerTopic,
-    partition: number,
-    timestamp: number,
-    { records, bytes }: WholeBatch,
-    settled: Settled | undefined,
-    generation: number,
-    deadlineMs: number | undefined,
-    ticket: number,
-  ): void {
-    topic.queues[partition] ??= new BatchQueue(topic.name, partition, this.#options.queue, this);
-    topic.queues[partition].keepWhole(records.length, bytes, () => {
-      for (const [at, { key, value, headers }] of records.entries()) {
-        // The first record reports a failure for all. Without a callback, the others would fail the next `flush`.
-        const callback = at === 0 ? settled : settled && ignoreOutcome;
-        this.append(topic, partition, timestamp, key, value, headers, callback, generation, deadlineMs, ticket);
-      }
-    });
-  }
-
-  /**
-   * With `stopOnError`, makes the producer reject all later records for the topic, because one has failed with
-   * `failure`. Does nothing without that option.
-   */
-  stop(topicName: string, failure: Failure): void {
-    if (!this.#options.queue.stopOnError) return;
-    const topic = this.#topics.get(topicName);
-    if (topic !== undefined) topic.stoppedBy ??= failure;
-  }
-
-  /**
-   * Creates the producer's state for a topic before a record starts to wait outside the buffer. If that record
-   * fails, `stopOnError` can then stop the topic.
+   * Returns the producer's state for a topic, which it creates if needed.
    * @throws {ClusterError} INVALID_TOPIC_EXCEPTION; POLICY_VIOLATION if the producer has too many topics.
    */
-  register(topicName: string): void {
-    const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
-    topic.mayBeStopped = this.#options.queue.stopOnError;
+  topic(name: string): ProducerTopic {
+    return this.#topics.get(name) ?? this.#newTopic(name);
   }
 
   /**
@@ -210,58 +112,38 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     for (const queue of this.#queues()) if (queue.isActive) this.#owner.ready(queue);
   }
 
-  /**
-   * Fails the records that have timed out waiting for metadata.
-   * @returns the next deadline, if any.
-   */
-  expireHeld(nowMs: number): number | undefined {
-    return this.#placer.expireHeld(nowMs);
-  }
-
-  /** Fails every record that is not acknowledged yet, whether it is in a batch or waiting for metadata. */
-  failAll(failure: Failure): void {
-    for (const queue of this.#queues()) queue.failAll(failure);
-    this.#placer.failAllHeld(failure);
-  }
-
-  close(): void {
-    this.#placer.close();
+  /** Fails every record that is not acknowledged yet, and stops following the metadata. */
+  close(error: ClusterError): void {
+    this.lines.close(error);
+    for (const queue of this.#queues()) queue.failAll(error);
+    this.#updates.close();
   }
 
   append(
     topic: ProducerTopic,
     partition: number,
-    timestamp: number,
-    key: RecordField,
-    value: RecordField,
-    headers: HeaderList | undefined,
-    settled: Settled | undefined,
+    record: OutgoingRecord,
     generation: number,
     deadlineMs: number | undefined,
-    ticket: number,
   ): void {
-    let queue = topic.queues[partition];
-    if (queue === undefined) {
-      queue = new BatchQueue(topic.name, partition, this.#options.queue, this);
-      topic.queues[partition] = queue;
-    }
-    if (queue.append(generation, timestamp, key, value, headers, settled, deadlineMs, ticket)) {
+    topic.queues[partition] ??= new BatchQueue(topic.name, partition, this.#options.queue, this);
+    const queue = topic.queues[partition];
+    const last = queue.lastBatch;
+    if (record.whole === undefined) queue.append(record, generation, deadlineMs);
+    else queue.appendWhole(record, record.whole, generation, deadlineMs);
+    const batch = queue.lastBatch!;
+    if (record.inDoubtTopicIds !== undefined)
+      batch.inDoubtTopicIds = [...new Set([...(batch.inDoubtTopicIds ?? []), ...record.inDoubtTopicIds])];
+    if (batch !== last) {
       if (topic.metadata !== undefined) this.#options.metadata.refreshIfExpired(topic.metadata);
       this.flushes.enter(generation);
       this.#owner.ready(queue);
-      return;
-    }
-    const batch = queue.lastBatch!;
-    if (generation < batch.generation) batch.generation = this.flushes.join(batch.generation, generation);
-  }
-
-  chargeHeld(bytes: number): void {
-    this.#usedBytes += bytes;
+    } else if (generation < batch.generation) batch.generation = this.flushes.join(batch.generation, generation);
   }
 
   charged(bytes: number): void {
     this.#usedBytes += bytes;
-    if (bytes < 0) this.#owner.released();
+    if (bytes < 0) this.lines.released();
   }
 
   split(batch: PendingBatch, parts: readonly PendingBatch[]): void {
@@ -278,8 +160,8 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     this.#usedBytes -= batch.chargedBytes;
     batch.chargedBytes = 0;
     this.flushes.leave(batch.generation);
-    if (error !== undefined && batch.noCallbackCount > 0) this.#owner.unreported(error, batch.noCallbackCount);
-    this.#owner.released();
+    if (error !== undefined && batch.noCallbackCount > 0) this.#owner.unreported(error);
+    this.lines.released();
   }
 
   leaderSuspected({ topic, partition }: PartitionName): void {
@@ -314,6 +196,7 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     const topic: ProducerTopic = new ProducerTopic(
       name,
       known?.kind === "known" ? known : undefined,
+      this.lines,
       new StickyPartition(entropy, batchBytes),
       (partition) => this.#isAvailable(topic, partition),
     );
@@ -324,28 +207,9 @@ export class Accumulator implements QueueOwner, RecordBuffer {
   #isAvailable({ metadata, queues }: ProducerTopic, partition: number): boolean {
     const leader = metadata?.partitions[partition]?.leader;
     const address = leader === undefined ? undefined : this.#options.brokers.addressOf(leader);
-    return address !== undefined && queues[partition]?.isLeaderSuspect !== true && !this.#owner.isDisconnected(address);
-  }
-
-  #hold(
-    topic: ProducerTopic,
-    record: ProducerRecord,
-    headers: HeaderList | undefined,
-    timestamp: number,
-    settled: Settled | undefined,
-    generation: number,
-    deadlineMs: number | undefined,
-    ticket: number,
-    whole?: WholeBatch,
-  ): void {
-    const bytes = whole?.bytes ?? recordBytesBound(record.key ?? null, record.value, headers);
-    const sinceMs = this.#options.clock.monotonicMs();
-    const dueMs = deadlineMs ?? sinceMs + this.#options.deliveryTimeoutMs;
-    topic.held.push({ record, whole, timestamp, settled, generation, bytes, sinceMs, deadlineMs: dueMs, ticket });
-    this.flushes.enter(generation);
-    this.#usedBytes += bytes;
-    if (topic.held.length === 1) void this.#options.metadata.refresh(topic.name);
+    const queue = queues[partition];
+    const isStuck =
+      queue !== undefined && (queue.isLeaderSuspect || (queue.isActive && queue.lastFailure !== undefined));
+    return address !== undefined && !isStuck && !this.#owner.isDisconnected(address);
   }
 }
-
-function ignoreOutcome(): void {}

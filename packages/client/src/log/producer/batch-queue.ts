@@ -1,25 +1,30 @@
 // One partition's batches, from append to ack: decides what to send and when. It does no I/O.
 // Failed sends are handled in batch-retries.ts, and the sequence rules are in idempotence.ts.
 
-import type { ProduceResult, ProducerIdentity } from "@varve/api";
+import type { Acks, ProduceResult, ProducerIdentity } from "@varve/api";
 import type { Failure, TopicId } from "@varve/model";
-import type { BatchBuilder, HeaderList, RecordField } from "@varve/record";
-import type { Settled } from "../../base/records/receipt.ts";
+import type { BatchBuilder } from "@varve/record";
 import { silentMsMax } from "../../base/retries/retry-state.ts";
+import { type BatchFormat, joinedFormat } from "./batch-format.ts";
 import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
 import { BatchRetries } from "./batch-retries.ts";
 import { BatchSplitter } from "./batch-splitter.ts";
 import { SequenceRun } from "./idempotence.ts";
+import type { OutgoingRecord } from "./outgoing-record.ts";
 import { type Attempt, PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { noEpochFailure, timeoutFailure } from "./settlement.ts";
 import { UnsettledBatches } from "./unsettled-batches.ts";
+import type { WholeBatch } from "./whole-batch.ts";
 
 /**
  * After this long without an ack for a partition, the producer keeps only one batch in flight there until the next
  * ack. The broker may have expired the producer's sequence state meanwhile.
  */
 const quietMsMax = 60_000;
+
+/** The part of an {@link OutgoingRecord} that goes into a batch. */
+type AppendedRecord = Pick<OutgoingRecord, "timestamp" | "key" | "value" | "headers" | "settled" | "ticket" | "format">;
 
 export class BatchQueue {
   readonly topic: string;
@@ -69,6 +74,31 @@ export class BatchQueue {
     return this.#batches.stoppedBy !== undefined;
   }
 
+  /** What the partition's batches count in the producer's buffer. */
+  get bytes(): number {
+    return this.#batches.bytes;
+  }
+
+  get isDrained(): boolean {
+    return this.#batches.bytes === 0;
+  }
+
+  /** Whether the partition has no batch, or only one that still accepts records. */
+  get isFillingFirst(): boolean {
+    const last = this.lastBatch;
+    return this.#batches.bytes === (last?.builder === undefined ? 0 : last.chargedBytes);
+  }
+
+  /**
+   * The acks of the next batch that will be sent. One without acks has no sequence number, so it could overtake a
+   * resent batch. It therefore gets acks "leader" while others are unacknowledged.
+   */
+  get nextAcks(): Acks | undefined {
+    const { sent, waiting } = this.#batches;
+    const acks = (sent.find(isResend) ?? waiting[0])?.format.acks;
+    return acks === "none" && sent.length > 0 ? "leader" : acks;
+  }
+
   get sequenceRun(): SequenceRun | undefined {
     return this.#batches.run;
   }
@@ -86,22 +116,12 @@ export class BatchQueue {
   /**
    * Appends a record to the partition's last batch, or to a new one.
    * @param deadlineMs the record's delivery deadline, if it has already waited elsewhere.
-   * @returns whether it opened a new batch, which is then `lastBatch`.
    * @throws {ClusterError} MESSAGE_TOO_LARGE, INVALID_TIMESTAMP. The record is then not appended.
    */
-  append(
-    generation: number,
-    timestamp: number,
-    key: RecordField,
-    value: RecordField,
-    headers: HeaderList | undefined,
-    settled: Settled | undefined,
-    deadlineMs?: number,
-    ticket = 0,
-  ): boolean {
+  append(record: AppendedRecord, generation: number, deadlineMs?: number): void {
+    const { timestamp, key, value, headers, format } = record;
     let batch = this.#batches.waiting.at(-1);
     let builder = batch?.builder;
-    let isNew = false;
     const needsNewBatch =
       batch === undefined || batch.generation < generation || endsTooSoon(batch, deadlineMs, this.#options);
     if (
@@ -111,7 +131,7 @@ export class BatchQueue {
       (this.#wholeBytes > 0 && !this.#options.builders.fits(this.#wholeBytes, builder.sizeBytes)) ||
       !builder.append(timestamp, key, value, headers)
     ) {
-      batch = this.#open(generation, deadlineMs, builder);
+      batch = this.#open(generation, deadlineMs, builder, format);
       builder = batch.builder!;
       try {
         builder.append(timestamp, key, value, headers);
@@ -122,27 +142,27 @@ export class BatchQueue {
       this.#ordinal += 1;
       batch.stoppedBy = this.#batches.stoppedBy;
       this.#batches.waiting.push(batch);
-      this.#owner.charged(batch.chargedBytes);
-      isNew = true;
     }
     const neededBytes = this.#options.builders.heldBytes(builder);
-    if (neededBytes > batch.chargedBytes) {
-      this.#owner.charged(neededBytes - batch.chargedBytes);
-      batch.chargedBytes = neededBytes;
-    }
-    batch.trackRecord(timestamp, settled, ticket);
+    if (neededBytes > batch.chargedBytes) this.#batches.charge(batch, neededBytes);
+    if (batch.format !== format) batch.format = joinedFormat(batch.format, format);
+    batch.trackRecord(timestamp, record.settled, record.ticket);
     this.#wholeBytes = 0;
-    return isNew;
   }
 
   /**
-   * Runs the `append` callback so that all its records go into one batch, and are never split apart. It must
-   * append `count` records with one timestamp, and at most `bytes` in total.
+   * Appends records so that they share a batch, and are never split apart.
+   * @param entry has their timestamp, format and ticket. Its callback gets the first record's result.
    */
-  keepWhole(count: number, bytes: number, append: () => void): void {
+  appendWhole(entry: AppendedRecord, { records, bytes }: WholeBatch, generation: number, deadlineMs?: number): void {
+    const { timestamp, format, ticket } = entry;
     this.#wholeBytes = bytes;
-    append();
-    this.lastBatch!.joinLast(count);
+    for (const [at, { key, value, headers }] of records.entries()) {
+      // Without a callback, the other records would fail the next `flush`.
+      const settled = at === 0 ? entry.settled : entry.settled && ignoreOutcome;
+      this.append({ timestamp, key, value, headers, settled, ticket, format }, generation, deadlineMs);
+    }
+    this.lastBatch!.joinLast(records.length);
     if (!this.#options.builders.fits(bytes)) this.#batches.seal(this.lastBatch!, undefined);
   }
 
@@ -179,10 +199,13 @@ export class BatchQueue {
       this.#batches.run = this.#batches.confirmedOn = undefined;
     if (this.#batches.run !== undefined && this.#batches.run.topicId !== topicId)
       this.#batches.changeTopicId(this.#batches.run.topicId, topicId);
-    if (this.#batches.inFlight >= this.#window(nowMs, attempt.stream, producer !== undefined)) return undefined;
-    const resend = this.#batches.sent.find(({ state }) => state === "resend");
+    const acks = this.nextAcks;
+    if (acks === undefined) return undefined;
+    if (acks !== "none" && this.#batches.inFlight >= this.#window(nowMs, attempt.stream, producer !== undefined))
+      return undefined;
+    const resend = this.#batches.sent.find(isResend);
     if (resend !== undefined) return this.#batches.startAttempt(nowMs, resend, attempt);
-    if (!this.#ensureRun(topicId, producer)) return undefined;
+    if (acks !== "none" && !this.#ensureRun(topicId, producer)) return undefined;
     const batch = this.#batches.waiting[0];
     if (batch === undefined || isDoomed(batch) || !this.#isDue(batch, nowMs)) return undefined;
     if (this.splitter.mustRebuild(batch)) {
@@ -194,8 +217,12 @@ export class BatchQueue {
     if (batch.ordinal - (this.#batches.sent[0]?.ordinal ?? batch.ordinal) >= this.#options.inFlightMax)
       return undefined;
     this.#batches.waiting.shift();
-    this.#batches.seal(batch, this.#batches.run!.allocate(batch.builder?.recordCount ?? batch.recordCount));
-    if (this.#options.acks !== "none") this.#batches.sent.push(batch);
+    if (acks !== batch.format.acks) batch.format = { ...batch.format, acks };
+    if (acks === "none") this.#batches.seal(batch, undefined);
+    else {
+      this.#batches.seal(batch, this.#batches.run!.allocate(batch.builder?.recordCount ?? batch.recordCount));
+      this.#batches.sent.push(batch);
+    }
     return this.#batches.startAttempt(nowMs, batch, attempt);
   }
 
@@ -211,8 +238,8 @@ export class BatchQueue {
     const sentMs = this.inFlightSinceMs;
     if (open !== undefined && isDoomed(open)) return nowMs;
     let wakeMs = Math.min(
-      this.#deadlineMs(first),
-      this.#deadlineMs(open ?? first),
+      this.extended(first.deadlineMs),
+      this.extended((open ?? first).deadlineMs),
       intakeEndMs(this.lastBatch, this.#options),
     );
     if (retryAtMs > nowMs) wakeMs = Math.min(wakeMs, retryAtMs);
@@ -311,7 +338,7 @@ export class BatchQueue {
     if (intakeEndMs(this.lastBatch, this.#options) <= nowMs) this.#batches.seal(this.lastBatch!, undefined);
     for (let first = this.#batches.waiting[0]; first !== undefined && isDoomed(first); first = this.#batches.waiting[0])
       this.#batches.fail(first, first.failure ?? first.stoppedBy!);
-    const isLate = (batch: PendingBatch) => this.#deadlineMs(batch) <= nowMs;
+    const isLate = (batch: PendingBatch) => this.extended(batch.deadlineMs) <= nowMs;
     const late = [...this.#batches.sent.filter(isLate), ...this.#batches.waiting.filter(isLate)];
     if (late.length === 0) return;
     const failure = timeoutFailure(this.#options.deliveryTimeoutMs, this.#batches.lastFailure);
@@ -333,17 +360,20 @@ export class BatchQueue {
     this.#batches.failInDoubt(topicId);
     const evicted = this.#batches.waiting.filter(({ stoppedBy }) => stoppedBy === undefined);
     this.#batches.waiting = this.#batches.waiting.filter(({ stoppedBy }) => stoppedBy !== undefined);
-    for (const batch of evicted) this.#batches.seal(batch, undefined, "none");
+    for (const batch of evicted) {
+      this.#batches.seal(batch, undefined, "none");
+      this.#batches.bytes -= batch.chargedBytes;
+    }
     return evicted;
   }
 
   /**
-   * Returns the monotonic time at which a batch times out. Acks in other partitions extend the deadline, but only
-   * while this partition's own sends are not failing.
+   * Returns the monotonic time at which a record of this partition times out. Acks in other partitions extend its
+   * own deadline, but only while this partition's sends are not failing.
    */
-  #deadlineMs(batch: PendingBatch): number {
+  extended(deadlineMs: number): number {
     if (this.#batches.lastFailure === undefined) this.#progressMs = this.#options.progressMs();
-    return Math.max(batch.deadlineMs, this.#progressMs + this.#options.deliveryTimeoutMs);
+    return Math.max(deadlineMs, this.#progressMs + this.#options.deliveryTimeoutMs);
   }
 
   #rebuildFirst(batch: PendingBatch): void {
@@ -352,6 +382,7 @@ export class BatchQueue {
     this.#batches.waiting = parts.concat(this.#batches.waiting.slice(1));
     this.#ordinal = batch.ordinal;
     for (const waiting of this.#batches.waiting) waiting.ordinal = this.#ordinal++;
+    this.#batches.bytes += parts.reduce((sum, part) => sum + part.chargedBytes, -batch.chargedBytes);
     batch.release();
     this.#owner.split(batch, parts);
   }
@@ -363,21 +394,24 @@ export class BatchQueue {
     this.#owner.leaderSuspected(this);
   }
 
-  #open(generation: number, deadlineMs: number | undefined, previous: BatchBuilder | undefined): PendingBatch {
+  #open(
+    generation: number,
+    deadlineMs: number | undefined,
+    previous: BatchBuilder | undefined,
+    format: BatchFormat,
+  ): PendingBatch {
     const { builders, deliveryTimeoutMs, now } = this.#options;
     const nowMs = now();
     const builder = this.#wholeBytes > 0 ? builders.takeWhole(this.#wholeBytes) : builders.take(previous?.sizeBytes);
     const dueMs = deadlineMs ?? nowMs + deliveryTimeoutMs;
-    return new PendingBatch(this.#ordinal, nowMs, dueMs, builder, builders.heldBytes(builder), generation);
+    return new PendingBatch(this.#ordinal, nowMs, dueMs, builder, 0, generation, format);
   }
 
   /**
    * Returns how many of this partition's batches may be in flight. An idempotent producer sends one at a time,
-   * until a recent ack on this stream shows that the broker knows its sequence number. With acks "none" there is
-   * no limit.
+   * until a recent ack on this stream shows that the broker knows its sequence number.
    */
   #window(nowMs: number, stream: object, isIdempotent: boolean): number {
-    if (this.#options.acks === "none") return Number.POSITIVE_INFINITY;
     const isConfirmed = this.#batches.confirmedOn === stream && nowMs - this.#confirmedMs <= quietMsMax;
     return isIdempotent && isConfirmed ? this.#options.inFlightMax : 1;
   }
@@ -414,6 +448,12 @@ export class BatchQueue {
     return true;
   }
 }
+
+function isResend({ state }: PendingBatch): boolean {
+  return state === "resend";
+}
+
+function ignoreOutcome(): void {}
 
 function isDoomed(batch: PendingBatch): boolean {
   return batch.failure !== undefined || batch.stoppedBy !== undefined;

@@ -70,8 +70,9 @@ export class BatchRetries {
   #onSequenceGap(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const run = this.#batches.run!;
     const isFirst = this.#batches.sent[0] === batch;
+    const reportsLoss = this.#options.reportLoss ?? (run.storedAcks ?? batch.format.acks) === "all";
     // A broker that evicted this producer's state has lost no records.
-    const showsLoss = this.#options.reportLoss && !run.followsDoubt && failure.code !== "UNKNOWN_PRODUCER_ID";
+    const showsLoss = reportsLoss && !run.followsDoubt && failure.code !== "UNKNOWN_PRODUCER_ID";
     if (!isFirst || batch.isOvertaken || run.retryAction(batch) === "resequence") {
       // An earlier batch explains the gap. Either it is being retried, or it failed and this one is
       // resequenced.

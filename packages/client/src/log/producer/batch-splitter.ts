@@ -26,10 +26,6 @@ export class BatchSplitter {
     this.#options = options;
   }
 
-  get isCompressing(): boolean {
-    return this.#options.codec !== "none";
-  }
-
   /**
    * Remembers the topic's batch size limit, unless a newer one is known.
    * @param asOfMs when the request that revealed the limit was sent.
@@ -57,7 +53,7 @@ export class BatchSplitter {
    * older brokers limit the compression ratio, and this cluster is now known to have no such limit.
    */
   mayCompress(batch: PendingBatch): boolean {
-    const isUncompressed = this.isCompressing && codecOf(attributesOf(batch.bytes!, 0)) === "none";
+    const isUncompressed = batch.format.codec !== "none" && codecOf(attributesOf(batch.bytes!, 0)) === "none";
     return isUncompressed && this.#limit?.allowsAnyRatio === true && batch.sizeBytes > this.#bytesMax(batch);
   }
 
@@ -68,7 +64,8 @@ export class BatchSplitter {
    */
   compressToFit(batch: PendingBatch): boolean {
     if (batch.isWhole || !this.mayCompress(batch)) return false;
-    const { codec, compression, isTransactional } = this.#options;
+    const { compression, isTransactional } = this.#options;
+    const { codec } = batch.format;
     const bytesMax = this.#bytesMax(batch);
     const builder = this.#builderFor(Number.POSITIVE_INFINITY);
     for (const { timestamp, key, value, headers } of readRecords(batch.bytes!, 0, compression))
@@ -115,7 +112,8 @@ export class BatchSplitter {
   }
 
   #pack({ units, failure }: Group, original: PendingBatch): PendingBatch[] {
-    const { codec, compression } = this.#options;
+    const { compression } = this.#options;
+    const { codec } = original.format;
     const bytesMax = this.#bytesMax(original);
     const shared = this.#builderFor(bytesMax);
     const uncompressedBytesMax = this.#limit?.allowsAnyRatio === true ? bytesMax : undefined;
@@ -131,6 +129,7 @@ export class BatchSplitter {
         builder,
         0,
         original.generation,
+        original.format,
       );
       appendUnit(part, units[at++]!);
       while (!isAlone && at < units.length && hasSpace(builder, units[at]!, bytesMax) && appendUnit(part, units[at]!))
@@ -149,7 +148,7 @@ export class BatchSplitter {
   explain(batch: PendingBatch, rejection: Failure): Failure {
     if (batch.recordCount > 1) return rejection;
     const limit = sizeLimitOf(rejection);
-    if (limit !== undefined) return oversizedRecord(batch.bytes!, limit, this.#options.codec);
+    if (limit !== undefined) return oversizedRecord(batch.bytes!, limit, batch.format.codec);
     return { code: rejection.code, message: recordRuleOf(rejection)?.message ?? rejection.message };
   }
 }

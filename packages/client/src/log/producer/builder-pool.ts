@@ -78,7 +78,7 @@ export class BuilderPool {
   /** The memory that an open batch occupies, within a factor of two. Its buffer may be mostly unused. */
   heldBytes(builder: BatchBuilder): number {
     return Math.max(
-      this.#firstBufferBytes,
+      Math.min(builder.capacityBytes, this.#firstBufferBytes),
       builder.sizeBytes,
       Math.min(builder.capacityBytes, this.#limits.bytesTarget) >> 1,
     );

@@ -1,7 +1,7 @@
 // The idempotent producer's sequence and epoch rules, applied by batch-queue.ts. The safety
 // argument is in docs/decisions/0008-idempotent-producer.md.
 
-import type { ProducerIdentity } from "@varve/api";
+import type { Acks, ProducerIdentity } from "@varve/api";
 import type { ErrorCode, TopicId } from "@varve/model";
 import { sequencePlus } from "@varve/record";
 import type { BatchSequence, PendingBatch } from "./pending-batch.ts";
@@ -82,6 +82,8 @@ export class SequenceRun {
    */
   readonly producerId: number | undefined;
   readonly epoch: number;
+  /** The acks of the last batch that was acknowledged in this run. */
+  storedAcks: Acks | undefined;
   #nextSequence: number;
   /**
    * The last acknowledged batch's position in the partition's order of batches, and the sequence number that
@@ -131,6 +133,7 @@ export class SequenceRun {
   stored(batch: PendingBatch): void {
     this.#followsDoubt = false;
     if (batch.number === undefined || batch.ordinal < this.#storedEnd.ordinal) return;
+    this.storedAcks = batch.format.acks;
     this.#storedEnd = { ordinal: batch.ordinal, sequence: sequencePlus(batch.number.sequence, batch.recordCount) };
   }
 

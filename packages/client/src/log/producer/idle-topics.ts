@@ -61,7 +61,7 @@ export class IdleTopics {
 
   /**
    * Whether this producer should be replaced by a new one, because it has too many topics, or an unused topic that
-   * it cannot drop. Topics that are tied to a topic id by `Producer.pin` are never dropped.
+   * it cannot drop. Topics that are tied to a topic id by `UntypedProducer.pin` are never dropped.
    */
   get needsReplacement(): boolean {
     return this.#topics.size >= rememberedTopicsMax || this.#hadAbandonedPin || this.#hasAbandonedPin;
@@ -90,7 +90,7 @@ export class IdleTopics {
     const hasMany = this.#topics.size >= rememberedTopicsMax;
     for (const topic of this.#topics.values()) {
       const isKept = !hasMany && !isAbandoned(topic);
-      topic.sweptRecordCount = topic.recordCount;
+      topic.sweptCallCount = topic.callCount;
       if (isKept) continue;
       const runs = topic.queues.flatMap((queue) => queue?.sequenceRun ?? []);
       if (!topic.isIdle || !runs.every((run) => this.#canRestart(run))) continue;
@@ -120,6 +120,6 @@ export class IdleTopics {
   }
 }
 
-function isAbandoned({ recordCount, sweptRecordCount }: ProducerTopic): boolean {
-  return recordCount === sweptRecordCount;
+function isAbandoned({ callCount, sweptCallCount }: ProducerTopic): boolean {
+  return callCount === sweptCallCount;
 }

@@ -3,6 +3,7 @@
 import type { Codec, Compression, Failure, TopicId } from "@varve/model";
 import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
 import type { Settled } from "../../base/records/receipt.ts";
+import type { BatchFormat } from "./batch-format.ts";
 
 /**
  * The delivery callback of one record in a batch, with the record's index and timestamp. This is a class rather
@@ -61,6 +62,8 @@ export class PendingBatch {
   ordinal: number;
   readonly createdMs: number;
   readonly deadlineMs: number;
+  /** The acks and codec that the batch's records ask for; see `joinedFormat`. */
+  format: BatchFormat;
   state: BatchState = "waiting";
   number: BatchSequence | undefined;
   /** Whether an attempt ended with an unknown outcome, so that the batch may be stored. */
@@ -123,7 +126,9 @@ export class PendingBatch {
     builder: BatchBuilder,
     chargedBytes: number,
     generation: number,
+    format: BatchFormat,
   ) {
+    this.format = format;
     this.ordinal = ordinal;
     this.createdMs = createdMs;
     this.deadlineMs = deadlineMs;

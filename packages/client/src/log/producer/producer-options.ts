@@ -46,13 +46,13 @@ export interface ProducerOptions {
   /** No more batches are added to a produce request once it reaches this size. Default 1 MiB. */
   readonly requestBytes?: number | undefined;
   /**
-   * Memory for unacknowledged records. When it is full, `post` returns false and `send` waits.
-   * Default 16 MiB.
+   * Memory for unacknowledged records. Once a partition has used up its share, at most 94% of this, `post`
+   * returns false and `send` waits. Default 16 MiB.
    */
   readonly bufferBytes?: number | undefined;
   /**
-   * How many `send` calls may wait for buffer space. Further calls fail with
-   * THROTTLING_QUOTA_EXCEEDED. Default 65,536.
+   * How many `send` calls may wait for buffer space or an async schema. Further calls that would wait behind
+   * them fail with THROTTLING_QUOTA_EXCEEDED. Default 65,536.
    */
   readonly waitingSendsMax?: number | undefined;
   /** Time limit for delivering a record, including buffering and retries. Default 120,000. */
@@ -74,12 +74,6 @@ export interface ProducerOptions {
 export interface SendOptions extends JobOptions {
   /** Aborts the wait. A record that is already buffered may still be written. */
   readonly signal?: AbortSignal | undefined;
-}
-
-/** Picks the `SendOptions` fields out of a larger options object. A producer would warn of the others. */
-export function sendOptionsOf(options: SendOptions): Required<SendOptions> {
-  const { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult } = options;
-  return { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult };
 }
 
 export interface WaitOptions {

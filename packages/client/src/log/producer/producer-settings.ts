@@ -3,6 +3,7 @@
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec, codecs } from "@varve/model";
 import { producerBounds, type Values, withDefaults } from "../../base/options/options.ts";
+import { acksLevels } from "./batch-format.ts";
 import type { ProducerOptions } from "./producer-options.ts";
 
 export interface ProducerSettings extends Values<typeof producerBounds> {
@@ -36,8 +37,9 @@ export function producerSettingsOf(options: ProducerOptions): ProducerSettings {
   return { ...settings, acks, codec, idempotent, stopOnError, extendOnProgress };
 }
 
-function checkChoices(acks: Acks, codec: Codec, idempotent: boolean | undefined): void {
-  if (!["none", "leader", "all"].includes(acks))
+/** @throws {ClusterError} INVALID_CONFIG */
+export function checkChoices(acks: Acks, codec: Codec, idempotent: boolean | undefined): void {
+  if (!acksLevels.includes(acks))
     throw new ClusterError("INVALID_CONFIG", `acks is ${acks}; expected none, leader or all`);
   if (!codecs.includes(codec))
     throw new ClusterError("INVALID_CONFIG", `compression is ${codec}; expected one of ${codecs.join(", ")}`);

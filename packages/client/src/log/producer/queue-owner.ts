@@ -1,7 +1,6 @@
 // The options and callbacks that a producer passes to each `BatchQueue`.
 
-import type { Acks } from "@varve/api";
-import type { Codec, Compression, Failure } from "@varve/model";
+import type { Compression, Failure } from "@varve/model";
 import type { Backoff } from "@varve/runtime";
 import type { DeliveryError } from "../../base/errors/errors.ts";
 import type { WaitWarnings } from "../../base/retries/wait-warnings.ts";
@@ -17,15 +16,14 @@ export interface QueueOptions {
    * value is being flushed, and so does not linger.
    */
   readonly generation: () => number;
-  readonly acks: Acks;
-  readonly codec: Codec;
   readonly lingerMs: number;
   readonly deliveryTimeoutMs: number;
   readonly fullDiskTimeoutMs: number;
   /** When the producer last got an ack, if acks restart the delivery timeout; else -Infinity. */
   readonly progressMs: () => number;
   readonly stopOnError: boolean;
-  readonly reportLoss: boolean;
+  /** As in `ProducerOptions`. By default, a loss is reported if the last acknowledged batch had acks "all". */
+  readonly reportLoss: boolean | undefined;
   /** Whether the producer is transactional. Its coordinator then assigns the epochs: one for each transaction. */
   readonly isTransactional: boolean;
   readonly inFlightMax: number;

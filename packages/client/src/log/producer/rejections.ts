@@ -23,6 +23,8 @@ export interface RecordRule {
   readonly message: string;
 }
 
+export const keylessRecord = "the record has no key; a topic with cleanup.policy=compact requires one";
+
 export function isTooLarge({ code }: Failure): boolean {
   return code === "MESSAGE_TOO_LARGE" || code === "RECORD_LIST_TOO_LARGE";
 }
@@ -44,7 +46,7 @@ export function recordRuleOf({ code, details }: Failure): RecordRule | undefined
   if (details?.reason === "cleanup.policy") {
     return {
       isBrokenBy: ({ key }) => key === null,
-      message: "the record has no key; a topic with cleanup.policy=compact requires one",
+      message: keylessRecord,
     };
   }
   const { reason, limit, nowMs } = details ?? {};

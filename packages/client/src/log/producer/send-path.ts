@@ -33,17 +33,10 @@ export interface SendPathOptions {
    * delivery timeouts.
    */
   readonly progressed: () => void;
-  /** Called when buffer space becomes free. */
-  readonly released: () => void;
   /** Gets the failure of a record that was posted without a callback. */
   readonly unreported: (error: DeliveryError) => void;
   /** Gets a failure that ends the whole producer. */
   readonly failed: (failure: Failure) => void;
-  /**
-   * Called when the producer's timer fires. Fails the timed-out records that are in no batch yet, and returns the
-   * monotonic time at which the next one times out.
-   */
-  readonly onTimer: (nowMs: number) => number | undefined;
 }
 
 /** Creates the accumulator, which batches a producer's records, and the sender, which delivers the batches. */
@@ -52,17 +45,13 @@ export function createSendPath(
   settings: ProducerSettings,
   options: SendPathOptions,
 ): { readonly accumulator: Accumulator; readonly sender: Sender } {
-  const { transaction, recordBytesMax, progressMs, progressed, onTimer } = options;
-  const { acks, codec, idempotent, stopOnError } = settings;
+  const { transaction, recordBytesMax, progressMs, progressed } = options;
+  const { acks, idempotent, stopOnError } = settings;
   const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
   const { clock, compression, entropy } = context.ports;
-  // A codec that cannot be loaded throws here, rather than later in a timer.
-  if (codec !== "none") compression.compress(codec, new Uint8Array(1));
   const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
-  const builders = new BuilderPool(
-    { bytesTarget: settings.batchBytes, bytesMax: recordBytesMax ?? settings.batchBytesMax },
-    compression,
-  );
+  const bytesMax = recordBytesMax ?? settings.batchBytesMax;
+  const builders = new BuilderPool({ bytesTarget: settings.batchBytes, bytesMax }, compression);
   const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } =
     settings;
   const now = () => clock.monotonicMs();
@@ -71,11 +60,9 @@ export function createSendPath(
     now,
     progressMs,
     stopOnError,
-    reportLoss: options.reportLoss ?? acks === "all",
+    reportLoss: options.reportLoss,
     isTransactional: transaction !== undefined,
     generation,
-    acks,
-    codec,
     lingerMs,
     deliveryTimeoutMs,
     fullDiskTimeoutMs: settings.fullDiskTimeoutMs,
@@ -95,6 +82,11 @@ export function createSendPath(
       batchBytes,
       deliveryTimeoutMs,
       unknownTopicMs,
+      waitingSendsMax: settings.waitingSendsMax,
+      stopOnError,
+      isTransactional: queue.isTransactional,
+      bytesMax,
+      compression,
       queue,
       transaction,
     },
@@ -104,7 +96,8 @@ export function createSendPath(
       isDisconnected: (address) => sender.isDisconnected(address),
       forgotten: (topic) => sender.forget(topic),
       stored: progressed,
-      released: options.released,
+      setDeadline: (timeMs) => sender.setDeadline(timeMs),
+      idle: () => sender.cancelTimer(),
       unreported: options.unreported,
       failed: options.failed,
     },
@@ -123,12 +116,10 @@ export function createSendPath(
     brokers,
     metadata,
     accumulator,
-    acks,
     requestTimeoutMs,
     requestBytes,
     producerId,
     transaction,
-    onTimer,
     onUploading: progressed,
   });
   return { accumulator, sender };

@@ -23,7 +23,6 @@ export interface SenderOptions {
   readonly brokers: Brokers;
   readonly metadata: MetadataCache;
   readonly accumulator: Accumulator;
-  readonly acks: Acks;
   readonly requestTimeoutMs: number;
   readonly requestBytes: number;
   /**
@@ -34,11 +33,6 @@ export interface SenderOptions {
   readonly transaction: TransactionLink | undefined;
   /** Called while a large request may still be uploading on a live connection. */
   readonly onUploading: () => void;
-  /**
-   * Called when the producer's single timer fires, so that records outside any batch can time out.
-   * @returns the monotonic time at which to be called again, if any.
-   */
-  readonly onTimer: (nowMs: number) => number | undefined;
 }
 
 /**
@@ -61,6 +55,8 @@ interface Route {
 /** A produce request in flight, with at most one batch per partition. */
 interface Request extends Attempt {
   readonly route: Route;
+  /** The acks of all its batches. Undefined while it has none. */
+  acks: Acks | undefined;
   readonly queues: BatchQueue[];
   readonly batches: PendingBatch[];
 }
@@ -77,6 +73,8 @@ export class Sender {
   #ready = new Set<BatchQueue>();
   /** The batch queues of the partitions that have batches which are neither acknowledged nor failed. */
   #active = new Set<BatchQueue>();
+  /** Whether a batch with acks "none" has come up, whose loss no response would report. */
+  #sendsUnacked = false;
   #isScheduled = false;
   #isClosed = false;
 
@@ -128,7 +126,7 @@ export class Sender {
     return this.#routes.get(address)?.stream.isDisconnected ?? false;
   }
 
-  /** Schedules `onTimer` no later than this monotonic time. */
+  /** Makes the waiting lines check their timeouts no later than this monotonic time. */
   setDeadline(timeMs: number): void {
     this.#alarm.at(timeMs);
   }
@@ -163,11 +161,14 @@ export class Sender {
     if (this.#isClosed) return;
     const { accumulator, clock, producerId } = this.#options;
     const nowMs = clock.monotonicMs();
-    const hasId = producerId === undefined || producerId.identity !== undefined;
-    if (!hasId) producerId.request();
     for (const queue of this.#ready) {
       this.#track(queue, nowMs);
-      if (!queue.isActive || !hasId) continue;
+      if (!queue.isActive) continue;
+      if (this.#lacksId(queue)) {
+        producerId!.request();
+        continue;
+      }
+      this.#sendsUnacked ||= queue.firstWaiting?.format.acks === "none";
       const destination = accumulator.destinationOf(queue);
       if (destination === undefined) this.#withoutLeader(queue, nowMs);
       else this.#route(destination.leader, nowMs).queues.add(queue);
@@ -180,6 +181,12 @@ export class Sender {
       this.#fill(route, nowMs);
       route.queues = renewedSet(route.queues);
     }
+  }
+
+  /** Whether the partition's next batch needs a producer id that the cluster has not assigned yet. */
+  #lacksId(queue: BatchQueue): boolean {
+    const { producerId } = this.#options;
+    return producerId !== undefined && producerId.identity === undefined && queue.nextAcks !== "none";
   }
 
   #track(queue: BatchQueue, nowMs: number): void {
@@ -236,7 +243,7 @@ export class Sender {
         brokers,
         backoff,
         now,
-        needsProbe: this.#options.acks === "none",
+        needsProbe: () => this.#sendsUnacked,
         open: (to, events) => brokers.openProduce(to, events),
         ready: () => this.#fill(route, now()),
         lost: (error) => (isAccessError(error) ? this.#deny(route, error) : this.#fill(route, now())),
@@ -248,14 +255,12 @@ export class Sender {
 
   /** Sends batches round-robin across partitions until the stream applies backpressure. */
   #fill(route: Route, nowMs: number): void {
-    const { acks, accumulator, producerId, requestBytes, requestTimeoutMs, transaction } = this.#options;
+    const { accumulator, producerId, requestBytes, requestTimeoutMs, transaction } = this.#options;
     const { queues, stream } = route;
     const producer = (transaction ?? producerId)?.identity;
-    if (producerId !== undefined && producer === undefined) {
-      // The cluster was replaced, and the new one has not assigned a producer id yet.
-      for (const queue of queues) this.wake(queue);
-      queues.clear();
-    }
+    // The cluster may have been replaced by one that has not assigned a producer id yet.
+    for (const queue of producer === undefined ? queues : [])
+      if (this.#lacksId(queue) && queues.delete(queue)) this.wake(queue);
     if (route.denial !== undefined && queues.size > 0) this.#deny(route, route.denial);
     const call = queues.size === 0 ? undefined : stream.call(nowMs);
     if (call === undefined) {
@@ -264,18 +269,19 @@ export class Sender {
     }
     while (queues.size > 0 && call.isReady) {
       const entries: ProduceEntry[] = [];
-      const request: Request = { stream: call, route, queues: [], batches: [] };
+      const request: Request = { stream: call, route, acks: undefined, queues: [], batches: [] };
       let bytes = 0;
       for (const queue of [...queues]) {
         if (bytes >= requestBytes || entries.length === entriesMax) break;
         if (bytes > 0 && queue.nextBytes > sharedBatchBytesMax) break;
+        if (bytes > 0 && (queue.nextAcks ?? request.acks) !== request.acks) continue;
         queues.delete(queue);
         const destination = accumulator.destinationOf(queue);
-        if (destination?.leader !== stream.address) {
+        if (destination?.leader !== stream.address || (producer === undefined && this.#lacksId(queue))) {
           this.wake(queue);
           continue;
         }
-        const batch = this.#limits.prepare(queue, acks !== "none")
+        const batch = this.#limits.prepare(queue)
           ? queue.next(nowMs, destination.topicId, request, producer)
           : undefined;
         if (batch === undefined) {
@@ -283,6 +289,7 @@ export class Sender {
           continue;
         }
         queues.add(queue);
+        request.acks ??= batch.format.acks;
         batch.leaderEpoch = destination.leaderEpoch;
         entries.push({
           id: { topicId: destination.topicId, partition: queue.partition },
@@ -293,7 +300,8 @@ export class Sender {
         request.queues.push(queue);
         bytes += batch.bytes!.length;
       }
-      if (entries.length === 0) return;
+      const { acks } = request;
+      if (acks === undefined) return;
       call.send({ acks, timeoutMs: requestTimeoutMs, entries, transaction: transaction?.write }, (outcome) =>
         this.#onResponse(request, outcome),
       );
@@ -307,7 +315,7 @@ export class Sender {
   #deny(route: Route, error: ClusterError): void {
     const { queues, stream } = route;
     const denied = [...queues];
-    route.denial = this.#options.acks === "none" && denied.length === 0 ? error : undefined;
+    route.denial = this.#sendsUnacked && denied.length === 0 ? error : undefined;
     queues.clear();
     for (const queue of denied) {
       if (this.#options.accumulator.destinationOf(queue)?.leader === stream.address) queue.deny(error);
@@ -339,7 +347,7 @@ export class Sender {
     for (let at = 0; at < queues.length; at += 1) {
       const queue = queues[at]!;
       const batch = batches[at]!;
-      if (this.#options.acks === "none") queue.handedOver(batch);
+      if (request.acks === "none") queue.handedOver(batch);
       else if (!(outcome instanceof ClusterError)) queue.onResponse(nowMs, batch, outcome[at]!, request);
       else if (isDenied) {
         // `#deny` follows, when the stream has closed.
@@ -358,7 +366,7 @@ export class Sender {
       queue.expire(nowMs);
       this.wake(queue);
     }
-    const nextMs = this.#options.onTimer(nowMs);
+    const nextMs = this.#options.accumulator.lines.expire(nowMs);
     if (nextMs !== undefined) this.#alarm.at(nextMs);
   }
 }

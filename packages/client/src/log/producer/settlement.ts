@@ -1,6 +1,6 @@
 // Builds the receipts and errors passed to delivery callbacks.
 
-import type { ErrorCode, Failure, Offset } from "@varve/model";
+import { type ErrorCode, type Failure, type Offset, toFailure } from "@varve/model";
 import { DeliveryError, type DeliveryOutcome } from "../../base/errors/errors.ts";
 import { messageWithTopic } from "../../base/errors/topic-name.ts";
 import type { Receipt } from "../../base/records/receipt.ts";
@@ -53,11 +53,16 @@ export function deliveryError(
 }
 
 /**
- * Builds the error for a record that is not sent, because an earlier record has failed and the producer has
- * `stopOnError`.
+ * Builds the error for a record that is not sent because of another's failure: an earlier one's with `stopOnError`,
+ * or that of any record of its list.
  */
-export function skippedError(topic: string, partition: number | undefined, cause: Failure): DeliveryError {
-  const message = `topic ${topic}: not sent, because an earlier record failed: ${cause.message}`;
+export function skippedError(
+  topic: string,
+  partition: number | undefined,
+  cause: Failure,
+  which: "an earlier" | "another" = "an earlier",
+): DeliveryError {
+  const message = `topic ${topic}: not sent, because ${which} record failed: ${cause.message}`;
   return new DeliveryError(cause.code, message, { topic, partition, outcome: "refused", skipped: true, cause });
 }
 
@@ -96,4 +101,11 @@ export function timeoutFailure(timeoutMs: number, lastFailure: Failure | undefin
   if (noResponseCodes.has(code))
     return { code: "REQUEST_TIMED_OUT", message: `${late}; the last attempt ended with ${code}: ${message}` };
   return { code, message: `${late}: ${message}` };
+}
+
+/** Returns the error for the callback of a posted record that has failed before it was sent. */
+export function deliveryErrorOf(topic: string, cause: unknown): DeliveryError {
+  if (cause instanceof DeliveryError) return cause;
+  const { code, message } = toFailure(cause);
+  return new DeliveryError(code, message, { topic, partition: undefined, outcome: "refused", cause });
 }

@@ -45,15 +45,15 @@ export class TopicLimits {
    * itself: with acks "none", or for a very large batch.
    * @returns false while the partition must wait for a lookup of that limit.
    */
-  prepare(queue: BatchQueue, hasAcks: boolean): boolean {
+  prepare(queue: BatchQueue): boolean {
     const batch = queue.firstWaiting;
-    if (batch === undefined || (hasAcks && batch.sizeBytes <= sharedBatchBytesMax)) return true;
+    if (batch === undefined || (batch.format.acks !== "none" && batch.sizeBytes <= sharedBatchBytesMax)) return true;
     const known = this.#known.get(queue.topic);
     if (known?.isDenied && batch.createdMs - known.asOfMs <= deniedRefreshMs) return true;
     const isOver = batch.sizeBytes > (known?.limit?.bytes ?? sharedBatchBytesMax);
     if (known === undefined || batch.createdMs - known.asOfMs > (isOver ? 0 : refreshMs)) {
       if (!this.#pending.has(queue.topic))
-        void this.#lookUp(queue.topic, queue.splitter.isCompressing ? batch.sizeBytes : 0);
+        void this.#lookUp(queue.topic, batch.format.codec === "none" ? 0 : batch.sizeBytes);
       if (known === undefined || isOver) return false;
     }
     queue.splitter.setLimit(known.limit, known.asOfMs);

@@ -24,6 +24,8 @@ export class UnsettledBatches {
   waiting: PendingBatch[] = [];
   run: SequenceRun | undefined;
   inFlight = 0;
+  /** What the partition's batches count in the producer's buffer. */
+  bytes = 0;
   readonly retry: RetryState;
   /** The last retriable failure. An ack clears it. */
   lastFailure: Failure | undefined;
@@ -63,13 +65,20 @@ export class UnsettledBatches {
     this.#wait.retrying(failure);
   }
 
-  seal(batch: PendingBatch, number: BatchSequence | undefined, codec: Codec = this.#options.codec): void {
+  seal(batch: PendingBatch, number: BatchSequence | undefined, codec: Codec = batch.format.codec): void {
     const { builders, compression } = this.#options;
     const builder = batch.seal(number, codec, compression, this.#options.isTransactional);
     if (builder === undefined) return;
     builders.put(builder);
-    this.#owner.charged(batch.bytes!.length - batch.chargedBytes);
-    batch.chargedBytes = batch.bytes!.length;
+    this.charge(batch, batch.bytes!.length);
+  }
+
+  /** Sets what a batch counts in the producer's buffer. */
+  charge(batch: PendingBatch, bytes: number): void {
+    const addedBytes = bytes - batch.chargedBytes;
+    batch.chargedBytes = bytes;
+    this.bytes += addedBytes;
+    this.#owner.charged(addedBytes);
   }
 
   startAttempt(nowMs: number, batch: PendingBatch, attempt: Attempt): PendingBatch {
@@ -138,7 +147,7 @@ export class UnsettledBatches {
 
   succeed(batch: PendingBatch, stored: AppendResult): void {
     const waiters = batch.waiters ?? [];
-    if (this.#options.acks !== "none" && !batch.isBufferShared) this.#options.builders.recycle(batch.bytes!);
+    if (batch.format.acks !== "none" && !batch.isBufferShared) this.#options.builders.recycle(batch.bytes!);
     this.retry.reset();
     this.lastFailure = undefined;
     this.#release(batch, undefined);
@@ -180,6 +189,7 @@ export class UnsettledBatches {
   #release(batch: PendingBatch, error: DeliveryError | undefined): void {
     this.#wait = undefined;
     if (batch.builder !== undefined) this.#options.builders.put(batch.builder);
+    this.bytes -= batch.chargedBytes;
     batch.release();
     this.#owner.settled(batch, error);
   }

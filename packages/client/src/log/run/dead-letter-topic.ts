@@ -16,7 +16,7 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { Subscription } from "../group/group-options.ts";
-import { Producer } from "../producer/producer.ts";
+import { UntypedProducer } from "../producer/untyped-producer.ts";
 import { createTopicIfMissing } from "../topic-setup/create-topic.ts";
 
 /**
@@ -33,7 +33,7 @@ export class DeadLetterTopic {
   readonly name: string;
   readonly #context: ClientContext;
   readonly #group: string;
-  #producer: Producer | undefined;
+  #producer: UntypedProducer | undefined;
 
   /**
    * Checks the dead-letter topic's name.
@@ -63,7 +63,7 @@ export class DeadLetterTopic {
    */
   async send(record: ConsumerRecord, error: unknown, attempts: number): Promise<void> {
     try {
-      this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});
+      this.#producer ??= new UntypedProducer(this.#context, { batchBytesMax }, () => {});
       await this.sendThrough(this.#producer, record, error, attempts);
     } catch (cause) {
       throw this.writeError(record, cause);

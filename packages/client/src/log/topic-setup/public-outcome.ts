@@ -2,7 +2,11 @@
 
 import type { Outcome, TopicOutcome } from "@varve/api";
 
-/** Drops the metadata version from a topic's result, since only the client's cache needs it. */
-export function publicOutcome<T>({ metadataVersion: _, ...outcome }: TopicOutcome<T>): Outcome<T> {
+/** Drops the parts of a topic's result that only the client's cache needs. */
+export function publicOutcome<T>({
+  metadataVersion: _,
+  recordLimits: _limits,
+  ...outcome
+}: TopicOutcome<T>): Outcome<T> {
   return outcome;
 }

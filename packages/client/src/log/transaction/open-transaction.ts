@@ -5,7 +5,7 @@ import { producerBounds } from "../../base/options/options.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
-import type { Producer } from "../producer/producer.ts";
+import type { UntypedProducer } from "../producer/untyped-producer.ts";
 import type { Transaction } from "./options.ts";
 import type { TransactionalId } from "./transactional-id.ts";
 
@@ -18,7 +18,7 @@ export const wholeSend = { [isWhole]: true } as JobOptions;
 
 export class OpenTransaction implements Transaction {
   readonly #id: TransactionalId;
-  readonly #producer: Producer;
+  readonly #producer: UntypedProducer;
   readonly #failed = new AbortController();
   /** By topic and partition, the offset of the first record that `send` has stored. */
   readonly #firstOffsets = new Map<string, (number | undefined)[]>();
@@ -26,7 +26,7 @@ export class OpenTransaction implements Transaction {
   #unsettledSends = 0;
   #onSendsSettled: (() => void) | undefined;
 
-  constructor(id: TransactionalId, producer: Producer) {
+  constructor(id: TransactionalId, producer: UntypedProducer) {
     this.#id = id;
     this.#producer = producer;
   }

@@ -3,8 +3,8 @@
 import type { ProducerIdentity, TransactionalProducer as Sender } from "@varve/api";
 import { type Codec, uuidToText } from "@varve/model";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
-import { Producer } from "../producer/producer.ts";
 import type { TransactionLink } from "../producer/transaction-link.ts";
+import { UntypedProducer } from "../producer/untyped-producer.ts";
 import { abortedByCoordinatorError, CommitUnknownError, hasCode, TransactionTimeoutError } from "./errors.ts";
 import { OpenTransaction } from "./open-transaction.ts";
 import { TransactionalId, type TransactionContext } from "./transactional-id.ts";
@@ -31,7 +31,7 @@ export interface TransactionPlan<T> {
 }
 
 /**
- * The transactional identity and settings with which a `Producer` was created. That producer is reused after a
+ * The transactional identity and settings with which a `UntypedProducer` was created. That producer is reused after a
  * commit, which keeps its streams and buffers, but never after a failure.
  */
 interface Writer extends TransactionLink {
@@ -52,13 +52,13 @@ export class TransactionalProducer {
   readonly #context: TransactionContext;
   readonly #id: TransactionalId;
   readonly #recordBytesMax: number | undefined;
-  #writing: { readonly writer: Writer; readonly producer: Producer } | undefined;
+  #writing: { readonly writer: Writer; readonly producer: UntypedProducer } | undefined;
   #open: OpenTransaction | undefined;
   #aborting: Promise<void> = Promise.resolve();
 
   /**
    * Creates a producer for one transactional id.
-   * @param recordBytesMax replaces the batch size limit, as for `Producer`.
+   * @param recordBytesMax replaces the batch size limit, as for `UntypedProducer`.
    */
   constructor(context: TransactionContext, transactionalId: string, recordBytesMax?: number) {
     this.#recordBytesMax = recordBytesMax;
@@ -162,7 +162,7 @@ export class TransactionalProducer {
     return this.#id.fenced ?? abortedByCoordinatorError(this.#id.name, cause);
   }
 
-  #producerFor({ timeoutMs, compression }: TransactionPlan<unknown>, identity: ProducerIdentity): Producer {
+  #producerFor({ timeoutMs, compression }: TransactionPlan<unknown>, identity: ProducerIdentity): UntypedProducer {
     if (this.#writing?.writer.timeoutMs === timeoutMs && this.#writing.writer.compression === compression) {
       this.#writing.writer.identity = identity;
       return this.#writing.producer;
@@ -177,7 +177,7 @@ export class TransactionalProducer {
         if (this.#writing?.writer === writer) this.#open?.fail(error);
       },
     };
-    const producer = new Producer(
+    const producer = new UntypedProducer(
       this.#context,
       { compression, deliveryTimeoutMs: Math.floor(timeoutMs * deliveryShare) },
       () => {},

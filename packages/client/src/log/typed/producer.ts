@@ -1,19 +1,13 @@
-// The producer that applications get. It extends the one in producer/producer.ts to accept typed topics.
+// The producer that applications get. It extends `UntypedProducer` to accept typed topics.
 
-import { ClusterError, toFailure } from "@varve/model";
-import { DeliveryError } from "../../base/errors/errors.ts";
+import type { MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
-import type { ClientContext } from "../../connection/client-context.ts";
-import { Producer as UntypedProducer } from "../producer/producer.ts";
-import type { ProducerOptions, SendOptions, WaitOptions } from "../producer/producer-options.ts";
+import type { SendOptions } from "../producer/producer-options.ts";
+import { UntypedProducer } from "../producer/untyped-producer.ts";
+import { encodeRecords } from "./encode-records.ts";
 import type { ProducerRecordOf } from "./inference.ts";
-import { type Records, SendOrder } from "./send-order.ts";
-import { type TopicRef, topicName } from "./topic.ts";
-
-/** `post` signals backpressure by returning false while this many records are waiting for an async schema or codec. */
-export const latePostsMax = 4_096;
+import { isTopic, type Topic, type TopicRef } from "./topic.ts";
 
 // Declared before the class for the reason given in varve.ts.
 export interface Producer {
@@ -33,108 +27,39 @@ export interface Producer {
 /** Batches records and sends them to partition leaders, with retries. */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads
 export class Producer extends UntypedProducer {
-  readonly #order: SendOrder;
-  /**
-   * The `post` calls whose records had to wait for an async schema or codec, or behind such a record. Each stays
-   * here until its record is acknowledged or has failed.
-   */
-  readonly #latePosts = new Set<Promise<void>>();
-  #unreported: DeliveryError | undefined;
-  #isClosing = false;
-
-  /** Creates a producer. Applications call `varve.producer` instead. */
-  constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: UntypedProducer) => void) {
-    super(context, options, onClosed);
-    this.#order = new SendOrder(context, options);
-  }
-
   override send(topic: string, record: ProducerRecord, options?: SendOptions): Promise<Receipt>;
   override send(topic: TopicRef, record: unknown, options?: SendOptions): Promise<Receipt> {
-    if (this.#isClosing) return Promise.reject(closedError());
-    if (this.#order.isDirect(topic)) return super.send(topic, record as ProducerRecord, options);
-    return this.#order.send(topic, record, {
-      pass: (name, encoded) => super.send(name, encoded as ProducerRecord, options),
-      failed: (name, error) => this.stopTopic(name, error),
-      signal: options?.signal,
-    });
+    return isTopic(topic)
+      ? this.#sendTyped(topic, record, options)
+      : super.send(topic, record as ProducerRecord, options);
   }
 
   override post(topic: string, record: ProducerRecord, settled?: Settled): boolean;
   override post(topic: TopicRef, record: unknown, settled?: Settled): boolean {
-    if (this.#isClosing) throw closedError();
-    if (this.#order.isDirect(topic)) return super.post(topic, record as ProducerRecord, settled);
-    return this.#postInOrder(topic, record, settled);
+    if (!isTopic(topic)) return super.post(topic, record as ProducerRecord, settled);
+    const encoded = this.#encode(topic, record);
+    return encoded instanceof Promise
+      ? this.postPending(topic.name, encoded, settled)
+      : super.post(topic.name, encoded, settled);
   }
 
-  override async ready(options: WaitOptions = {}): Promise<void> {
-    if (this.#latePosts.size > 0) await this.#order.passed(options.signal);
-    while (this.#latePosts.size >= latePostsMax)
-      await abandonable(this.#latePosts.values().next().value!, options.signal);
-    return super.ready(options);
-  }
-
-  override flush(options: WaitOptions = {}): Promise<void> {
-    const isIdle = this.#order.waiting === 0 && this.#latePosts.size === 0 && this.#unreported === undefined;
-    return isIdle ? super.flush(options) : this.#flushInOrder(options);
-  }
-
-  override close(options: WaitOptions = {}): Promise<void> {
-    if (this.#order.waiting === 0) return super.close(options);
-    this.#isClosing = true;
-    return this.#order
-      .passed(options.signal)
-      .catch(() => this.#order.abandon(closedError()))
-      .then(() => super.close(options));
-  }
-
-  #postInOrder(topic: TopicRef, record: unknown, settled: Settled | undefined): boolean {
-    const post = (name: string, encoded: Records) => super.post(name, encoded as ProducerRecord, settled);
+  #sendTyped(topic: Topic, record: unknown, options: SendOptions | undefined): Promise<Receipt> {
     try {
-      return this.#order.submit(topic, record, post, (wait) => {
-        const sent = wait({
-          pass: (name, encoded) => super.send(name, encoded as ProducerRecord),
-          failed: (name, error) => this.stopTopic(name, error),
-        });
-        return this.#track(topicName(topic), sent, settled);
-      });
+      const encoded = this.#encode(topic, record);
+      return encoded instanceof Promise
+        ? this.sendPending(topic.name, encoded, options)
+        : super.send(topic.name, encoded, options);
     } catch (error) {
-      // A full buffer is no failure of the record.
-      if (toFailure(error).code === "INVALID_RECORD") this.stopTopic(topicName(topic), error);
-      throw error;
+      return Promise.reject(error);
     }
   }
 
-  #track(topic: string, sent: Promise<Receipt>, settled: Settled | undefined): boolean {
-    const end: Settled = (error, receipt) => {
-      this.#latePosts.delete(post);
-      if (typeof settled === "function") settled(error, receipt);
-      else this.#unreported ??= error;
-    };
-    const post = sent.then(
-      (receipt) => end(undefined, receipt),
-      (error: unknown) => end(deliveryErrorOf(topic, error), undefined),
-    );
-    this.#latePosts.add(post);
-    return this.#latePosts.size < latePostsMax;
+  #encode(topic: Topic, record: unknown): MaybePromise<ProducerRecord> {
+    try {
+      return encodeRecords(topic, record) as MaybePromise<ProducerRecord>;
+    } catch (error) {
+      this.stopTopic(topic.name, error);
+      throw error;
+    }
   }
-
-  async #flushInOrder(options: WaitOptions): Promise<void> {
-    const posts = [...this.#latePosts];
-    await this.#order.passed(options.signal);
-    await super.flush(options);
-    await abandonable(Promise.all(posts), options.signal);
-    const unreported = this.#unreported;
-    this.#unreported = undefined;
-    if (unreported !== undefined) throw unreported;
-  }
-}
-
-export function deliveryErrorOf(topic: string, cause: unknown): DeliveryError {
-  if (cause instanceof DeliveryError) return cause;
-  const { code, message } = toFailure(cause);
-  return new DeliveryError(code, message, { topic, partition: undefined, outcome: "refused", cause });
-}
-
-function closedError(): ClusterError {
-  return new ClusterError("INVALID_REQUEST", "the producer is closed");
 }

@@ -3,15 +3,19 @@
 import { ClusterError } from "@varve/model";
 import { isThenable, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
-import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import { copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
+import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import { deliveryErrorOf } from "../producer/settlement.ts";
 import { OpenTransaction } from "../transaction/open-transaction.ts";
 import type { PipelineHandler, PipelineTransaction, Transaction, TransactionBody } from "../transaction/options.ts";
+import { encodeRecords, type Records } from "./encode-records.ts";
 import type { ProducerRecordOf } from "./inference.ts";
-import { deliveryErrorOf, latePostsMax } from "./producer.ts";
-import { type Records, SendOrder } from "./send-order.ts";
 import { isTopic, type TopicRef, topicName } from "./topic.ts";
+
+/** `tx.post` returns false while this many sends wait for an async schema or codec. */
+const pendingSendsMax = 4_096;
 
 type SendOptions = Parameters<PipelineTransaction["send"]>[2];
 type OneOrMany<T> = ProducerRecordOf<T> | readonly ProducerRecordOf<T>[];
@@ -119,12 +123,15 @@ export function sendPrepared(
 
 /**
  * Tracks the sends that one call of a transaction's callback or a pipeline's handler makes. That call counts as
- * finished only once they are all encoded and passed to the transaction, and fails if one is invalid.
+ * finished only once they are all encoded and passed to the transaction, and fails if one is invalid. An invalid
+ * record must not reach the producer, where it would abort a pipeline's whole transaction.
  */
 class CallSends {
   readonly #context: ClientContext;
   readonly #tx: Transaction | PipelineTransaction;
-  #order: SendOrder | undefined;
+  /** Resolves once the latest send that had to wait, and so every earlier one, has been passed on or has failed. */
+  #passed: Promise<unknown> | undefined;
+  #pendingCount = 0;
   #failure: { readonly error: unknown } | undefined;
   #hasEnded = false;
 
@@ -134,12 +141,8 @@ class CallSends {
   }
 
   send(topic: TopicRef, records: unknown, options: SendOptions): Promise<unknown> {
-    const order = this.#orderFor(topic);
-    if (order === undefined) return this.#tx.send(topic as string, records as Records, options);
-    const sent = order.send<unknown>(topic, records, {
-      pass: (name, encoded) => this.#tx.send(name, encoded, options),
-      failed: (_, error) => this.#fail(error),
-    });
+    if (!isTopic(topic) && this.#pendingCount === 0) return this.#tx.send(topic, records as Records, options);
+    const sent = this.#send(topicName<string>(topic), () => encodeRecords(topic, records), options);
     // The call reports a failure, so the caller may ignore the promise.
     if (!this.#hasEnded) sent.catch(() => {});
     return sent;
@@ -155,43 +158,34 @@ class CallSends {
       const problem = "the function that got this tx has returned; add every job before it returns";
       return Promise.reject(new ClusterError("INVALID_TXN_STATE", problem));
     }
-    let sent: Promise<unknown>;
-    try {
+    const prepareOwn = () => {
       // The other client may be connected to another cluster.
-      if (client.metadata !== this.#context.metadata)
-        throw new ClusterError("INVALID_CONFIG", `tx belongs to another client; get queue ${topic} from that client`);
-      this.#order ??= new SendOrder(this.#context);
-      sent = this.#order.send<unknown>(topic, prepare(), {
-        pass: (name, records) => this.#tx.send(name, records, options),
-        failed: (_, error) => this.#fail(error),
-      });
-    } catch (error) {
-      this.#fail(error);
-      sent = Promise.reject(error);
-    }
+      if (client.metadata === this.#context.metadata) return prepare();
+      throw new ClusterError("INVALID_CONFIG", `tx belongs to another client; get queue ${topic} from that client`);
+    };
+    const sent = this.#send(topic, prepareOwn, options);
     const done = sent.then(() => {});
     done.catch(() => {});
     return done;
   }
 
   post(tx: Transaction, topic: TopicRef, record: unknown, settled: Settled | undefined): boolean {
-    const post = (name: string, encoded: unknown) => tx.post(name, encoded as ProducerRecord, settled);
-    const order = this.#orderFor(topic);
-    if (order === undefined) return post(topic as string, record);
+    if (!isTopic(topic) && this.#pendingCount === 0) return tx.post(topic, record as ProducerRecord, settled);
+    const name = topicName<string>(topic);
     try {
-      return order.submit(topic, record, post, (wait) => {
-        const sent = wait({
-          pass: (name, encoded) => tx.send(name, encoded as ProducerRecord),
-          failed: (_, error) => this.#fail(error),
-        });
-        const report = (error: unknown) => {
-          // After the end, nothing else would report the lost record.
-          if (settled === undefined && !tx.signal.aborted) throw error;
-          settled?.(deliveryErrorOf(topicName(topic), error), undefined);
-        };
-        void sent.then((receipt) => settled?.(undefined, receipt), report);
-        return order.waiting < latePostsMax;
-      });
+      const encoded = encodeRecords(topic, record);
+      if (!(encoded instanceof Promise) && this.#pendingCount === 0)
+        return tx.post(name, encoded as ProducerRecord, settled);
+      const report = (error: unknown) => {
+        // After the end, nothing else would report the lost record.
+        if (settled === undefined && !tx.signal.aborted) throw error;
+        settled?.(deliveryErrorOf(name, error), undefined);
+      };
+      void this.#sendInTurn(name, encoded, undefined).then(
+        (receipt) => settled?.(undefined, receipt as Receipt),
+        report,
+      );
+      return this.#pendingCount < pendingSendsMax;
     } catch (error) {
       this.#fail(error);
       throw error;
@@ -199,7 +193,7 @@ class CallSends {
   }
 
   ready(tx: Transaction): Promise<void> {
-    return this.#order?.waiting ? this.#order.passed().then(() => tx.ready()) : tx.ready();
+    return this.#pendingCount > 0 ? this.#passed!.then(() => tx.ready()) : tx.ready();
   }
 
   /**
@@ -212,15 +206,43 @@ class CallSends {
   }
 
   #end(result: unknown): unknown {
-    if (this.#order?.waiting) return this.#order.passed().then(() => this.#end(result));
+    if (this.#pendingCount > 0) return this.#passed!.then(() => this.#end(result));
     this.#hasEnded = true;
     if (this.#failure !== undefined) throw this.#failure.error;
     return result;
   }
 
-  #orderFor(topic: TopicRef): SendOrder | undefined {
-    if (isTopic(topic)) this.#order ??= new SendOrder(this.#context);
-    return this.#order?.isDirect(topic) === false ? this.#order : undefined;
+  #send(topic: string, prepare: () => MaybePromise<Records>, options: SendOptions): Promise<unknown> {
+    try {
+      const records = prepare();
+      const isReady = !(records instanceof Promise) && this.#pendingCount === 0;
+      return isReady ? this.#tx.send(topic, records, options) : this.#sendInTurn(topic, records, options);
+    } catch (error) {
+      this.#fail(error);
+      return Promise.reject(error);
+    }
+  }
+
+  /** Passes records on once they are ready, and this call's earlier sends have been passed on. */
+  #sendInTurn(topic: string, records: MaybePromise<Records>, options: SendOptions): Promise<unknown> {
+    // The caller may reuse its buffers.
+    const ready =
+      records instanceof Promise
+        ? abandonable(records, this.#tx.signal)
+        : Promise.resolve(Array.isArray(records) ? records.map(copyOf) : copyOf(records as ProducerRecord));
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    this.#pendingCount += 1;
+    this.#passed = Promise.allSettled([ready, this.#passed]).then(([result]) => {
+      this.#pendingCount -= 1;
+      try {
+        if (result.status === "rejected") throw result.reason;
+        resolve(this.#tx.send(topic, result.value, options));
+      } catch (error) {
+        this.#fail(error);
+        reject(error);
+      }
+    });
+    return promise;
   }
 
   #fail(error: unknown): void {

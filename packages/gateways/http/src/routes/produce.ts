@@ -171,6 +171,7 @@ function failureOf(first: DeliveryError, deliveries: readonly Delivery[]): HttpE
   const count = (outcome: string) => records.filter((record) => record.outcome === outcome).length;
   const counts = `${count("stored")} stored, ${count("refused")} not stored, ${count("unknown")} unknown`;
   const advice = `${remedyOf(first)} "records" has the outcome of each record; sending a stored or unknown one again may duplicate it.`;
-  const members = { records, ...(count("stored") > 0 && { retriable: false }) };
+  const outcome = count("refused") === records.length ? "refused" : "unknown";
+  const members = { outcome, records, ...(count("stored") > 0 && { retriable: false }) };
   return new HttpError(statusOf(first.code), first.code, `${first.message} (${counts})`, { advice, members });
 }

@@ -33,7 +33,18 @@ export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, 
     describeTopics: {
       route: "any",
       request: { decode: toReferences, encode: fromReferences },
-      result: { decode: toTopicOutcomes, encode: fromTopicOutcomes },
+      result: {
+        decode: (response) => {
+          const limits = response.recordLimits.values();
+          return toTopicOutcomes(response).map((outcome) =>
+            outcome.kind === "ok" ? { ...outcome, recordLimits: limits.next().value } : outcome,
+          );
+        },
+        encode: (topics) => ({
+          ...fromTopicOutcomes(topics),
+          recordLimits: topics.flatMap(({ recordLimits }) => recordLimits ?? []),
+        }),
+      },
       send: inRequestOrder,
     },
     createTopics: {

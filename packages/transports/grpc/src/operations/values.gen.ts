@@ -10,7 +10,7 @@ import { type Bounds, type Rpc, rpc, type ValueCodec, withinBound } from "./rpc.
 export interface AdminService {
   readonly describeCluster: Rpc<ValueCodec<DescribeClusterRequestInput, DescribeClusterRequest, never>, ValueCodec<DescribeClusterResponseInput, DescribeClusterResponse, "brokers">>;
   readonly listTopics: Rpc<ValueCodec<ListTopicsRequestInput, ListTopicsRequest, never>, ValueCodec<ListTopicsResponseInput, ListTopicsResponse, "topics">>;
-  readonly describeTopics: Rpc<ValueCodec<DescribeTopicsRequestInput, DescribeTopicsRequest, "names" | "topicIds">, ValueCodec<DescribeTopicsResponseInput, DescribeTopicsResponse, "topics" | "partitions" | "replicas" | "inSyncReplicas" | "targetReplicas">>;
+  readonly describeTopics: Rpc<ValueCodec<DescribeTopicsRequestInput, DescribeTopicsRequest, "names" | "topicIds">, ValueCodec<DescribeTopicsResponseInput, DescribeTopicsResponse, "topics" | "recordLimits" | "partitions" | "replicas" | "inSyncReplicas" | "targetReplicas">>;
   readonly createTopics: Rpc<ValueCodec<CreateTopicsRequestInput, CreateTopicsRequest, "topics" | "assignments" | "replicas">, ValueCodec<CreateTopicsResponseInput, CreateTopicsResponse, "topics">>;
   readonly deleteTopics: Rpc<ValueCodec<DeleteTopicsRequestInput, DeleteTopicsRequest, "names" | "topicIds">, ValueCodec<DeleteTopicsResponseInput, DeleteTopicsResponse, "topics">>;
   readonly createPartitions: Rpc<ValueCodec<CreatePartitionsRequestInput, CreatePartitionsRequest, "assignments" | "replicas">, ValueCodec<CreatePartitionsResponseInput, CreatePartitionsResponse, never>>;
@@ -652,21 +652,25 @@ return {
 export type DescribeTopicsResponse = {
   readonly topics: readonly TopicDescription[];
   readonly metadataVersion?: MetadataVersion;
+  readonly recordLimits: readonly RecordLimits[];
 };
 export type DescribeTopicsResponseInput = {
   readonly topics?: readonly TopicDescriptionInput[] | undefined;
   readonly metadataVersion?: MetadataVersionInput | undefined;
+  readonly recordLimits?: readonly RecordLimitsInput[] | undefined;
 };
 export function toDescribeTopicsResponse(message: contract.DescribeTopicsResponse, bounds: Bounds): DescribeTopicsResponse {
 return {
   topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toTopicDescription(item, bounds)),
   ...(message.metadataVersion != null && { metadataVersion: toMetadataVersion(message.metadataVersion, bounds) }),
+  recordLimits: withinBound(message.recordLimits, "record_limits", bounds.recordLimits).map((item) => toRecordLimits(item, bounds)),
 };
 }
 export function fromDescribeTopicsResponse(value: DescribeTopicsResponseInput): contract.DescribeTopicsResponseInput {
 return {
   topics: value.topics === undefined ? undefined : value.topics.map((item) => fromTopicDescription(item)),
   metadataVersion: value.metadataVersion === undefined ? undefined : fromMetadataVersion(value.metadataVersion),
+  recordLimits: value.recordLimits === undefined ? undefined : value.recordLimits.map((item) => fromRecordLimits(item)),
 };
 }
 
@@ -758,6 +762,39 @@ return {
   quorumId: value.quorumId,
   index: value.index,
   brokerId: value.brokerId,
+};
+}
+
+export type RecordLimits = {
+  readonly batchBytesMax: number;
+  readonly segmentBytes: number;
+  readonly needsKey: boolean;
+  readonly timestampMsMin: number;
+  readonly timestampMsMax: number;
+};
+export type RecordLimitsInput = {
+  readonly batchBytesMax?: number | undefined;
+  readonly segmentBytes?: number | undefined;
+  readonly needsKey?: boolean | undefined;
+  readonly timestampMsMin?: number | undefined;
+  readonly timestampMsMax?: number | undefined;
+};
+export function toRecordLimits(message: contract.RecordLimits, _bounds: Bounds): RecordLimits {
+return {
+  batchBytesMax: message.batchBytesMax,
+  segmentBytes: toSafeInteger(message.segmentBytes, "segment_bytes"),
+  needsKey: message.needsKey,
+  timestampMsMin: message.timestampMsMin,
+  timestampMsMax: message.timestampMsMax,
+};
+}
+export function fromRecordLimits(value: RecordLimitsInput): contract.RecordLimitsInput {
+return {
+  batchBytesMax: value.batchBytesMax,
+  segmentBytes: value.segmentBytes,
+  needsKey: value.needsKey,
+  timestampMsMin: value.timestampMsMin,
+  timestampMsMax: value.timestampMsMax,
 };
 }
 

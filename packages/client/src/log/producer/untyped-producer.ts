@@ -1,22 +1,27 @@
-// The producer's public API. Records flow through accumulator.ts, batch-queue.ts and sender.ts.
+// The producer for topic names and bytes. Records flow through send-line.ts, batch-queue.ts and sender.ts.
 
-import { ClusterError, type Failure, type TopicId, toFailure } from "@varve/model";
+import type { Acks } from "@varve/api";
+import { ClusterError, type Codec, type Failure, type TopicId, toFailure } from "@varve/model";
+import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { DeliveryError } from "../../base/errors/errors.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
-import { checkIsRecord, copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
+import { onAbort } from "../../base/retries/on-abort.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { Accumulator } from "./accumulator.ts";
-import type { WaitingSend } from "./buffer-waiters.ts";
-import { JobSends } from "./job-sends.ts";
+import type { BatchFormat } from "./batch-format.ts";
+import { type CallRequest, CallSteps } from "./call-steps.ts";
+import { OutgoingRecord } from "./outgoing-record.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "./producer-options.ts";
-import { type ProducerSettings, producerSettingsOf } from "./producer-settings.ts";
+import { checkChoices, producerSettingsOf } from "./producer-settings.ts";
+import type { SendCall } from "./send-call.ts";
+import type { BufferShare } from "./send-lines.ts";
 import { createSendPath } from "./send-path.ts";
 import type { Sender } from "./sender.ts";
+import { deliveryErrorOf } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
-import { WaitingSends } from "./waiting-sends.ts";
-import { traceWhole, type WholeBatch, wholeBatchOf } from "./whole-batch.ts";
 
 const ignoredJobOptions = "post: a record's jobOptions are ignored; use send or varve.delayed";
 
@@ -26,17 +31,24 @@ type State =
   | { readonly kind: "failed"; readonly error: ClusterError };
 
 /** Batches records and sends them to partition leaders, with retries. */
-export class Producer implements AsyncDisposable {
+export class UntypedProducer implements AsyncDisposable {
   readonly #context: ClientContext;
-  readonly #settings: ProducerSettings;
+  readonly #bufferBytes: number;
   readonly #accumulator: Accumulator;
   readonly #sender: Sender;
-  readonly #waiting: WaitingSends;
+  readonly #steps: CallSteps;
+  /** The producer's own acks and codec. */
+  readonly #format: BatchFormat;
+  readonly #formats = new Map<string, BatchFormat>();
+  readonly #nowMs: () => number;
   readonly #ending = new AbortController();
-  readonly #onClosed: (producer: Producer) => void;
+  readonly #onClosed: (producer: UntypedProducer) => void;
   readonly #onUnreported: (error: DeliveryError) => void;
   #state: State = { kind: "open" };
-  #jobSends: JobSends | undefined;
+  /** What `ready` waits for: the share of the buffer for which `post` last returned false. */
+  #fullShare: BufferShare | undefined;
+  /** Whether the last `post` returned false, and no `ready` has resolved since. */
+  #isPostingEarly = false;
   /** The first failure of a record posted without a callback, for the next `flush` to throw. */
   #unreported: DeliveryError | undefined;
   /** When the producer last got an ack, if acks restart the delivery timeout; otherwise -Infinity. */
@@ -51,43 +63,36 @@ export class Producer implements AsyncDisposable {
   constructor(
     context: ClientContext,
     options: ProducerOptions,
-    onClosed: (producer: Producer) => void,
+    onClosed: (producer: UntypedProducer) => void,
     transaction?: TransactionLink,
     recordBytesMax?: number,
   ) {
     context.unknownOptions.check("producer", options);
     const settings = producerSettingsOf(options);
     this.#context = context;
-    this.#settings = settings;
+    this.#bufferBytes = settings.bufferBytes;
+    this.#format = this.formatOf(settings.acks, settings.codec);
+    this.#nowMs = () => context.ports.clock.wallMs();
     this.#onClosed = onClosed;
     this.#onUnreported = (error) => {
       this.#unreported ??= error;
       transaction?.failed(error);
     };
-    const progressMs = () => this.#progressMs;
     const path = createSendPath(context, settings, {
       reportLoss: options.reportLoss,
       transaction,
       recordBytesMax,
       ending: this.#ending.signal,
-      progressMs,
+      progressMs: () => this.#progressMs,
       progressed: () => {
         if (settings.extendOnProgress) this.#progressMs = context.ports.clock.monotonicMs();
       },
-      released: () => this.#waiting.released(),
       unreported: this.#onUnreported,
       failed: (failure) => this.#fail(failure),
-      onTimer: (nowMs) => this.#onTimer(nowMs),
     });
     this.#accumulator = path.accumulator;
     this.#sender = path.sender;
-    this.#waiting = new WaitingSends({
-      ...path,
-      clock: context.ports.clock,
-      settings,
-      ending: this.#ending.signal,
-      progressMs,
-    });
+    this.#steps = new CallSteps(context, path.accumulator);
   }
 
   /** Buffer memory used by unacknowledged records. */
@@ -123,26 +128,91 @@ export class Producer implements AsyncDisposable {
    */
   send(topic: string, record: ProducerRecord, options: SendOptions = {}): Promise<Receipt> {
     this.#context.unknownOptions.check("producer.send", options);
-    if (!hasJobOptions(options) && !hasOwnJobOptions(record)) return this.#send(topic, record, options.signal);
-    return this.#sendJobs(topic, [record], options).then(([receipt]) => receipt!);
+    return this.sendOne(topic, record, options);
   }
 
   /**
-   * Sends several records, each as `send` does. With job options, no record is sent unless all have valid ones.
-   * @param sends gets the promise of each record that is sent. @internal
+   * Checks the `acks` and `compression` of a call.
+   * @throws {ClusterError} INVALID_CONFIG; the error of a codec that cannot be loaded.
+   * @internal
+   */
+  formatOf(acks: Acks, codec: Codec): BatchFormat {
+    const key = `${acks} ${codec}`;
+    if (!this.#formats.has(key)) {
+      checkChoices(acks, codec, undefined);
+      // Otherwise a missing codec would throw later, in a timer.
+      if (codec !== "none") this.#context.ports.compression.compress(codec, new Uint8Array(1));
+      this.#formats.set(key, { acks, codec });
+    }
+    return this.#formats.get(key)!;
+  }
+
+  /**
+   * Sends a record as `send` does, in another format than the producer's if one is given.
+   * @internal
+   */
+  sendOne(
+    topic: string,
+    record: ProducerRecord,
+    options: SendOptions,
+    format: BatchFormat = this.#format,
+  ): Promise<Receipt> {
+    if (hasJobOptions(options) || hasOwnJobOptions(record)) return this.sendPending(topic, record, options, format);
+    const { tracing } = this.#context;
+    if (tracing.wants(record, this.#accumulator.usedBytes === 0))
+      return tracing.send(topic, record, (traced) => this.sendOne(topic, traced, options, format));
+    return new Promise((resolve, reject) => {
+      const { signal } = options;
+      this.#assertOpen();
+      signal?.throwIfAborted();
+      let stopListening: (() => void) | undefined;
+      const settled: Settled = (error, receipt) => {
+        stopListening?.();
+        if (receipt === undefined) reject(error);
+        else resolve(receipt);
+      };
+      const call = this.#add(topic, record, format, settled, false);
+      if (signal === undefined) return;
+      stopListening = onAbort(signal, () => {
+        reject(signal.reason);
+        if (call !== undefined && call.waits > 0) this.#accumulator.topic(topic).line.fail(call, signal.reason);
+      });
+    });
+  }
+
+  /**
+   * Sends a record that may need an async step: a schema or codec that is still preparing it, or a job check.
+   * @internal
+   */
+  async sendPending(
+    topic: string,
+    record: MaybePromise<ProducerRecord>,
+    options?: SendOptions,
+    format?: BatchFormat,
+  ): Promise<Receipt> {
+    return (
+      await this.sendAll(
+        topic,
+        andThen(record, (ready) => [ready]),
+        options,
+        format,
+      )
+    )[0]!;
+  }
+
+  /**
+   * Sends a list of records, or none if one is known to be invalid. The call keeps its place in the order while
+   * `records` is pending.
+   * @throws {DeliveryError} once every record has its result; the errors of `send` and of `records`.
+   * @internal
    */
   sendAll(
     topic: string,
-    records: readonly ProducerRecord[],
+    records: MaybePromise<readonly ProducerRecord[]>,
     options: SendOptions = {},
-    sends: Promise<Receipt>[] = [],
+    format: BatchFormat = this.#format,
   ): Promise<readonly Receipt[]> {
-    if (records.length === 0 || !(hasJobOptions(options) || records.some(hasOwnJobOptions))) {
-      for (const record of records) sends.push(this.send(topic, record, options));
-      return Promise.all(sends);
-    }
-    this.#context.unknownOptions.check("producer.send", options);
-    return this.#sendJobs(topic, records, options, sends);
+    return this.#submit({ kind: "list", topic, records, options, format });
   }
 
   /**
@@ -151,124 +221,42 @@ export class Producer implements AsyncDisposable {
    * @returns the first record's receipt.
    * @internal
    */
-  sendWhole(topic: string, records: readonly ProducerRecord[]): Promise<Receipt> {
-    const send = (traced: readonly ProducerRecord[]) =>
-      new Promise<Receipt>((resolve, reject) => {
-        this.#assertOpen();
-        const whole = wholeBatchOf(traced.map(copyOf));
-        const settled: Settled = (error, receipt) => (receipt === undefined ? reject(error) : resolve(receipt));
-        const add = (generation: number) => {
-          try {
-            this.#ending.signal.throwIfAborted();
-            this.#addWhole(topic, records[0]!.partition!, whole, settled, generation);
-          } catch (error) {
-            reject(error);
-          }
-        };
-        if (this.#jobSends?.isHolding(topic)) this.#jobSends.follow(topic, whole.bytes, add);
-        else add(this.#accumulator.flushes.generation);
-      });
-    return traceWhole(this.#context.tracing, topic, records, send);
-  }
-
-  #addWhole(topic: string, partition: number, whole: WholeBatch, settled: Settled, generation: number): void {
-    // These records cannot wait for space one by one, and must not overtake the sends that do.
-    this.#waiting.admitAll();
-    this.#accumulator.addWhole(topic, partition, whole, settled, generation);
-    // If the records wait for metadata, no batch queue has a timer for them.
-    this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
-  }
-
-  async #sendJobs(
+  async sendWhole(
     topic: string,
-    records: readonly ProducerRecord[],
-    options: SendOptions,
-    sends?: Promise<Receipt>[],
-  ): Promise<Receipt[]> {
-    this.#assertOpen();
-    this.#jobSends ??= new JobSends(this.#context, this.#accumulator, this.#ending.signal);
-    return this.#jobSends.send(topic, records, options, (record, generation) => {
-      const sent = this.#send(topic, record, options.signal, generation);
-      sends?.push(sent);
-      return sent;
-    });
-  }
-
-  /**
-   * Buffers one record, or makes it wait for space, and resolves on its ack.
-   * @param acceptedIn set for a record that was accepted earlier and has waited for a check of its job options:
-   * the flush counter's value at that time. Such a record is sent even if the producer is closing.
-   */
-  #send(topic: string, record: ProducerRecord, signal: AbortSignal | undefined, acceptedIn?: number): Promise<Receipt> {
-    const { tracing } = this.#context;
-    if (tracing.wants(record, this.#accumulator.usedBytes === 0))
-      return tracing.send(topic, record, (traced) => this.#send(topic, traced, signal, acceptedIn));
-    return new Promise((resolve, reject) => {
-      if (acceptedIn === undefined) this.#assertOpen();
-      signal?.throwIfAborted();
-      let waiting: WaitingSend | undefined;
-      const abort = () => {
-        if (waiting !== undefined) this.#waiting.withdraw(waiting, signal?.reason);
-        reject(signal?.reason);
-      };
-      const settled: Settled = (error, receipt) => {
-        signal?.removeEventListener("abort", abort);
-        if (receipt === undefined) reject(error);
-        else resolve(receipt);
-      };
-      const generation = acceptedIn ?? this.#accumulator.flushes.generation;
-      if (acceptedIn === undefined && this.#jobSends?.isHolding(topic)) {
-        this.#waiting.follow(this.#jobSends, topic, record, settled);
-      } else if (this.#waiting.canAdd) {
-        this.#add(topic, record, settled, generation);
-      } else {
-        waiting = this.#waiting.add(topic, record, settled, generation);
-      }
-      signal?.addEventListener("abort", abort, { once: true });
-    });
+    records: MaybePromise<readonly ProducerRecord[]>,
+    signal?: AbortSignal,
+  ): Promise<Receipt> {
+    return (await this.#submit({ kind: "whole", topic, records, options: { signal }, format: this.#format }))[0]!;
   }
 
   /**
    * Buffers a record without creating a promise, which is faster than `send`.
    * @param settled the delivery callback. Without it, the next `flush` or `close` throws any
    * failure.
-   * @returns false if the buffer is now full; await `ready` before posting again.
-   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if the buffer was already full; the validation
-   * errors of `send`.
+   * @returns false if the record's partition has used up its share of the buffer; await `ready` before posting again.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if posts that did not wait have filled twice the buffer; the
+   * validation errors of `send`.
    */
   post(topic: string, record: ProducerRecord, settled?: Settled): boolean {
-    this.#assertOpen();
-    if (settled && typeof settled !== "function")
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        "post takes a callback as its third argument; for options such as delayMs, use send",
-      );
+    this.#checkPost(topic, settled);
     // Not an error, since an application's records may have such a field for reasons of its own.
     if (hasOwnJobOptions(record)) this.#context.unknownOptions.warnOnce(ignoredJobOptions);
-    const accumulator = this.#accumulator;
-    if (!this.#waiting.canAdd) {
-      throw new ClusterError(
-        "THROTTLING_QUOTA_EXCEEDED",
-        `topic ${topic}: the buffer is full; await ready() when post() returns false`,
-      );
-    }
     const { tracing } = this.#context;
-    if (tracing.wants(record, accumulator.usedBytes === 0))
+    if (tracing.wants(record, this.#accumulator.usedBytes === 0))
       return tracing.post(this, topic, record, settled, this.#onUnreported);
-    if (this.#jobSends?.isHolding(topic))
-      this.#waiting.follow(this.#jobSends, topic, record, settled ?? this.#reportLater);
-    else this.#add(topic, record, settled, accumulator.flushes.generation);
-    return accumulator.hasSpace;
+    this.#add(topic, record, this.#format, settled, true);
+    return this.#hasSpaceAfterPost(this.#accumulator.lines.lastShare);
   }
 
   /**
-   * Resolves when `post` may be called.
+   * Resolves when the partition for which `post` last returned false has space again.
    * @throws {ClusterError} when the producer is closed meanwhile; the signal's reason.
    */
   async ready(options: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
     options.signal?.throwIfAborted();
-    if (!this.#waiting.canAdd) await this.#waiting.ready(options.signal);
+    await this.#accumulator.lines.ready(this.#fullShare, options.signal);
+    this.#isPostingEarly = false;
   }
 
   /**
@@ -303,12 +291,24 @@ export class Producer implements AsyncDisposable {
     return this.close();
   }
 
+  /** Posts a record that an async schema or codec is still preparing. Its failure goes to the callback. */
+  protected postPending(topic: string, record: Promise<ProducerRecord>, settled: Settled | undefined): boolean {
+    const records = record.then((ready) => [ready]);
+    records.catch(() => {});
+    this.#checkPost(topic, settled);
+    const report = settled ? this.#context.tracing.bind(settled) : this.#reportLater;
+    this.#steps.submit({ kind: "post", topic, records, options: {}, format: this.#format }, (error, receipts) =>
+      receipts === undefined ? report(deliveryErrorOf(topic, error), undefined) : report(undefined, receipts[0]),
+    );
+    return this.#hasSpaceAfterPost(this.#accumulator.topic(topic).line);
+  }
+
   /**
    * With `stopOnError`, fails the topic's later records after a record has failed before reaching
    * the producer, as in validation.
    */
   protected stopTopic(topic: string, error: unknown): void {
-    this.#accumulator.stop(topic, toFailure(error));
+    this.#accumulator.topic(topic).stop(toFailure(error));
   }
 
   async #close(options: WaitOptions): Promise<void> {
@@ -329,32 +329,58 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  #add(topic: string, record: ProducerRecord, settled: Settled | undefined, generation: number): void {
-    const wasEmpty = this.#accumulator.usedBytes === 0;
+  #add(
+    name: string,
+    record: ProducerRecord,
+    format: BatchFormat,
+    settled: Settled | undefined,
+    isPost: boolean,
+  ): SendCall | undefined {
+    const topic = this.#accumulator.topic(name);
     try {
-      if (record?.value === undefined) checkIsRecord(record);
+      const outgoing = new OutgoingRecord(record, this.#nowMs, format, settled);
       // Only the first record of a burst, to keep the check off the hot path.
-      if (wasEmpty) this.#context.unknownOptions.check("record", record);
-      this.#accumulator.add(topic, record, settled, generation);
+      if (this.#accumulator.usedBytes === 0) this.#context.unknownOptions.check("record", record);
+      return topic.line.addOne(outgoing, isPost);
     } catch (error) {
-      this.#accumulator.stop(topic, toFailure(error));
+      topic.stop(toFailure(error));
       throw error;
     }
-    // Records waiting for metadata are in no batch queue, so they need their own timer.
-    if (wasEmpty) this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
+  }
+
+  #submit(request: CallRequest): Promise<Receipt[]> {
+    // The call may fail before anything awaits its records.
+    if (request.records instanceof Promise) request.records.catch(() => {});
+    return new Promise((resolve, reject) => {
+      this.#assertOpen();
+      request.options.signal?.throwIfAborted();
+      this.#steps.submit(request, (error, receipts) => (receipts === undefined ? reject(error) : resolve(receipts)));
+    });
+  }
+
+  #checkPost(topic: string, settled: Settled | undefined): void {
+    this.#assertOpen();
+    if (settled && typeof settled !== "function")
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        "post takes a callback as its third argument; for options such as delayMs, use send",
+      );
+    // Several loops may share the producer, and each learns of a full buffer only from its own next post.
+    if (this.#isPostingEarly && this.#accumulator.usedBytes >= 2 * this.#bufferBytes) {
+      const message = `topic ${topic}: the buffer is full; await ready() when post() returns false`;
+      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", message);
+    }
+  }
+
+  #hasSpaceAfterPost(share: BufferShare | undefined): boolean {
+    this.#isPostingEarly = !this.#accumulator.lines.hasSpace(share);
+    if (this.#isPostingEarly) this.#fullShare = share;
+    return !this.#isPostingEarly;
   }
 
   readonly #reportLater: Settled = (error) => {
     if (error !== undefined) this.#onUnreported(error);
   };
-
-  #onTimer(nowMs: number): number | undefined {
-    this.#waiting.expire(nowMs);
-    const heldMs = this.#accumulator.expireHeld(nowMs);
-    const waitingMs = this.#waiting.deadlineMs;
-    if (heldMs === undefined || waitingMs === undefined) return heldMs ?? waitingMs;
-    return Math.min(heldMs, waitingMs);
-  }
 
   /** Fails all pending and future records. */
   #fail(failure: Failure): void {
@@ -372,9 +398,7 @@ export class Producer implements AsyncDisposable {
     const error = new ClusterError(code, message);
     this.#ending.abort(error);
     this.#sender.close();
-    this.#waiting.close(error);
-    this.#accumulator.failAll(error);
-    this.#accumulator.close();
+    this.#accumulator.close(error);
   }
 
   #assertOpen(): void {
