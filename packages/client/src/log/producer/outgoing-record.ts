@@ -16,7 +16,7 @@ import { namesPartition, unitsOf } from "./batch-records.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import { bytesBoundOf, type WholeBatch } from "./whole-batch.ts";
 
-/** Its fields are the caller's buffers until `own` is called. It is a class for the reason given at `Waiter`. */
+/** A validated record. It uses the caller's buffers until `own` is called, and is a class for the reason given at `Waiter`. */
 export class OutgoingRecord {
   key: RecordField;
   value: RecordField;
@@ -30,6 +30,8 @@ export class OutgoingRecord {
   whole: WholeBatch | undefined;
   /** The record's place in its topic's call order; see `ticketOf`. */
   ticket = 0;
+  /** The partition in whose lane the record waits, if it does. */
+  lane: number | undefined;
   /** As in `PendingBatch`, for a record that was taken out of its batch. */
   inDoubtTopicIds: readonly TopicId[] | undefined;
 

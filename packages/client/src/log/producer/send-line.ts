@@ -111,8 +111,8 @@ export class SendLine implements BufferShare {
   /** Fails those records of a call that are in no batch yet, and lets later calls proceed. */
   fail(call: SendCall, error: unknown): void {
     if (this.#calls.has(call)) this.#failCall(call, error);
-    for (const [partition, lane] of call.waits > 0 ? this.#lanes : [])
-      for (const record of call.records!) if (lane.has(record)) this.#failInLane(partition, record, failureFrom(error));
+    const failure = call.waits > 0 ? unplacedError(this.#topic.name, failureFrom(error)) : undefined;
+    if (failure !== undefined) for (const record of call.records!) this.#failInLane(record, failure);
     this.advance();
   }
 
@@ -134,7 +134,7 @@ export class SendLine implements BufferShare {
       if (!topic.hasPartition(partition)) continue;
       for (const [record, call] of lane) {
         if (!call.isBuffered && !this.#lines.admits(topic.queues[partition])) break;
-        this.#takeFromLane(partition, record, call);
+        this.#takeFromLane(record, call);
         this.#append(partition, record, call);
         this.#lines.endWait(this, call);
       }
@@ -146,7 +146,7 @@ export class SendLine implements BufferShare {
     const { name } = this.#topic;
     for (const [partition, lane] of this.#lanes) {
       for (const [record, call] of this.#topic.hasPartition(partition) ? [] : lane) {
-        if (this.#lines.isPartitionMissing(call)) this.#failInLane(partition, record, noPartition(name, partition));
+        if (this.#lines.isPartitionMissing(call)) this.#failInLane(record, noPartition(name, partition));
         else {
           this.#lines.lookUp(name, call);
           break;
@@ -184,9 +184,9 @@ export class SendLine implements BufferShare {
    * was recreated with another partition count.
    */
   placeAgain(evicted: readonly SendCall[]): void {
-    const waiting = [...this.#lanes].flatMap(([partition, lane]) =>
+    const waiting = [...this.#lanes.values()].flatMap((lane) =>
       [...lane].map(([record, call]) => {
-        this.#takeFromLane(partition, record, call);
+        this.#takeFromLane(record, call);
         return { record, call };
       }),
     );
@@ -215,7 +215,7 @@ export class SendLine implements BufferShare {
     for (const [partition, lane] of this.#lanes) {
       for (const [record, call] of lane) {
         const deadlineMs = this.#deadlineMs(partition, call);
-        if (deadlineMs <= nowMs) this.#failInLane(partition, record, this.#lines.timeoutError(topic, call, partition));
+        if (deadlineMs <= nowMs) this.#failInLane(record, this.#lines.timeoutError(topic, call, partition));
         else {
           nextMs = Math.min(nextMs, deadlineMs);
           break;
@@ -320,6 +320,7 @@ export class SendLine implements BufferShare {
     if (!isOwned) record.own();
     if (!this.#lanes.has(partition)) this.#lanes.set(partition, new Map());
     this.#lanes.get(partition)!.set(record, call);
+    record.lane = partition;
     if (call.isBuffered) this.#lines.buffer.charged(record.bytesBound);
     this.#lines.beginWait(this, call);
     if (!isKnown) this.#lines.lookUp(topic.name, call);
@@ -353,7 +354,9 @@ export class SendLine implements BufferShare {
     else this.#unbufferedCount -= 1;
   }
 
-  #takeFromLane(partition: number, record: OutgoingRecord, call: SendCall): void {
+  #takeFromLane(record: OutgoingRecord, call: SendCall): void {
+    const partition = record.lane!;
+    record.lane = undefined;
     const lane = this.#lanes.get(partition)!;
     lane.delete(record);
     if (lane.size === 0) this.#lanes.delete(partition);
@@ -379,13 +382,13 @@ export class SendLine implements BufferShare {
   #failLanes(failure: Failure, isAffected: (partition: number) => boolean): void {
     const error = unplacedError(this.#topic.name, failure);
     for (const [partition, lane] of [...this.#lanes])
-      for (const record of isAffected(partition) ? [...lane.keys()] : []) this.#failInLane(partition, record, error);
+      for (const record of isAffected(partition) ? [...lane.keys()] : []) this.#failInLane(record, error);
   }
 
-  #failInLane(partition: number, record: OutgoingRecord, failure: Failure): void {
-    const call = this.#lanes.get(partition)?.get(record);
-    if (call === undefined) return;
-    this.#takeFromLane(partition, record, call);
+  #failInLane(record: OutgoingRecord, failure: Failure): void {
+    if (record.lane === undefined) return;
+    const call = this.#lanes.get(record.lane)!.get(record)!;
+    this.#takeFromLane(record, call);
     this.#topic.stop(failure, call.position);
     this.#lines.report(record, unplacedError(this.#topic.name, failure));
     this.#lines.endWait(this, call);

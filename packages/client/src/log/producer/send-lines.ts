@@ -97,13 +97,18 @@ export class SendLines {
     return this.buffer.usedBytes + bytes + ownBytes / shareFactor < this.options.bufferBytes;
   }
 
+  /** Whether the buffer has space, and no call waits for a place in it. */
+  get isClear(): boolean {
+    return this.#waitingCount === 0 && this.hasSpace(undefined);
+  }
+
   /** Whether a partition takes a record. It may always fill one batch, however many others are stuck. */
   admits(queue: BatchQueue | undefined): boolean {
     return this.hasSpace(queue) || (!this.options.isTransactional && (queue?.isFillingFirst ?? true));
   }
 
   /**
-   * Resolves when the share has space, or holds nothing.
+   * Resolves when the share has space, or holds nothing. A transaction waits until the whole buffer `isClear`.
    * @throws the producer's error if it ends; the signal's reason.
    */
   async ready(share: BufferShare | undefined, signal: AbortSignal | undefined): Promise<void> {
@@ -217,6 +222,6 @@ export class SendLines {
   }
 
   #isReady(share: BufferShare | undefined): boolean {
-    return this.hasSpace(share) || share?.isDrained === true;
+    return this.options.isTransactional ? this.isClear : this.hasSpace(share) || share?.isDrained === true;
   }
 }

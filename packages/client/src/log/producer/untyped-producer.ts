@@ -101,6 +101,14 @@ export class UntypedProducer implements AsyncDisposable {
   }
 
   /**
+   * Whether the buffer has space, and no send waits for a place in it.
+   * @internal
+   */
+  get hasSpace(): boolean {
+    return this.#accumulator.lines.isClear;
+  }
+
+  /**
    * Returns the error because of which one of the topic's partitions is being retried. Undefined if each has had
    * an ack since its last failure.
    * @internal

@@ -1,7 +1,6 @@
 // The `tx` of one transaction: passes records to the producer, and turns any failure into an abort.
 
 import { ClusterError } from "@varve/model";
-import { producerBounds } from "../../base/options/options.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
@@ -41,7 +40,7 @@ export class OpenTransaction implements Transaction {
   }
 
   get hasSpace(): boolean {
-    return this.#producer.bufferedBytes < producerBounds.bufferBytes.default;
+    return this.#producer.hasSpace;
   }
 
   send(topic: string, record: ProducerRecord, options?: JobOptions): Promise<Receipt>;
