@@ -429,6 +429,11 @@ export const invariantTable = {
     ],
     provenBy: ["116-corrupt-segment-deleted-before-repair", "224-newer-bucket-trimmed", "225-old-upload-trusted"],
   },
+  S6: {
+    statement: "No record is stored whose send has failed as refused.",
+    checkedBy: ["test/sim/product/workloads/resends.ts"],
+    provenBy: ["278-partly-stored-call-is-refused"],
+  },
   L1: { statement: "Every partition has a leader soon after the faults.", checkedBy: [health], provenBy: [] },
   L2: {
     statement: "Every partition accepts writes after the faults.",
@@ -469,6 +474,11 @@ export const invariantTable = {
     statement: "While the writes go on, each record of a healthy partition reaches each live reader within a bound.",
     checkedBy: ["test/sim/product/workloads/live-readers.ts"],
     provenBy: ["276-reader-misses-added-partitions", "277-waiting-batches-not-merged"],
+  },
+  L12: {
+    statement: "A healthy partition acknowledges promptly, whatever its client has sent to a stuck one.",
+    checkedBy: ["test/sim/product/workloads/shared-buffer.ts"],
+    provenBy: ["279-stuck-partition-fills-buffer"],
   },
 } as const satisfies Readonly<Record<string, Invariant>>;
 

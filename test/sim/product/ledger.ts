@@ -42,10 +42,22 @@ export class Ledger {
   /** Calls `send` with a new value, which counts as acknowledged once that resolves. */
   async write(send: (value: string, count: number) => Promise<unknown>): Promise<void> {
     const count = this.#entries.size;
-    const entry: Entry = { value: `${this.#context.tag}-${count}`, sentMs: this.#context.nowMs() };
-    this.#entries.set(entry.value, entry);
+    const entry = this.#add();
     await send(entry.value, count);
     entry.ackedMs = this.#context.nowMs();
+  }
+
+  /** Calls `send` with new values. It returns those that were acknowledged. @throws if there are none. */
+  async writeAll(count: number, send: (values: readonly string[]) => Promise<readonly string[]>): Promise<void> {
+    const acked = await send(Array.from({ length: count }, () => this.#add().value));
+    for (const value of acked) this.#entries.get(value)!.ackedMs = this.#context.nowMs();
+    if (acked.length === 0) throw new Error("no record was acknowledged");
+  }
+
+  #add(): Entry {
+    const entry: Entry = { value: `${this.#context.tag}-${this.#entries.size}`, sentMs: this.#context.nowMs() };
+    this.#entries.set(entry.value, entry);
+    return entry;
   }
 
   delivered(value: string): void {

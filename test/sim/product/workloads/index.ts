@@ -23,10 +23,12 @@ import { rawJobs } from "./raw-jobs.ts";
 import { records } from "./records.ts";
 import { recreatedTopic } from "./recreated-topic.ts";
 import { registry } from "./registry.ts";
+import { resends } from "./resends.ts";
 import { restoredInput } from "./restored-input.ts";
 import { resumedReplay } from "./resumed-replay.ts";
 import { schedules } from "./schedules.ts";
 import { seeks } from "./seeks.ts";
+import { sharedBuffer } from "./shared-buffer.ts";
 import { snsFifo } from "./sns-fifo.ts";
 import { statefulPipelines } from "./state.ts";
 import { boundQueue, mqttSession } from "./stored-subscriptions.ts";
@@ -87,7 +89,7 @@ export const operatingWorkloads: readonly Workload[] = [
 ];
 
 /** The workloads that bound delays on the simulated clock, or whose application has faults of its own. */
-export const liveWorkloads: readonly Workload[] = [liveReaders];
+export const liveWorkloads: readonly Workload[] = [liveReaders, sharedBuffer, resends];
 
 export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads, ...liveWorkloads];
 
