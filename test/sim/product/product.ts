@@ -248,6 +248,11 @@ export class Product implements ApplicationHost {
     }
   }
 
+  /** Resolves when no delay of all partitions is in force. */
+  awaitEndOfDelays(): Promise<void> {
+    return this.until("the declared delays end", () => this.costs.delayedUntilMs() <= this.nowMs());
+  }
+
   awaitHealthy(site: Site): Promise<void> {
     return this.until(`${site.name} is healthy`, () => site.whyUnhealthy() ?? true);
   }

@@ -98,10 +98,10 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
 
 /** A steady load ends last, so that a client which an event has left behind for good exceeds its bound. */
 async function endLoad(product: Product): Promise<void> {
-  const { applications, costs } = product;
+  const { applications } = product;
   for (const application of applications) application.isResting = application.run.isSteady !== true;
   if (applications.every(({ isResting }) => isResting)) return;
-  await product.until("the declared delays end", () => costs.delayedUntilMs() <= product.nowMs());
+  await product.awaitEndOfDelays();
   await product.sleep(steadyTailMs);
   for (const application of applications) application.isResting = true;
 }

@@ -17,6 +17,9 @@ export const nodeOutage: ProductEvent = {
     run: () =>
       product.operate(async () => {
         const { site, costs } = product;
+        // An outage that meets another event's delay bounds nothing, but still tests their combination.
+        if (product.applications.some(({ run }) => run.isSteady) && random.stream("wait").chance(0.7))
+          await product.awaitEndOfDelays();
         await product.awaitHealthy(site);
         const nodeId = nodeOfBroker(random.pick(site.servers).nodeId);
         const isOwn = (id: NodeId) => nodeOfBroker(id) === nodeId;

@@ -29,7 +29,7 @@ export const sharedBuffer: Workload = {
   guarantee: "a healthy partition acknowledges promptly, whatever the same client has sent to a stuck one",
   featureLevel: featureLevels.base,
   start(context) {
-    const { name, tag, random } = context;
+    const { name, tag, random, costs, nowMs } = context;
     const [replicated, fragile] = [`${name}.replicated`, `${name}.fragile`];
     const ledger = new Ledger(context);
     const hasOwnProducer = random.chance(0.6);
@@ -68,7 +68,8 @@ export const sharedBuffer: Workload = {
         void sendInTime(client, { topic: fragile, partition }, `fragile.${tag}-${stepCount}`, drawSendOptions(random))
           .catch(() => {})
           .then(() => (unacked[partition]! -= 1));
-      } else if (!hasFlooded) {
+      } else if (!hasFlooded && costs.delayedUntilMs() <= nowMs()) {
+        // The one flood is saved for a time at which the other partitions are bound.
         hasFlooded = true;
         for (let left = floodRecords; left > 0; left -= 1)
           send(client, fragile, { value: floodValue, partition }, {}).catch(() => {});
