@@ -52,6 +52,7 @@ export {
 } from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
 export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
+export type { Settled } from "./base/errors/errors.ts";
 export {
   ChangeError,
   ConnectError,
@@ -64,9 +65,9 @@ export {
 } from "./base/errors/errors.ts";
 export type { CallOptions } from "./base/options/call-options.ts";
 export type { Bounds } from "./base/options/options.ts";
+export type { Receipt } from "./base/receipt.ts";
 export { ConsumerRecord, type FieldJson, type RecordJson } from "./base/records/consumer-record.ts";
 export type { HeadersInput, ProducerRecord } from "./base/records/producer-record.ts";
-export type { Receipt, Settled } from "./base/records/receipt.ts";
 export { traceHeaders } from "./base/telemetry/active-trace.ts";
 export type { ClientLogger, LogFields } from "./base/telemetry/client-log.ts";
 export type { ClientPorts } from "./connection/client-context.ts";

@@ -5,7 +5,7 @@ import type { ProduceResult } from "@varve/api";
 import type { Offset, TopicId } from "@varve/model";
 import { readRecords } from "@varve/record";
 import { Backoff } from "@varve/runtime";
-import type { Receipt } from "../src/base/records/receipt.ts";
+import type { Receipt } from "../src/base/receipt.ts";
 import type { DeliveryError } from "../src/index.ts";
 import type { BatchFormat } from "../src/log/producer/batch-format.ts";
 import { BatchQueue } from "../src/log/producer/batch-queue.ts";

@@ -4,9 +4,9 @@
 import { andThen, type MaybePromise } from "../base/async/maybe-promise.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
 import { producerBounds } from "../base/options/options.ts";
+import type { Receipt } from "../base/receipt.ts";
 import type { ConsumerRecord } from "../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../base/records/producer-record.ts";
-import type { Receipt } from "../base/records/receipt.ts";
 import { abandonable, withDeadline } from "../base/retries/deadline.ts";
 import type { ClientContext } from "../connection/client-context.ts";
 import type {

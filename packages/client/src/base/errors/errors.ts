@@ -1,7 +1,7 @@
 // The SDK's error classes, which carry what an application needs to recover.
 
 import { brandClass, brandKey, ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
-import type { Receipt } from "../records/receipt.ts";
+import type { Receipt } from "../receipt.ts";
 
 /**
  * Whether a failed write may have taken effect.
@@ -59,6 +59,9 @@ export class DeliveryError extends ClusterError {
     return this.#results;
   }
 }
+
+/** A delivery callback. Called once, with either an error or a receipt. */
+export type Settled = (error: DeliveryError | undefined, receipt: Receipt | undefined) => void;
 
 export interface DeliveryErrorFields {
   readonly topic: string;

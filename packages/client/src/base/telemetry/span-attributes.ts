@@ -3,7 +3,7 @@
 import type { Attributes, Span } from "@opentelemetry/api";
 import { ClusterError, queueHeaders, toFailure } from "@varve/model";
 import type { HeaderField } from "@varve/record";
-import type { Receipt } from "../records/receipt.ts";
+import type { Receipt } from "../receipt.ts";
 import { errorStatus } from "./open-telemetry.ts";
 import { headerText } from "./trace-headers.ts";
 

@@ -9,10 +9,10 @@ import type { Context, Span, SpanOptions, Tracer, TracerProvider } from "@opente
 import { ClusterError } from "@varve/model";
 import type { HeaderField } from "@varve/record";
 import { describeValue } from "../errors/describe-value.ts";
-import type { DeliveryError } from "../errors/errors.ts";
+import type { DeliveryError, Settled } from "../errors/errors.ts";
+import type { Receipt } from "../receipt.ts";
 import type { ConsumerRecord } from "../records/consumer-record.ts";
 import { checkIsRecord, type HeadersInput, headerFields, type ProducerRecord } from "../records/producer-record.ts";
-import type { Receipt, Settled } from "../records/receipt.ts";
 import { type Registry, rootContext, spanKinds, spanOf, withSpan } from "./open-telemetry.ts";
 import {
   handlerAttributes,

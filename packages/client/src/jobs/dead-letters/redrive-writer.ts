@@ -6,8 +6,8 @@
 import type { RedriveTarget } from "@varve/api";
 import { ClusterError, type ErrorCode, type Offset, partitionKey, type TopicId } from "@varve/model";
 import { attributesOf, batchSize, decompressedBytesMax, isTransactional } from "@varve/record";
+import type { Receipt } from "../../base/receipt.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import type { Receipt } from "../../base/records/receipt.ts";
 import { CoordinatorCalls, transactionCoordinators } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";

@@ -2,7 +2,7 @@
 
 import type { Compression } from "@varve/model";
 import { type LogRecord, readRecords } from "@varve/record";
-import type { Settled } from "../../base/records/receipt.ts";
+import type { Settled } from "../../base/errors/errors.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 
 interface BatchRecord extends LogRecord {

@@ -1,7 +1,8 @@
 // Collects the results of one call's records, and builds the call's error from them.
 
+import type { Settled } from "../../base/errors/errors.ts";
 import { DeliveryError } from "../../base/errors/errors.ts";
-import type { Receipt, Settled } from "../../base/records/receipt.ts";
+import type { Receipt } from "../../base/receipt.ts";
 
 /** Gets a call's error, or else its receipts. */
 export type CallEnded = (error: unknown, receipts: Receipt[] | undefined) => void;

@@ -2,6 +2,7 @@
 
 import type { Compression, TopicId } from "@varve/model";
 import { type HeaderList, type RecordField, recordBytesBound } from "@varve/record";
+import type { Settled } from "../../base/errors/errors.ts";
 import {
   checkedHeaders,
   checkFields,
@@ -10,7 +11,6 @@ import {
   ownField,
   type ProducerRecord,
 } from "../../base/records/producer-record.ts";
-import type { Settled } from "../../base/records/receipt.ts";
 import type { BatchFormat } from "./batch-format.ts";
 import { namesPartition, unitsOf } from "./batch-records.ts";
 import type { PendingBatch } from "./pending-batch.ts";

@@ -2,7 +2,7 @@
 
 import type { Codec, Compression, Failure, TopicId } from "@varve/model";
 import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
-import type { Settled } from "../../base/records/receipt.ts";
+import type { Settled } from "../../base/errors/errors.ts";
 import type { BatchFormat } from "./batch-format.ts";
 
 /**

@@ -9,9 +9,9 @@ import type { TopicMetadata } from "../../connection/metadata/topic-metadata.ts"
 import { ticketOf } from "./batch-records.ts";
 import { findFault, noPartition, type RecordFault } from "./list-checks.ts";
 import type { OutgoingRecord } from "./outgoing-record.ts";
-import type { ProducerTopic } from "./producer-topic.ts";
+import type { PartitionedTopic } from "./partitioned-topic.ts";
 import type { SendCall } from "./send-call.ts";
-import type { BufferShare, SendLines } from "./send-lines.ts";
+import type { BufferShare, SendLines, WaitingLine } from "./send-lines.ts";
 import { skippedError, unplacedError } from "./settlement.ts";
 
 /** The records that wait for one partition, in order, each with its call. */
@@ -20,10 +20,10 @@ type Lane = Map<OutgoingRecord, SendCall>;
 /** What a `post` counts as in the buffer while an async schema or codec hides its size. */
 const unknownSizeBytes = 4_096;
 
-export class SendLine implements BufferShare {
+export class SendLine implements BufferShare, WaitingLine {
   /** The buffer usage of the calls whose records have no partitions yet. */
   bytes = 0;
-  readonly #topic: ProducerTopic;
+  readonly #topic: PartitionedTopic;
   readonly #lines: SendLines;
   /** The calls whose records have no partitions yet, in call order. Only the first may leave, unless it fails. */
   readonly #calls = new Set<SendCall>();
@@ -36,7 +36,7 @@ export class SendLine implements BufferShare {
   /** Set while records move, since their callbacks may send again. Such a send joins `#calls`. */
   #isMoving = false;
 
-  constructor(topic: ProducerTopic, lines: SendLines) {
+  constructor(topic: PartitionedTopic, lines: SendLines) {
     this.#topic = topic;
     this.#lines = lines;
   }

@@ -9,9 +9,8 @@ import type { BatchQueue } from "./batch-queue.ts";
 import type { FlushTracker } from "./flush-tracker.ts";
 import type { ListCheckOptions } from "./list-checks.ts";
 import type { OutgoingRecord } from "./outgoing-record.ts";
-import type { ProducerTopic } from "./producer-topic.ts";
+import type { PartitionedTopic } from "./partitioned-topic.ts";
 import { SendCall } from "./send-call.ts";
-import type { SendLine } from "./send-line.ts";
 import { unplacedError } from "./settlement.ts";
 
 /**
@@ -29,6 +28,14 @@ export interface BufferShare {
   readonly isDrained: boolean;
 }
 
+/** One topic's line, as `SendLines` drives it. `SendLine` has the contracts. */
+export interface WaitingLine {
+  readonly isEmpty: boolean;
+  admit(): void;
+  expire(nowMs: number): number;
+  failAll(error: ClusterError): void;
+}
+
 /** The producer's batches, as the waiting lines use them. */
 export interface RecordBuffer {
   readonly flushes: FlushTracker;
@@ -41,7 +48,7 @@ export interface RecordBuffer {
    * @throws {ClusterError} MESSAGE_TOO_LARGE
    */
   append(
-    topic: ProducerTopic,
+    topic: PartitionedTopic,
     partition: number,
     record: OutgoingRecord,
     generation: number,
@@ -78,7 +85,7 @@ export class SendLines {
   lastShare: BufferShare | undefined;
   readonly #owner: LineOwner;
   /** The lines in which something waits. */
-  readonly #active = new Set<SendLine>();
+  readonly #active = new Set<WaitingLine>();
   /** The pending `ready` calls, by the share that they wait for. */
   readonly #awaited = new Map<BufferShare | undefined, PromiseWithResolvers<void>>();
   /** How many calls wait without a place in the buffer. */
@@ -117,14 +124,14 @@ export class SendLines {
     await abandonable(this.#awaited.get(share)!.promise, signal);
   }
 
-  newCall(topic: ProducerTopic): SendCall {
+  newCall(topic: PartitionedTopic): SendCall {
     const nowMs = this.options.clock.monotonicMs();
     const { generation } = this.buffer.flushes;
     return new SendCall(topic.callCount++, generation, nowMs, nowMs + this.options.deliveryTimeoutMs);
   }
 
   /** Notes that a call, or one more of its records, waits in this line. */
-  beginWait(line: SendLine, call: SendCall): void {
+  beginWait(line: WaitingLine, call: SendCall): void {
     this.#active.add(line);
     if (call.waits++ > 0) return;
     this.buffer.flushes.enter(call.generation);
@@ -132,7 +139,7 @@ export class SendLines {
     this.#owner.setDeadline(call.deadlineMs);
   }
 
-  endWait(line: SendLine, call: SendCall): void {
+  endWait(line: WaitingLine, call: SendCall): void {
     if (line.isEmpty) this.#active.delete(line);
     if (--call.waits > 0) return;
     if (!call.isBuffered) this.#waitingCount -= 1;
@@ -159,7 +166,7 @@ export class SendLines {
    * Builds the error of a call that has timed out in its line.
    * @param partition the partition that it waited for, if it had one.
    */
-  timeoutError(topic: ProducerTopic, call: SendCall, partition: number | undefined): DeliveryError {
+  timeoutError(topic: PartitionedTopic, call: SendCall, partition: number | undefined): DeliveryError {
     const { deliveryTimeoutMs: ms, metadata } = this.options;
     const { name } = topic;
     const isFull = partition !== undefined && topic.hasPartition(partition);

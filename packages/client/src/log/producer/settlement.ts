@@ -3,7 +3,7 @@
 import { type ErrorCode, type Failure, type Offset, toFailure } from "@varve/model";
 import { DeliveryError, type DeliveryOutcome } from "../../base/errors/errors.ts";
 import { messageWithTopic } from "../../base/errors/topic-name.ts";
-import type { Receipt } from "../../base/records/receipt.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import type { Waiter } from "./pending-batch.ts";
 
 export interface PartitionName {

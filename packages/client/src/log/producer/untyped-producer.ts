@@ -3,10 +3,10 @@
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec, type Failure, type TopicId, toFailure } from "@varve/model";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
-import type { DeliveryError } from "../../base/errors/errors.ts";
+import type { DeliveryError, Settled } from "../../base/errors/errors.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import { onAbort } from "../../base/retries/on-abort.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -316,7 +316,7 @@ export class UntypedProducer implements AsyncDisposable {
    * the producer, as in validation.
    */
   protected stopTopic(topic: string, error: unknown): void {
-    this.#accumulator.topic(topic).stop(toFailure(error));
+    if (this.#accumulator.lines.options.stopOnError) this.#accumulator.topic(topic).stop(toFailure(error));
   }
 
   async #close(options: WaitOptions): Promise<void> {
@@ -344,14 +344,13 @@ export class UntypedProducer implements AsyncDisposable {
     settled: Settled | undefined,
     isPost: boolean,
   ): SendCall | undefined {
-    const topic = this.#accumulator.topic(name);
     try {
       const outgoing = new OutgoingRecord(record, this.#nowMs, format, settled);
       // Only the first record of a burst, to keep the check off the hot path.
       if (this.#accumulator.usedBytes === 0) this.#context.unknownOptions.check("record", record);
-      return topic.line.addOne(outgoing, isPost);
+      return this.#accumulator.topic(name).line.addOne(outgoing, isPost);
     } catch (error) {
-      topic.stop(toFailure(error));
+      this.stopTopic(name, error);
       throw error;
     }
   }

@@ -1,7 +1,7 @@
 // The public types of tables. See docs/reference/tables.md.
 
 import type { CallOptions } from "../../base/options/call-options.ts";
-import type { Receipt } from "../../base/records/receipt.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import type { InvalidRecordOptions, OutputOf } from "../typed/inference.ts";
 import type { Topic } from "../typed/topic.ts";
 

@@ -1,9 +1,10 @@
 // The `tx` of one transaction: passes records to the producer, and turns any failure into an abort.
 
 import { ClusterError } from "@varve/model";
+import type { Settled } from "../../base/errors/errors.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import type { UntypedProducer } from "../producer/untyped-producer.ts";
 import type { Transaction } from "./options.ts";
 import type { TransactionalId } from "./transactional-id.ts";

@@ -1,11 +1,12 @@
 // The public types, defaults and bounds of `transaction` and `pipeline`.
 
 import type { Codec, LogPlaceInput } from "@varve/model";
+import type { Settled } from "../../base/errors/errors.ts";
 import { type BoundsTable, consumerBounds, groupBounds } from "../../base/options/options.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import type { GroupOptions, Subscription } from "../group/group-options.ts";
 import type { FailureOptions, GroupRun } from "../run/run-options.ts";
 

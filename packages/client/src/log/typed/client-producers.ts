@@ -3,8 +3,8 @@
 import type { Acks } from "@varve/api";
 import type { Codec } from "@varve/model";
 import type { MaybePromise } from "../../base/async/maybe-promise.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import type { Receipt } from "../../base/records/receipt.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "../producer/producer-options.ts";

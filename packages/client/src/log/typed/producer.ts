@@ -1,8 +1,9 @@
 // The producer that applications get. It extends `UntypedProducer` to accept typed topics.
 
 import type { MaybePromise } from "../../base/async/maybe-promise.ts";
+import type { Settled } from "../../base/errors/errors.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import type { SendOptions } from "../producer/producer-options.ts";
 import { UntypedProducer } from "../producer/untyped-producer.ts";
 import { encodeRecords } from "./encode-records.ts";

@@ -2,9 +2,10 @@
 
 import { ClusterError } from "@varve/model";
 import { isThenable, type MaybePromise } from "../../base/async/maybe-promise.ts";
+import type { Settled } from "../../base/errors/errors.ts";
+import type { Receipt } from "../../base/receipt.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
-import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { deliveryErrorOf } from "../producer/settlement.ts";

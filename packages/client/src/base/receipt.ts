@@ -1,7 +1,6 @@
-// What the sender of a record learns once the record is stored or has failed.
+// What a send returns once its record is stored.
 
 import type { Offset } from "@varve/model";
-import type { DeliveryError } from "../errors/errors.ts";
 
 /**
  * The result of a successful send: where the record was stored. Its JSON form also has the leader epoch, by which
@@ -20,6 +19,3 @@ export interface Receipt {
   /** The job's id, if the record was sent with `jobId` or `keepResult`. */
   readonly jobId?: string;
 }
-
-/** A delivery callback. Called once, with either an error or a receipt. */
-export type Settled = (error: DeliveryError | undefined, receipt: Receipt | undefined) => void;
