@@ -59,9 +59,8 @@ export class JobAdder {
         !this.#declaration.supports("deduplication.maxWaitMs") &&
         jobs.some(hasMaxWait) &&
         this.#declaration.require("deduplication.maxWaitMs");
-      const gated = gate ? records.map((record) => gate.then(() => record)) : records;
-      const receipts = await this.#store(gated, (ready) =>
-        this.#host.producer().sendAll(this.#name, ready, { signal }),
+      const receipts = await this.#store(records, gate || undefined, (ready, declared) =>
+        this.#host.producer().sendAll(this.#name, ready, { signal }, undefined, declared),
       );
       const mayBeDuplicate = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
       const outcomes = jobs.some(mayBeDuplicate)
@@ -91,7 +90,9 @@ export class JobAdder {
   ): Promise<AddedFlow> {
     this.#host.adds.begin();
     try {
-      const { offset, timestamp } = await this.#store(records, (ready) => this.#sendFlow(ready, signal));
+      const { offset, timestamp } = await this.#store(records, undefined, (ready, declared) =>
+        this.#sendFlow(ready, declared, signal),
+      );
       const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
       const handles = new Array<AddedFlow>(jobs.length);
       for (let at = jobs.length - 1; at >= 0; at -= 1) {
@@ -123,34 +124,35 @@ export class JobAdder {
   }
 
   /**
-   * Calls `send` at once, which gives the add its place in the order, with records that are ready when they are
-   * encoded and the queue exists. If another client has deleted the queue and no record was stored, this creates the
-   * queue again and retries once.
+   * Calls `send` at once, which gives the add its place in the order. If another client has deleted the queue and no
+   * record was stored, this creates the queue again and retries once.
+   * @param gate creates the queue and checks that the cluster has a feature, if the jobs need one.
+   * @param send must wait for `declared`, which is undefined if the queue is known to exist.
    */
   async #store<T>(
     records: readonly MaybePromise<JobRecord>[],
-    send: (ready: MaybePromise<readonly JobRecord[]>) => Promise<T>,
+    gate: Promise<void> | undefined,
+    send: (ready: MaybePromise<readonly JobRecord[]>, declared: Promise<unknown> | undefined) => Promise<T>,
   ): Promise<T> {
+    const ready = records.some((record) => record instanceof Promise) ? Promise.all(records) : (records as JobRecord[]);
     try {
-      return await send(this.#whenReady(records));
+      return await send(ready, gate ?? (this.#declaration.isDone ? undefined : this.#declaration.ensure()));
     } catch (error) {
       if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
       this.#declaration.invalidate();
       // Records that waited for buffer space may have reached the queue's successor, which must not get them twice.
       if (error instanceof DeliveryError && error.results?.some((result) => !(result instanceof DeliveryError)))
         throw error;
-      return await send(this.#whenReady(records));
+      return await send(ready, Promise.all([gate, this.#declaration.ensure()]));
     }
   }
 
-  #whenReady(records: readonly MaybePromise<JobRecord>[]): MaybePromise<readonly JobRecord[]> {
-    if (this.#declaration.isDone && !records.some((record) => record instanceof Promise))
-      return records as readonly JobRecord[];
-    return Promise.all([Promise.all(records), this.#declaration.ensure()]).then(([ready]) => ready);
-  }
-
   /** Sends a flow, and gives up once its records have been ready for `requestTimeoutMs`. */
-  async #sendFlow(given: MaybePromise<readonly JobRecord[]>, signal: AbortSignal | undefined): Promise<Receipt> {
+  async #sendFlow(
+    given: MaybePromise<readonly JobRecord[]>,
+    declared: Promise<unknown> | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Receipt> {
     const { ports, requestTimeoutMs } = this.#host.context;
     const topic = this.#name;
     const producer = this.#host.producer();
@@ -165,7 +167,7 @@ export class JobAdder {
     };
     let timer: Timer | undefined;
     let hasEnded = false;
-    const records = Promise.resolve(given).then(async (ready) => {
+    const records = Promise.all([given, declared]).then(async ([ready]) => {
       const prepared = await this.#prepareFlow(ready, signal);
       if (!hasEnded) timer = ports.clock.setTimer(requestTimeoutMs, expire);
       return prepared;

@@ -25,6 +25,8 @@ export interface CallRequest {
   readonly records: MaybePromise<readonly ProducerRecord[]>;
   readonly options: SendOptions;
   readonly format: BatchFormat;
+  /** Resolves once the records' queue exists. They wait for that, and fail if it rejects. */
+  readonly declared?: Promise<unknown> | undefined;
 }
 
 /** A call's records, with their job options as headers. */
@@ -71,7 +73,7 @@ export class CallSteps {
     const untraced = (step: () => void) => tracing.within(undefined, step);
     call.failed = (error) => end(error, undefined);
     try {
-      const checked = andThen(request.records, (records) => this.#checkJobs(request, records, call));
+      const checked = andThen(whenDeclared(request, call), (records) => this.#checkJobs(request, records, call));
       if (!(checked instanceof Promise)) call.records = build(checked);
       else {
         // This continues in the caller's async context, so the records join its trace.
@@ -80,6 +82,7 @@ export class CallSteps {
           if (records !== undefined) untraced(() => line.prepared(call, records));
         };
         checked.then(prepare).catch(fail);
+        if (!(request.records instanceof Promise)) call.expectedBytes = checkedBytesOf(request.records);
       }
       if (call.records?.length !== 0) untraced(() => line.add(call, request.kind === "post"));
     } catch (error) {
@@ -135,6 +138,21 @@ export class CallSteps {
     }
     return outgoing;
   }
+}
+
+/** Returns a call's records once they are encoded and their queue exists. */
+function whenDeclared({ records, declared }: CallRequest, call: SendCall): MaybePromise<readonly ProducerRecord[]> {
+  if (declared === undefined) return records;
+  if (!(records instanceof Promise)) call.step = "the queue's creation";
+  return Promise.all([records, declared]).then(([ready]) => ready);
+}
+
+/**
+ * Returns an upper bound on the size of records.
+ * @throws {ClusterError} INVALID_RECORD
+ */
+function checkedBytesOf(records: readonly ProducerRecord[]): number {
+  return mapNaming(records, (record) => wholeBatchOf([record]).bytes).reduce((sum, bytes) => sum + bytes, 0);
 }
 
 /** Maps a list's records, and names the one for which `convert` throws. A hole counts as an undefined record. */

@@ -12,6 +12,8 @@ export class SendCall {
   readonly deadlineMs: number;
   /** The call's records. Undefined while an async step, such as a schema, prepares them. */
   records: readonly OutgoingRecord[] | undefined;
+  /** The records' approximate size while they are being prepared. Undefined if a schema or codec hides it. */
+  expectedBytes: number | undefined;
   /** Names the async step, for the error of a timeout. */
   step = "the schema or codec";
   /** Gets the error of a call that fails before it has records. Otherwise each record's callback gets it. */

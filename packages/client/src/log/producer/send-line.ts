@@ -35,6 +35,7 @@ export class SendLine implements BufferShare, WaitingLine {
   #placedCount = 0;
   /** Set while records move, since their callbacks may send again. Such a send joins `#calls`. */
   #isMoving = false;
+  #isAdvanceScheduled = false;
 
   constructor(topic: PartitionedTopic, lines: SendLines) {
     this.#topic = topic;
@@ -86,7 +87,7 @@ export class SendLine implements BufferShare, WaitingLine {
       this.#place(call, false);
       return;
     }
-    const bytes = records?.reduce((sum, record) => sum + record.bytesBound, 0);
+    const bytes = records?.reduce((sum, record) => sum + record.bytesBound, 0) ?? call.expectedBytes;
     call.isBuffered ||= bytes !== undefined && this.#unbufferedCount === 0 && lines.hasSpace(this, bytes);
     if (call.isBuffered) this.#charge(call, bytes ?? unknownSizeBytes);
     else if (lines.isOverLimit(this.#unbufferedCount)) throw lines.overLimitError(this.#topic.name);
@@ -105,7 +106,7 @@ export class SendLine implements BufferShare, WaitingLine {
   /** Gives a waiting call the records that its async step has prepared. */
   prepared(call: SendCall, records: readonly OutgoingRecord[]): void {
     call.records = records;
-    this.advance();
+    this.#scheduleAdvance();
   }
 
   /** Fails those records of a call that are in no batch yet, and lets later calls proceed. */
@@ -113,7 +114,7 @@ export class SendLine implements BufferShare, WaitingLine {
     if (this.#calls.has(call)) this.#failCall(call, error);
     const failure = call.waits > 0 ? unplacedError(this.#topic.name, failureFrom(error)) : undefined;
     if (failure !== undefined) for (const record of call.records!) this.#failInLane(record, failure);
-    this.advance();
+    this.#scheduleAdvance();
   }
 
   /** Gives partitions to the records of the first calls, as far as they are ready. */
@@ -227,6 +228,19 @@ export class SendLine implements BufferShare, WaitingLine {
   }
 
   /**
+   * Advances once for all the calls that one event prepares or aborts. A pass for each would take quadratic time, since
+   * a `Set` skips its deleted entries one by one, and would send calls that the same signal is about to abort.
+   */
+  #scheduleAdvance(): void {
+    if (this.#isAdvanceScheduled) return;
+    this.#isAdvanceScheduled = true;
+    void Promise.resolve().then(() => {
+      this.#isAdvanceScheduled = false;
+      this.advance();
+    });
+  }
+
+  /**
    * Places or fails the first call.
    * @returns false if it has to wait.
    */
@@ -278,9 +292,8 @@ export class SendLine implements BufferShare, WaitingLine {
 
   /** Whether a fault is final. Cached metadata may predate a new limit or partition. */
   #isConfirmed({ failure }: RecordFault, call: SendCall, { fetchedAtMs }: TopicMetadata): boolean {
-    return failure.code === "UNKNOWN_TOPIC_OR_PARTITION"
-      ? this.#lines.isPartitionMissing(call)
-      : fetchedAtMs > call.sinceMs;
+    if (fetchedAtMs <= call.sinceMs) return false;
+    return failure.code !== "UNKNOWN_TOPIC_OR_PARTITION" || this.#lines.isPartitionMissing(call);
   }
 
   /** @throws {DeliveryError} if too many calls wait, and this one would join a long lane. */

@@ -109,9 +109,12 @@ export class SendLines {
     return this.#waitingCount === 0 && this.hasSpace(undefined);
   }
 
-  /** Whether a partition takes a record. It may always fill one batch, however many others are stuck. */
+  /**
+   * Whether a partition takes a record. It may always fill one batch, since the buffer may be full of records that
+   * will free no space: those of stuck partitions, or posts that wait behind this record.
+   */
   admits(queue: BatchQueue | undefined): boolean {
-    return this.hasSpace(queue) || (!this.options.isTransactional && (queue?.isFillingFirst ?? true));
+    return this.hasSpace(queue) || (queue?.isFillingFirst ?? true);
   }
 
   /**

@@ -135,7 +135,7 @@ export class UntypedProducer implements AsyncDisposable {
    * such as INVALID_RECORD if it fails validation; the signal's reason.
    */
   send(topic: string, record: ProducerRecord, options: SendOptions = {}): Promise<Receipt> {
-    this.#context.unknownOptions.check("producer.send", options);
+    this.checkOptions(options);
     return this.sendOne(topic, record, options);
   }
 
@@ -198,19 +198,14 @@ export class UntypedProducer implements AsyncDisposable {
     options?: SendOptions,
     format?: BatchFormat,
   ): Promise<Receipt> {
-    return (
-      await this.sendAll(
-        topic,
-        andThen(record, (ready) => [ready]),
-        options,
-        format,
-      )
-    )[0]!;
+    const records = andThen(record, (ready) => [ready]);
+    return (await this.sendAll(topic, records, options, format))[0]!;
   }
 
   /**
    * Sends a list of records, or none if one is known to be invalid. The call keeps its place in the order while
    * `records` is pending.
+   * @param declared as in {@link CallRequest}.
    * @throws {DeliveryError} once every record has its result; the errors of `send` and of `records`.
    * @internal
    */
@@ -219,8 +214,9 @@ export class UntypedProducer implements AsyncDisposable {
     records: MaybePromise<readonly ProducerRecord[]>,
     options: SendOptions = {},
     format: BatchFormat = this.#format,
+    declared?: Promise<unknown>,
   ): Promise<readonly Receipt[]> {
-    return this.#submit({ kind: "list", topic, records, options, format });
+    return this.#submit({ kind: "list", topic, records, options, format, declared });
   }
 
   /**
@@ -299,6 +295,14 @@ export class UntypedProducer implements AsyncDisposable {
     return this.close();
   }
 
+  /**
+   * Warns of the options that `send` does not know.
+   * @internal
+   */
+  checkOptions(options: SendOptions | undefined): void {
+    this.#context.unknownOptions.check("producer.send", options);
+  }
+
   /** Posts a record that an async schema or codec is still preparing. Its failure goes to the callback. */
   protected postPending(topic: string, record: Promise<ProducerRecord>, settled: Settled | undefined): boolean {
     const records = record.then((ready) => [ready]);
@@ -358,6 +362,7 @@ export class UntypedProducer implements AsyncDisposable {
   #submit(request: CallRequest): Promise<Receipt[]> {
     // The call may fail before anything awaits its records.
     if (request.records instanceof Promise) request.records.catch(() => {});
+    request.declared?.catch(() => {});
     return new Promise((resolve, reject) => {
       this.#assertOpen();
       request.options.signal?.throwIfAborted();

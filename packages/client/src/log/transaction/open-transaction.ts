@@ -60,6 +60,7 @@ export class OpenTransaction implements Transaction {
     const producer = this.#producer;
     // The coordinator rejects the commit of a transaction without writes.
     if (!Array.isArray(records) || records.length > 0) this.#id.markUsed();
+    if (Array.isArray(records)) producer.checkOptions(options);
     this.#unsettledSends += 1;
     const sent: Promise<Receipt | readonly Receipt[]> = Array.isArray(records)
       ? (options as { [isWhole]?: true } | undefined)?.[isWhole]

@@ -31,7 +31,7 @@ export interface TransactionPlan<T> {
 }
 
 /**
- * The transactional identity and settings with which a `UntypedProducer` was created. That producer is reused after a
+ * The transactional identity and settings with which an `UntypedProducer` was created. That producer is reused after a
  * commit, which keeps its streams and buffers, but never after a failure.
  */
 interface Writer extends TransactionLink {

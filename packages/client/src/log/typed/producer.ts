@@ -47,9 +47,9 @@ export class Producer extends UntypedProducer {
   #sendTyped(topic: Topic, record: unknown, options: SendOptions | undefined): Promise<Receipt> {
     try {
       const encoded = this.#encode(topic, record);
-      return encoded instanceof Promise
-        ? this.sendPending(topic.name, encoded, options)
-        : super.send(topic.name, encoded, options);
+      if (!(encoded instanceof Promise)) return super.send(topic.name, encoded, options);
+      this.checkOptions(options);
+      return this.sendPending(topic.name, encoded, options);
     } catch (error) {
       return Promise.reject(error);
     }
