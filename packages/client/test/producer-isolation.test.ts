@@ -2,6 +2,7 @@
 
 import { attributesOf, codecOf } from "@varve/record";
 import { expect, test } from "vitest";
+import { topic } from "../src/index.ts";
 import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
@@ -66,6 +67,30 @@ test("a topic that is alone uses nearly the whole buffer, and a loop that posts 
     expect(cluster.values("healthy")).toHaveLength(50);
     expect(world.nowMs - sinceMs).toBeLessThan(1_000);
   }));
+
+test.each(["posts with an async schema", "sends that await ready"])("a loop of %s stops at its share", (kind) =>
+  withBroker(async ({ cluster, run, varve, world }) => {
+    cluster.create("stuck");
+    const producer = varve.producer({ bufferBytes: 4_000_000 });
+    await run(producer.send("stuck", { value: "warm" }));
+    stick(cluster, "stuck", () => true);
+    const validate = async (value: unknown) => ({ value });
+    const typed = topic("stuck", { "~standard": { version: 1, vendor: "test", validate } });
+    const value = "x".repeat(10_000);
+    let count = 0;
+    const loop = async () => {
+      for (; count < 1_000; count += 1) {
+        if (kind.startsWith("sends")) void rejection(producer.send("stuck", { value }));
+        else if (producer.post(typed, { value }, () => {})) await varve.admin.describeCluster();
+        await producer.ready();
+      }
+    };
+    void rejection(loop());
+    await world.runFor(10_000);
+    expect(count).toBeLessThan(400);
+    expect(producer.bufferedBytes).toBeLessThan(3_900_000);
+  }),
+);
 
 test("the limit on waiting sends fails those of the stuck partition only", () =>
   withBroker(async ({ cluster, run, varve }) => {

@@ -112,10 +112,14 @@ export class LookupScheduler {
     for (const name of names) this.#pending.delete(name);
     this.#jitter = withJitter(this.#entropy, 1);
     this.#remember(names, await this.#owner.lookUp(names));
-    this.#owner.ended(names);
-    for (const { done } of served) done.resolve();
-    this.#isInFlight = false;
-    this.#schedule(this.#pending.keys());
+    try {
+      // Listeners call the application's delivery callbacks, which may throw.
+      this.#owner.ended(names);
+    } finally {
+      for (const { done } of served) done.resolve();
+      this.#isInFlight = false;
+      this.#schedule(this.#pending.keys());
+    }
   }
 
   #remember(names: readonly string[], results: ReadonlyMap<string, LookupResult>): void {

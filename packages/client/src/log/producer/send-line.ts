@@ -36,6 +36,8 @@ export class SendLine implements BufferShare, WaitingLine {
   /** Set while records move, since their callbacks may send again. Such a send joins `#calls`. */
   #isMoving = false;
   #isAdvanceScheduled = false;
+  /** The last partition that a waiting record has taken past its share of the buffer. */
+  #filled: BufferShare | undefined;
 
   constructor(topic: PartitionedTopic, lines: SendLines) {
     this.#topic = topic;
@@ -48,6 +50,13 @@ export class SendLine implements BufferShare, WaitingLine {
 
   get isDrained(): boolean {
     return this.isEmpty && this.#topic.queues.every((queue) => queue?.isDrained !== false);
+  }
+
+  /** The share that limits a record without a partition yet: that of an earlier one's full partition, or the line's. */
+  get share(): BufferShare {
+    return this.#filled === undefined || this.#lines.hasSpace(this.#filled) || this.#filled.isDrained
+      ? this
+      : this.#filled;
   }
 
   /**
@@ -69,7 +78,7 @@ export class SendLine implements BufferShare, WaitingLine {
     }
     const call = lines.newCall(topic);
     call.records = [record];
-    lines.lastShare = (partition === undefined ? undefined : topic.queues[partition]) ?? this;
+    lines.lastShare = (partition === undefined ? undefined : topic.queues[partition]) ?? this.share;
     this.add(call, isPost);
     return call;
   }
@@ -344,6 +353,7 @@ export class SendLine implements BufferShare, WaitingLine {
     try {
       if (topic.isStoppedAt(call.position)) throw skippedError(topic.name, undefined, topic.stoppedBy!);
       this.#lines.buffer.append(topic, partition, record, call.generation, this.#deadlineMs(partition, call));
+      if (!this.#lines.hasSpace(topic.queues[partition])) this.#filled = topic.queues[partition];
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       topic.stop(error, call.position);

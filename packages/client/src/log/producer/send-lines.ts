@@ -2,7 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import type { DeliveryError } from "../../base/errors/errors.ts";
+import { DeliveryError } from "../../base/errors/errors.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { MetadataCache } from "../../connection/metadata/metadata-cache.ts";
 import type { BatchQueue } from "./batch-queue.ts";
@@ -196,7 +196,12 @@ export class SendLines {
     return clock.monotonicMs() - call.sinceMs >= unknownTopicMs && metadata.lastError === undefined;
   }
 
-  report({ settled }: OutgoingRecord, error: DeliveryError): void {
+  report({ settled, inDoubtTopicIds }: OutgoingRecord, cause: DeliveryError): void {
+    // An earlier attempt may be stored in a topic that was since deleted, or only thought to be.
+    const { code, message, topic, partition } = cause;
+    const error = inDoubtTopicIds
+      ? new DeliveryError(code, message, { topic, partition, outcome: "unknown", cause })
+      : cause;
     if (settled === undefined) this.#owner.unreported(error);
     else settled(error, undefined);
   }

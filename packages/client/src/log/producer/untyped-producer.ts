@@ -45,7 +45,7 @@ export class UntypedProducer implements AsyncDisposable {
   readonly #onClosed: (producer: UntypedProducer) => void;
   readonly #onUnreported: (error: DeliveryError) => void;
   #state: State = { kind: "open" };
-  /** What `ready` waits for: the share of the buffer for which `post` last returned false. */
+  /** What `ready` waits for: the share of the buffer for which `post` last returned false, or a `send` had to wait. */
   #fullShare: BufferShare | undefined;
   /** Whether the last `post` returned false, and no `ready` has resolved since. */
   #isPostingEarly = false;
@@ -180,6 +180,7 @@ export class UntypedProducer implements AsyncDisposable {
         else resolve(receipt);
       };
       const call = this.#add(topic, record, format, settled, false);
+      if (call?.isBuffered === false && call.waits > 0) this.#fullShare = this.#accumulator.lines.lastShare;
       if (signal === undefined) return;
       stopListening = onAbort(signal, () => {
         reject(signal.reason);
@@ -253,7 +254,7 @@ export class UntypedProducer implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the partition for which `post` last returned false has space again.
+   * Resolves when the partition for which `post` last returned false, or a `send` last had to wait, has space again.
    * @throws {ClusterError} when the producer is closed meanwhile; the signal's reason.
    */
   async ready(options: WaitOptions = {}): Promise<void> {
@@ -312,7 +313,7 @@ export class UntypedProducer implements AsyncDisposable {
     this.#steps.submit({ kind: "post", topic, records, options: {}, format: this.#format }, (error, receipts) =>
       receipts === undefined ? report(deliveryErrorOf(topic, error), undefined) : report(undefined, receipts[0]),
     );
-    return this.#hasSpaceAfterPost(this.#accumulator.topic(topic).line);
+    return this.#hasSpaceAfterPost(this.#accumulator.topic(topic).line.share);
   }
 
   /**
