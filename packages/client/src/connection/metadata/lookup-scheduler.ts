@@ -111,7 +111,7 @@ export class LookupScheduler {
     const served = names.map((name) => this.#pending.get(name)!);
     for (const name of names) this.#pending.delete(name);
     this.#jitter = withJitter(this.#entropy, 1);
-    this.#remember(names, await this.#owner.lookUp(names));
+    this.#remember(names, served, await this.#owner.lookUp(names));
     try {
       // Listeners call the application's delivery callbacks, which may throw.
       this.#owner.ended(names);
@@ -122,17 +122,23 @@ export class LookupScheduler {
     }
   }
 
-  #remember(names: readonly string[], results: ReadonlyMap<string, LookupResult>): void {
+  #remember(
+    names: readonly string[],
+    served: readonly PendingLookup[],
+    results: ReadonlyMap<string, LookupResult>,
+  ): void {
     const endMs = this.#clock.monotonicMs();
     for (const [name, previous] of this.#previous) {
       if (endMs - previous.endMs < 2 * lookupBackoffMsMax) break;
       this.#previous.delete(name);
     }
-    for (const name of names) {
+    for (const [at, name] of names.entries()) {
       const result = results.get(name) ?? "failed";
       // Reloading an invalidated topic is not a change, or a caller that keeps invalidating it would spin.
       const isReload = this.#previous.delete(name) && result === "loaded";
-      this.#previous.set(name, { result: isReload ? "unchanged" : result, endMs });
+      // A lookup that awaited no change has succeeded without one, so the next poll is no retry.
+      if (result === "failed" || served[at]!.urgency === "poll")
+        this.#previous.set(name, { result: isReload ? "unchanged" : result, endMs });
     }
   }
 }
