@@ -53,20 +53,28 @@ test.each([1, 40])("with %i stuck partitions that fill the buffer, others keep t
   }),
 );
 
-test("a topic that is alone uses nearly the whole buffer, and a loop that posts to another goes on", () =>
+test.each([1, 5])("a partition may use nearly the whole buffer, and a loop posts past %i stuck ones", (count) =>
   withBroker(async ({ cluster, run, varve, world }) => {
-    for (const name of ["stuck", "healthy"]) cluster.create(name);
+    cluster.create("stuck", count);
+    cluster.create("healthy");
+    cluster.produceDelayMs = 10;
     const producer = varve.producer();
     await run(producer.send("stuck", { value: "warm" }));
     stick(cluster, "stuck", () => true);
-    while (producer.post("stuck", { value: large }, () => {}));
-    expect(producer.bufferedBytes).toBeGreaterThan(0.9 * 2 ** 24);
+    for (let partition = 0; partition < count; partition += 1) {
+      while (producer.post("stuck", { value: large, partition }, () => {}));
+      expect(producer.bufferedBytes).toBeGreaterThan(0.9 * 2 ** 24);
+      await world.runFor(100);
+    }
+    expect(producer.bufferedBytes).toBeLessThan(2.1 * 2 ** 24);
     const sinceMs = world.nowMs;
-    for (let at = 0; at < 50; at += 1) if (!producer.post("healthy", { value: large })) await run(producer.ready());
+    for (let at = 0; at < 1_000; at += 1)
+      if (!producer.post("healthy", { value: "x".repeat(1_000) })) await run(producer.ready());
     await world.runFor(100);
-    expect(cluster.values("healthy")).toHaveLength(50);
-    expect(world.nowMs - sinceMs).toBeLessThan(1_000);
-  }));
+    expect(cluster.values("healthy")).toHaveLength(1_000);
+    expect(world.nowMs - sinceMs).toBeLessThan(200);
+  }),
+);
 
 test.each(["posts with an async schema", "sends that await ready"])("a loop of %s stops at its share", (kind) =>
   withBroker(async ({ cluster, run, varve, world }) => {
@@ -93,7 +101,7 @@ test.each(["posts with an async schema", "sends that await ready"])("a loop of %
 );
 
 test("the limit on waiting sends fails those of the stuck partition only", () =>
-  withBroker(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("stuck", 2);
     cluster.create("new");
     const producer = varve.producer({ bufferBytes: 1_024, batchBytes: 1_024, waitingSendsMax: 5 });
@@ -101,9 +109,10 @@ test("the limit on waiting sends fails those of the stuck partition only", () =>
     stick(cluster, "stuck", (partition) => partition === 0);
     const send = () => rejection(producer.send("stuck", { value: large, partition: 0 }));
     for (let at = 0; at < 7; at += 1) void send();
+    await world.runFor(100);
     expect(await run(send())).toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED", outcome: "refused" });
     expect(await run(producer.send("stuck", { value: "x", partition: 1 }))).toMatchObject({ partition: 1 });
-    expect(await run(producer.send("new", { value: "x" }))).toMatchObject({ offset: 0 });
+    expect(await run(Promise.all([1, 2, 3].map(() => producer.send("new", { value: large }))))).toHaveLength(3);
   }));
 
 test("a stuck partition's waiting sends time out although other partitions get acks", () =>

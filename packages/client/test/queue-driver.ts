@@ -96,6 +96,7 @@ export class QueueDriver {
     } as const;
     this.queue = new BatchQueue("orders", 0, queueOptions, {
       firstEpoch: 0,
+      stuckBytes: 0,
       split: () => {},
       charged: () => {},
       settled: () => {},

@@ -42,6 +42,17 @@ test.each([{ value: undefined }, { headers: { a: 1 } }, { timestamp: 0.5 }])(
     }),
 );
 
+test("a producer of the application's own takes lists too", () =>
+  scenario({}, async ({ varve, read }) => {
+    const producer = varve.producer();
+    await expect(producer.send("jobs", withFifth({ partition: 7 }))).rejects.toMatchObject({
+      outcome: "refused",
+      index: 4,
+    });
+    expect(await producer.send("jobs", withFifth({}))).toHaveLength(10);
+    expect(await read("jobs")).toHaveLength(10);
+  }));
+
 test("a list passes if its large record fits compressed, or another client has just raised the limit", () =>
   scenario({}, async ({ cluster, varve, read }) => {
     const list = withFifth({ value: new Uint8Array(1_100_000) });

@@ -83,7 +83,7 @@ export const producerBounds = {
     min: 0,
     max: 16_777_216,
     about:
-      "How many `send` calls may wait for buffer space or an async schema. Further calls that would wait behind them fail with THROTTLING_QUOTA_EXCEEDED.",
+      "How many `send` calls may wait for buffer space or an async schema. Further calls that would wait fail with THROTTLING_QUOTA_EXCEEDED.",
   },
   deliveryTimeoutMs: {
     default: 120_000,

@@ -46,6 +46,7 @@ export interface Destination {
 export class Accumulator implements QueueOwner, RecordBuffer {
   readonly flushes: FlushTracker = new FlushTracker();
   readonly lines: SendLines;
+  stuckBytes = 0;
   readonly #options: AccumulatorOptions;
   readonly #owner: AccumulatorOwner;
   readonly #topics = new Map<string, ProducerTopic>();
@@ -208,8 +209,7 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     const leader = metadata?.partitions[partition]?.leader;
     const address = leader === undefined ? undefined : this.#options.brokers.addressOf(leader);
     const queue = queues[partition];
-    const isStuck =
-      queue !== undefined && (queue.isLeaderSuspect || (queue.isActive && queue.lastFailure !== undefined));
+    const isStuck = queue !== undefined && (queue.isLeaderSuspect || queue.isStuck);
     return address !== undefined && !isStuck && !this.#owner.isDisconnected(address);
   }
 }

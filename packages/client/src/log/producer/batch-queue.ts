@@ -79,6 +79,11 @@ export class BatchQueue {
     return this.#batches.bytes;
   }
 
+  /** Whether the partition has batches, and its last attempt has failed. */
+  get isStuck(): boolean {
+    return this.lastFailure !== undefined && this.isActive;
+  }
+
   get isDrained(): boolean {
     return this.#batches.bytes === 0;
   }

@@ -51,8 +51,8 @@ export interface ProducerOptions {
    */
   readonly bufferBytes?: number | undefined;
   /**
-   * How many `send` calls may wait for buffer space or an async schema. Further calls that would wait behind
-   * them fail with THROTTLING_QUOTA_EXCEEDED. Default 65,536.
+   * How many `send` calls may wait for buffer space or an async schema. Further calls that would wait fail
+   * with THROTTLING_QUOTA_EXCEEDED. Default 65,536.
    */
   readonly waitingSendsMax?: number | undefined;
   /** Time limit for delivering a record, including buffering and retries. Default 120,000. */

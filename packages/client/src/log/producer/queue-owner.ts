@@ -36,6 +36,8 @@ export interface QueueOptions {
 export interface QueueOwner {
   /** The lowest producer epoch for a partition's first batch. */
   readonly firstEpoch: number;
+  /** The buffer usage of the partitions whose last attempt has failed. Each queue keeps its own part up to date. */
+  stuckBytes: number;
   /** Called when buffer usage changes by `bytes`, which may be negative. */
   charged(bytes: number): void;
   /**

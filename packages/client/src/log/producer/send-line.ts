@@ -23,6 +23,7 @@ const unknownSizeBytes = 4_096;
 export class SendLine implements BufferShare, WaitingLine {
   /** The buffer usage of the calls whose records have no partitions yet. */
   bytes = 0;
+  readonly isStuck = false;
   readonly #topic: PartitionedTopic;
   readonly #lines: SendLines;
   /** The calls whose records have no partitions yet, in call order. Only the first may leave, unless it fails. */
@@ -99,7 +100,7 @@ export class SendLine implements BufferShare, WaitingLine {
     const bytes = records?.reduce((sum, record) => sum + record.bytesBound, 0) ?? call.expectedBytes;
     call.isBuffered ||= bytes !== undefined && this.#unbufferedCount === 0 && lines.hasSpace(this, bytes);
     if (call.isBuffered) this.#charge(call, bytes ?? unknownSizeBytes);
-    else if (lines.isOverLimit(this.#unbufferedCount)) throw lines.overLimitError(this.#topic.name);
+    else if (lines.isOverLimit(false)) throw lines.overLimitError(this.#topic.name);
     else this.#unbufferedCount += 1;
     for (const record of records ?? []) record.own();
     this.#calls.add(call);
@@ -305,14 +306,17 @@ export class SendLine implements BufferShare, WaitingLine {
     return failure.code !== "UNKNOWN_TOPIC_OR_PARTITION" || this.#lines.isPartitionMissing(call);
   }
 
-  /** @throws {DeliveryError} if too many calls wait, and this one would join a long lane. */
+  /** @throws {DeliveryError} if too many calls wait, and this one would have to wait too. */
   #checkCapacity(call: SendCall): void {
     const lines = this.#lines;
     const isCounted = call.waits > 0;
-    if (call.isBuffered || !lines.isOverLimit(Number.POSITIVE_INFINITY, isCounted)) return;
+    if (call.isBuffered || !lines.isOverLimit(true, isCounted)) return;
     for (const record of call.records!) {
       const partition = record.partition ?? this.#topic.partitionOf(record)!;
-      if (this.#mustWait(partition, false) && lines.isOverLimit(this.#lanes.get(partition)?.size ?? 0, isCounted))
+      if (
+        this.#mustWait(partition, false) &&
+        lines.isOverLimit(this.#topic.queues[partition]?.isStuck ?? false, isCounted)
+      )
         throw lines.overLimitError(this.#topic.name);
     }
   }

@@ -18,14 +18,19 @@ import { unplacedError } from "./settlement.ts";
  * the buffer, and one that is stuck leaves the rest to the others (Choudhury and Hahne's dynamic threshold).
  */
 const shareFactor = 16;
-/** Once `waitingSendsMax` calls wait, a lane or line still takes calls while it has less than this part of them. */
-const shortLineShare = 1 / 256;
+/**
+ * Several partitions that get stuck in turn could still leave nothing. So for the others, stuck ones count as this part
+ * of the buffer at most, until it holds twice its size.
+ */
+const stuckShareMax = 0.75;
 
 /** A user of the buffer: a partition, or a topic's records that have no partition yet. */
 export interface BufferShare {
   readonly bytes: number;
   /** Whether all its records are acknowledged or have failed. */
   readonly isDrained: boolean;
+  /** Whether its last attempt has failed. */
+  readonly isStuck: boolean;
 }
 
 /** One topic's line, as `SendLines` drives it. `SendLine` has the contracts. */
@@ -40,6 +45,7 @@ export interface WaitingLine {
 export interface RecordBuffer {
   readonly flushes: FlushTracker;
   readonly usedBytes: number;
+  readonly stuckBytes: number;
   /** Adds `bytes`, which may be negative, to the buffer's usage. */
   charged(bytes: number): void;
   /**
@@ -100,8 +106,12 @@ export class SendLines {
 
   /** Whether the buffer has space for `bytes` more of this share. Without a share, whether it has any space. */
   hasSpace(share: BufferShare | undefined, bytes = 0): boolean {
-    const ownBytes = this.options.isTransactional ? 0 : (share?.bytes ?? 0) + bytes;
-    return this.buffer.usedBytes + bytes + ownBytes / shareFactor < this.options.bufferBytes;
+    const { bufferBytes, isTransactional } = this.options;
+    const { usedBytes, stuckBytes } = this.buffer;
+    if (isTransactional) return usedBytes + bytes < bufferBytes;
+    const excessBytes = share?.isStuck ? 0 : Math.max(0, stuckBytes - stuckShareMax * bufferBytes);
+    const ownBytes = (share?.bytes ?? 0) + bytes;
+    return usedBytes - Math.min(excessBytes, bufferBytes) + bytes + ownBytes / shareFactor < bufferBytes;
   }
 
   /** Whether the buffer has space, and no call waits for a place in it. */
@@ -151,13 +161,13 @@ export class SendLines {
   }
 
   /**
-   * Whether a call must fail rather than wait behind `aheadCount` others. A short line is spared, so that a stuck
-   * topic's calls do not fail those of a healthy one.
+   * Whether a call must fail rather than wait. The calls of stuck partitions may have used up the limit, so the others
+   * then get as many again.
    * @param isCounted whether the call is among those that wait.
    */
-  isOverLimit(aheadCount: number, isCounted = false): boolean {
-    const { waitingSendsMax } = this.options;
-    return this.#waitingCount - Number(isCounted) >= waitingSendsMax && aheadCount >= waitingSendsMax * shortLineShare;
+  isOverLimit(isStuck: boolean, isCounted = false): boolean {
+    const factor = !isStuck && this.buffer.stuckBytes > 0 ? 2 : 1;
+    return this.#waitingCount - Number(isCounted) >= factor * this.options.waitingSendsMax;
   }
 
   overLimitError(topic: string): DeliveryError {

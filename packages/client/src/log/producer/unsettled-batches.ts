@@ -24,11 +24,9 @@ export class UnsettledBatches {
   waiting: PendingBatch[] = [];
   run: SequenceRun | undefined;
   inFlight = 0;
-  /** What the partition's batches count in the producer's buffer. */
-  bytes = 0;
+  #bytes = 0;
   readonly retry: RetryState;
-  /** The last retriable failure. An ack clears it. */
-  lastFailure: Failure | undefined;
+  #lastFailure: Failure | undefined;
   /**
    * Tracks how long this partition has been retrying, to warn the application if that lasts. Set at the first
    * retriable failure, and cleared when a batch is acknowledged or fails.
@@ -52,6 +50,27 @@ export class UnsettledBatches {
     this.#options = options;
     this.#owner = owner;
     this.retry = new RetryState(options.backoff);
+  }
+
+  /** The last retriable failure. An ack clears it. While there is one, the partition is *stuck*. */
+  get lastFailure(): Failure | undefined {
+    return this.#lastFailure;
+  }
+
+  set lastFailure(failure: Failure | undefined) {
+    if ((failure === undefined) !== (this.#lastFailure === undefined))
+      this.#owner.stuckBytes += failure === undefined ? -this.#bytes : this.#bytes;
+    this.#lastFailure = failure;
+  }
+
+  /** What the partition's batches count in the producer's buffer. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  set bytes(bytes: number) {
+    if (this.#lastFailure !== undefined) this.#owner.stuckBytes += bytes - this.#bytes;
+    this.#bytes = bytes;
   }
 
   get isActive(): boolean {

@@ -2,16 +2,13 @@
 
 import type { Acks } from "@varve/api";
 import type { Codec } from "@varve/model";
-import type { MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { Receipt } from "../../base/receipt.ts";
-import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "../producer/producer-options.ts";
 import type { UntypedProducer } from "../producer/untyped-producer.ts";
-import { encodeRecords } from "./encode-records.ts";
 import { Producer } from "./producer.ts";
-import { isTopic, type TopicRef, topicName } from "./topic.ts";
+import type { TopicRef } from "./topic.ts";
 
 export interface VarveSendOptions extends SendOptions {
   /**
@@ -37,7 +34,7 @@ export class ClientProducers {
    * The producer behind `varve.send` and the queues' adds. One that has failed is replaced.
    * @throws {ClusterError} if the client is closed.
    */
-  get shared(): UntypedProducer {
+  get shared(): Producer {
     this.#shared ??= this.create({});
     return this.#shared;
   }
@@ -59,13 +56,7 @@ export class ClientProducers {
       const producer = this.shared;
       const { acks = "all", compression = "none" } = options;
       const format = acks === "all" && compression === "none" ? undefined : producer.formatOf(acks, compression);
-      const name = topicName(topic);
-      const records = encodeRecords(topic, given);
-      if (Array.isArray(given))
-        return producer.sendAll(name, records as MaybePromise<ProducerRecord[]>, options, format);
-      return isTopic(topic) && records instanceof Promise
-        ? producer.sendPending(name, records as Promise<ProducerRecord>, options, format)
-        : producer.sendOne(name, records as ProducerRecord, options, format);
+      return producer.sendAny(topic, given, options, format);
     } catch (error) {
       return Promise.reject(error);
     }

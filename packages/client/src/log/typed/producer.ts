@@ -4,14 +4,21 @@ import type { MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { Settled } from "../../base/errors/errors.ts";
 import type { Receipt } from "../../base/receipt.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { BatchFormat } from "../producer/batch-format.ts";
 import type { SendOptions } from "../producer/producer-options.ts";
 import { UntypedProducer } from "../producer/untyped-producer.ts";
-import { encodeRecords } from "./encode-records.ts";
+import { encodeRecords, type Records } from "./encode-records.ts";
 import type { ProducerRecordOf } from "./inference.ts";
-import { isTopic, type Topic, type TopicRef } from "./topic.ts";
+import { isTopic, type TopicRef, topicName } from "./topic.ts";
 
 // Declared before the class for the reason given in varve.ts.
 export interface Producer {
+  /** Sends a list of records. Its errors are those of a list in `varve.send`. */
+  send<T extends TopicRef>(
+    topic: T,
+    records: readonly ProducerRecordOf<T>[],
+    options?: SendOptions,
+  ): Promise<readonly Receipt[]>;
   /**
    * Validates, encodes and sends a record to a typed topic.
    * @throws {InvalidValueError} if the value does not match the topic's schema.
@@ -29,37 +36,47 @@ export interface Producer {
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads
 export class Producer extends UntypedProducer {
   override send(topic: string, record: ProducerRecord, options?: SendOptions): Promise<Receipt>;
-  override send(topic: TopicRef, record: unknown, options?: SendOptions): Promise<Receipt> {
-    return isTopic(topic)
-      ? this.#sendTyped(topic, record, options)
-      : super.send(topic, record as ProducerRecord, options);
+  override send(topic: TopicRef, given: unknown, options?: SendOptions): Promise<Receipt | readonly Receipt[]> {
+    this.checkOptions(options);
+    return this.sendAny(topic, given, options ?? {});
   }
 
-  override post(topic: string, record: ProducerRecord, settled?: Settled): boolean;
-  override post(topic: TopicRef, record: unknown, settled?: Settled): boolean {
-    if (!isTopic(topic)) return super.post(topic, record as ProducerRecord, settled);
-    const encoded = this.#encode(topic, record);
-    return encoded instanceof Promise
-      ? this.postPending(topic.name, encoded, settled)
-      : super.post(topic.name, encoded, settled);
-  }
-
-  #sendTyped(topic: Topic, record: unknown, options: SendOptions | undefined): Promise<Receipt> {
+  /**
+   * Encodes and sends a record or a list, in another format than the producer's if one is given.
+   * @internal
+   */
+  sendAny(
+    topic: TopicRef,
+    given: unknown,
+    options: SendOptions,
+    format?: BatchFormat,
+  ): Promise<Receipt | readonly Receipt[]> {
     try {
-      const encoded = this.#encode(topic, record);
-      if (!(encoded instanceof Promise)) return super.send(topic.name, encoded, options);
-      this.checkOptions(options);
-      return this.sendPending(topic.name, encoded, options);
+      const name = topicName<string>(topic);
+      const encoded = this.#encode(topic, given);
+      if (Array.isArray(given)) return this.sendAll(name, encoded as MaybePromise<ProducerRecord[]>, options, format);
+      return isTopic(topic) && encoded instanceof Promise
+        ? this.sendPending(name, encoded as Promise<ProducerRecord>, options, format)
+        : this.sendOne(name, encoded as ProducerRecord, options, format);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  #encode(topic: Topic, record: unknown): MaybePromise<ProducerRecord> {
+  override post(topic: string, record: ProducerRecord, settled?: Settled): boolean;
+  override post(topic: TopicRef, record: unknown, settled?: Settled): boolean {
+    if (!isTopic(topic)) return super.post(topic, record as ProducerRecord, settled);
+    const encoded = this.#encode(topic, record) as MaybePromise<ProducerRecord>;
+    return encoded instanceof Promise
+      ? this.postPending(topic.name, encoded, settled)
+      : super.post(topic.name, encoded, settled);
+  }
+
+  #encode(topic: TopicRef, given: unknown): MaybePromise<Records> {
     try {
-      return encodeRecords(topic, record) as MaybePromise<ProducerRecord>;
+      return encodeRecords(topic, given);
     } catch (error) {
-      this.stopTopic(topic.name, error);
+      this.stopTopic(topicName<string>(topic), error);
       throw error;
     }
   }

@@ -170,7 +170,7 @@ function failureOf(first: DeliveryError, deliveries: readonly Delivery[]): HttpE
   );
   const count = (outcome: string) => records.filter((record) => record.outcome === outcome).length;
   const counts = `${count("stored")} stored, ${count("refused")} not stored, ${count("unknown")} unknown`;
-  const advice = `${remedyOf(first)} "records" has the outcome of each record; sending a stored or unknown one again may duplicate it.`;
+  const advice = `${remedyOf(first)} Resend only the records whose outcome in "records" is refused; another may be duplicated.`;
   const outcome = count("refused") === records.length ? "refused" : "unknown";
   const members = { outcome, records, ...(count("stored") > 0 && { retriable: false }) };
   return new HttpError(statusOf(first.code), first.code, `${first.message} (${counts})`, { advice, members });
