@@ -149,7 +149,8 @@ function promote(product: Product, standby: Site, force: boolean): Promise<void>
   product.note(`promoting ${standby.name}${force ? " by force" : ""}`);
   return product.administer(
     "promoting the mirror",
-    async ({ mirrors }) => {
+    async (admin) => {
+      const { mirrors } = admin;
       const expiry = new AbortController();
       let waitsFor = "";
       const timer = clock.setTimer(30_000, () => expiry.abort(new Error(`it waits: ${waitsFor}`)));
@@ -159,6 +160,10 @@ function promote(product: Product, standby: Site, force: boolean): Promise<void>
       try {
         for (const { name } of await mirrors.list())
           await mirrors.promote(name, { force, onWait, signal: expiry.signal });
+      } catch (error) {
+        // A workload may have created the topic again only after the mirror.
+        await deleteUncopiedTopic(product, standby, admin, error);
+        throw error;
       } finally {
         timer.cancel();
       }
