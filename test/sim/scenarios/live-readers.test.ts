@@ -102,6 +102,38 @@ async function startUnderLoad(fixture: GatewayWorld, start: StartReader): Promis
   return load;
 }
 
+test("readers that start at the end get new records while another partition's end is pending", () =>
+  inGatewayWorld({}, async (fixture) => {
+    const { varve, run, pass } = fixture;
+    await run(varve.admin.createTopic({ name: "events", partitions: 3, replicationFactor: 2 }));
+    await run(varve.admin.groups.seek("other", "earliest", { topics: ["events"] }));
+    await run(varve.admin.queues.create("other-queue", { topics: "events" }));
+    const { partitions } = await run(varve.admin.describeTopic("events"));
+    await run(varve.send("events", { value: "old", partition: partitions.findIndex(({ leader }) => leader === 3) }));
+    fixture.kill(3);
+    await pass(10_000);
+    const ends = await run(varve.admin.listOffsets("events", "latest", { allowPendingEnd: true }));
+    expect(ends.filter(({ pendingEnd }) => pendingEnd !== undefined)).toHaveLength(1);
+    const seen: Record<string, string> = {};
+    const from = "latest";
+    void stream("events")(varve, (value) => Object.assign(seen, { stream: value }), fixture);
+    void varve.run("events", { group: "r" }, (record) => void Object.assign(seen, { run: record.text() }));
+    void varve.work("events", { group: "w", from }, (job) => void Object.assign(seen, { worker: job.text() }));
+    void varve.pipeline(
+      { id: "p", topics: "events", from },
+      (one) => void Object.assign(seen, { pipeline: one.text() }),
+    );
+    await pass(5_000);
+    await run(
+      varve.send("events", {
+        value: "new",
+        partition: partitions.findIndex((p) => !p.replicas.some((id) => id === 3)),
+      }),
+    );
+    await pass(2_000);
+    expect(seen).toEqual({ stream: "new", run: "new", worker: "new", pipeline: "new" });
+  }));
+
 test.for(Object.keys(readers))("%s reads added partitions within 5 s, from their start", (name) =>
   inGatewayWorld(oneNode, async (fixture) => {
     const { varve, run } = fixture;

@@ -25,6 +25,8 @@ export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
   readonly what: string;
   /** Extra time beyond the request timeout, for a large request on a slow link. */
   readonly uploadMs?: number;
+  /** Whether the first error is final, even if a retry could succeed. */
+  readonly failsFast?: boolean | undefined;
   readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
   /**
    * Sends one request to a partition leader, with the entries for the partitions that it leads. It is retried, so
@@ -51,24 +53,24 @@ export async function callLeaders<Item extends TopicPartition, Entry, Value>(
   signal: AbortSignal | undefined,
 ): Promise<readonly Value[]> {
   const values = new Map<Item, Value>();
-  await context.brokers.retry(
-    operation.what,
-    async (within) => {
-      const pending = items.filter((item) => !values.has(item));
-      const calls = [...(await byLeader(context, pending, within))].map(async ([leader, routed]) => {
-        for (let at = 0; at < routed.length; at += entriesPerCallMax) {
-          await callOne(context, operation, leader, routed.slice(at, at + entriesPerCallMax), values, within);
-        }
-      });
-      const failed = (await Promise.allSettled(calls)).find((outcome) => outcome.status === "rejected");
-      if (failed === undefined) return;
-      // One leader may have failed while the caller aborted the wait for another.
-      signal?.throwIfAborted();
-      throw failed.reason;
-    },
-    signal,
-    operation.uploadMs,
-  );
+  const attempt = async (within: AbortSignal) => {
+    const pending = items.filter((item) => !values.has(item));
+    const calls = [...(await byLeader(context, pending, within))].map(async ([leader, routed]) => {
+      for (let at = 0; at < routed.length; at += entriesPerCallMax) {
+        await callOne(context, operation, leader, routed.slice(at, at + entriesPerCallMax), values, within);
+      }
+    });
+    const failed = (await Promise.allSettled(calls)).find((outcome) => outcome.status === "rejected");
+    if (failed === undefined) return;
+    // One leader may have failed while the caller aborted the wait for another.
+    signal?.throwIfAborted();
+    throw failed.reason;
+  };
+  const onlyAttempt = (within: AbortSignal) =>
+    attempt(within).catch((error: unknown) => {
+      throw within.aborted || error instanceof FinalError ? error : new FinalError(error);
+    });
+  await context.brokers.retry(operation.what, operation.failsFast ? onlyAttempt : attempt, signal, operation.uploadMs);
   return items.map((item) => values.get(item)!);
 }
 

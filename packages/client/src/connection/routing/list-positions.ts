@@ -39,9 +39,11 @@ export async function listPositions(
   context: ClientContext,
   items: readonly PositionQuery[],
   signal: AbortSignal | undefined,
+  { failsFast }: { readonly failsFast?: boolean } = {},
 ): Promise<readonly PartitionOffset[]> {
   const operation: LeaderCall<PositionQuery, ListOffsetsEntry, ListedOffset> = {
     what: "listing offsets",
+    failsFast,
     entryOf: ({ position, isolation }, id, leaderEpoch) => ({
       id,
       leaderEpoch,

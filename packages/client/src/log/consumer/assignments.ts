@@ -2,6 +2,7 @@
 
 import { ClusterError, type NodeId } from "@varve/model";
 import { anySignal, type Backoff } from "@varve/runtime";
+import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
@@ -74,8 +75,26 @@ export async function assign(
   return { partitions, followed };
 }
 
+/**
+ * Runs `start` for partitions so that none waits for another. One that looked up "latest" late would skip the records
+ * written meanwhile. A leader's partitions share one attempt, and if that fails, each continues alone.
+ * @param start retries only if it gets a single partition.
+ */
+export async function startIndependently<Item extends TopicPartition>(
+  context: ClientContext,
+  items: readonly Item[],
+  start: (items: readonly Item[]) => Promise<void>,
+): Promise<void> {
+  const startTogether = (together: readonly Item[]) =>
+    start(together).catch((error: unknown) => {
+      if (together.length === 1 || !isTransient(error)) throw error;
+      return Promise.all(together.map((item) => start([item])));
+    });
+  await Promise.all([...byLeader(context, items)].map(startTogether));
+}
+
 /** Groups partitions by their cached leader. */
-export function byLeader<Item extends TopicPartition>(
+function byLeader<Item extends TopicPartition>(
   { metadata }: ClientContext,
   items: readonly Item[],
 ): Iterable<readonly Item[]> {

@@ -2,7 +2,7 @@
 
 import type { Isolation } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
-import { type Backoff, sleep } from "@varve/runtime";
+import { anySignal, type Backoff, sleep } from "@varve/runtime";
 import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { knownTopic, type TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -31,9 +31,14 @@ export interface PlacedPartition extends TopicPartition {
   readonly isolation?: Isolation | undefined;
   /**
    * What happens if the lookup needs an end that is unknown below min ISR. By default it waits. "fail" gives up after
-   * `requestTimeoutMs`. "accept" does that too, except that "latest" resolves to the known end.
+   * `requestTimeoutMs`. "accept" resolves to the known end, from which a reader skips no record.
    */
   readonly ifEndPending?: "fail" | "accept" | undefined;
+}
+
+/** The lookup for a consumer's `until` option. A time cannot be resolved from the known records alone. */
+export function endLookup(until: "end" | Place): Pick<PlacedPartition, "place" | "ifEndPending"> {
+  return until === "end" ? { place: "latest", ifEndPending: "accept" } : { place: until, ifEndPending: "fail" };
 }
 
 /** Whether a lookup has failed because a partition's end is unknown below min ISR. */
@@ -67,7 +72,8 @@ export async function retryIndefinitely<T>(
 }
 
 /**
- * Looks up the offset of each item's position, and retries until that succeeds.
+ * Looks up the offset of each item's position. For one item, it retries until that succeeds. Several get one attempt,
+ * since retrying them together would make all wait for one partition; see `startIndependently`.
  * @returns one result per item, in order.
  * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION or a non-retriable error; the signal's reason.
  */
@@ -77,8 +83,11 @@ export function locate(
   items: readonly PlacedPartition[],
   signal: AbortSignal,
 ): Promise<readonly Located[]> {
-  const isFinal = items.some(({ ifEndPending }) => ifEndPending !== undefined) ? isPendingEndError : undefined;
-  return retryIndefinitely(context, backoff, signal, () => attempt(context, items, signal), isFinal);
+  const isFinal = (error: ClusterError) =>
+    items.length > 1 || (items[0]?.ifEndPending === "fail" && isPendingEndError(error));
+  // Each lookup gets its own signal, since Node warns of more than ten listeners on one.
+  const within = anySignal([signal]);
+  return retryIndefinitely(context, backoff, within, () => attempt(context, items, within), isFinal);
 }
 
 /**
@@ -114,7 +123,7 @@ async function offsetsOf(
   const lookups: (PositionQuery & { readonly item: PlacedPartition })[] = [];
   for (const item of items) {
     const { place, topic, partition, isolation = "read-committed" } = item;
-    const allowPendingEnd = place === "latest" && item.ifEndPending === "accept";
+    const allowPendingEnd = item.ifEndPending === "accept";
     if (typeof place === "object" && "offset" in place) offsets.set(item, { offset: place.offset as Offset });
     else lookups.push({ topic, partition, item, position: place, isolation, allowPendingEnd });
   }
@@ -123,11 +132,14 @@ async function offsetsOf(
   const timed = lookups
     .filter(({ position }) => typeof position === "object")
     .map((entry) => ({ ...entry, position: "latest", allowPendingEnd: true }) as const);
-  const ends = await listPositions(context, timed, signal);
+  const options = { failsFast: items.length > 1 };
+  const ends = await listPositions(context, timed, signal, options);
   ends.forEach(({ offset, pendingEnd }, at) => {
-    if (pendingEnd === undefined) offsets.set(timed[at]!.item, { offset: offset! });
+    const { item } = timed[at]!;
+    if (pendingEnd === undefined) offsets.set(item, { offset: offset! });
+    else if (item.ifEndPending === "accept") offsets.set(item, { offset: offset!, isPending: true });
   });
-  const listed = await listPositions(context, lookups, signal);
+  const listed = await listPositions(context, lookups, signal, options);
   listed.forEach(({ offset, pendingEnd }, at) => {
     if (offset !== undefined) offsets.set(lookups[at]!.item, { offset, ...(pendingEnd && { isPending: true }) });
   });

@@ -9,13 +9,13 @@ import { consumerBounds, withDefaults } from "../../base/options/options.ts";
 import { RetryState } from "../../base/retries/retry-state.ts";
 import type { ClientContext, Heap } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
-import { assign, byLeader, type ResolvedAssignment, resolveAssignments } from "./assignments.ts";
+import { assign, type ResolvedAssignment, resolveAssignments, startIndependently } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import { Fetcher } from "./fetcher.ts";
-import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
+import { endLookup, type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
 import { awaitEnd } from "./pending-end.ts";
 import { type Resolved, resolveRange } from "./places.ts";
 import { PartitionPosition } from "./position.ts";
@@ -250,8 +250,7 @@ export class PartitionReader implements BatchSource {
     );
     this.#followed = new Set(followed);
     this.#wake();
-    // Start each leader's partitions separately, so that one unavailable leader blocks no others.
-    await Promise.all([...byLeader(this.#context, starts)].map((group) => this.#initPositions(group)));
+    await startIndependently(this.#context, starts, (some) => this.#initPositions(some));
   }
 
   #newPosition(topic: string, partition: number): PartitionPosition {
@@ -262,11 +261,9 @@ export class PartitionReader implements BatchSource {
 
   async #initPositions(starts: readonly Start[]): Promise<void> {
     const { until } = this.#options;
-    const ifEndPending = until === "never" ? undefined : ("fail" as const);
-    const begins = await this.#locate(starts.map((item) => ({ ...item, ifEndPending })));
+    const begins = await this.#locate(starts.map((item) => ({ ...item, ifEndPending: "accept" })));
     if (until !== "never") {
-      const place = until === "end" ? "latest" : until;
-      const ends = await this.#locate(starts.map((item) => ({ ...item, place, ifEndPending: "accept" })));
+      const ends = await this.#locate(starts.map((item) => ({ ...item, ...endLookup(until) })));
       for (const [at, { offset, isPending }] of ends.entries())
         this.#setEnd(starts[at]!.position, isPending ? "pending" : offset);
     }

@@ -2,12 +2,12 @@
 // at the `from` option where there is none.
 
 import { ClusterError, partitionKey } from "@varve/model";
-import { retry } from "@varve/runtime";
+import { anySignal, retry } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { byLeader } from "../consumer/assignments.ts";
-import { type Located, locate, type PlacedPartition } from "../consumer/locator.ts";
+import { startIndependently } from "../consumer/assignments.ts";
+import { endLookup, type Located, locate, type PlacedPartition } from "../consumer/locator.ts";
 import type { ReadEnd } from "../consumer/partition-reader.ts";
 import type { Resolved } from "../consumer/places.ts";
 import type { Committer } from "./committer.ts";
@@ -45,10 +45,14 @@ export async function findStartPositions(start: StartContext, partitions: readon
     const checkpoint = committed.get(partitionKey(partition.id));
     if (checkpoint !== undefined) partition.startAt(checkpoint);
   }
-  // An offline leader or a deleted topic must not hold up the other partitions.
+  // A deleted topic must not hold up the others.
   const byTopic = [...Map.groupBy(partitions, ({ id }) => id.topicId).values()];
   await Promise.all(
-    byTopic.flatMap((ofTopic) => [...byLeader(context, ofTopic)]).map((together) => locateWithRetry(start, together)),
+    byTopic.map(async (ofTopic) => {
+      // The leaders must be known to tell the partitions apart. If this fails, the lookups report why.
+      await context.metadata.resolve(ofTopic[0]!.topic, anySignal([session.signal])).catch(() => {});
+      await startIndependently(context, ofTopic, (some) => locateWithRetry(start, some));
+    }),
   );
 }
 
@@ -58,16 +62,19 @@ async function locateWithRetry(start: StartContext, partitions: readonly OwnedPa
   const owned = () => partitions.filter(({ state }) => state !== "released");
   await retry(() => locateOnce(start, owned()), {
     clock: context.ports.clock,
-    signal,
+    signal: anySignal([signal]),
     backoff,
-    shouldRetry: isTransient,
+    shouldRetry: (error) => partitions.length === 1 && isTransient(error),
   });
 }
 
 async function locateOnce(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
   const { from, until } = start.options;
   const fresh = partitions.filter(({ next }) => next === undefined);
-  const offsets = await lookUp(start, fresh, ({ isWhole }) => ({ place: isWhole ? "earliest" : from }));
+  const offsets = await lookUp(start, fresh, ({ isWhole }) => ({
+    place: isWhole ? "earliest" : from,
+    ifEndPending: "accept",
+  }));
   const checkpoints = offsets.map(({ offset }) => ({ offset, leaderEpoch: undefined, metadata: start.metadata }));
   // Without this commit, a member that takes over would resolve "latest" again and skip records.
   // An explicit offset needs none, and must not be stored before it has proved to be in range.
@@ -76,12 +83,7 @@ async function locateOnce(start: StartContext, partitions: readonly OwnedPartiti
     await start.committer.commit(fresh);
   }
   for (const [at, partition] of fresh.entries()) partition.startAt(checkpoints[at]!);
-  const ends =
-    until === "never"
-      ? []
-      : await lookUp(start, partitions, () =>
-          until === "end" ? { place: "latest", ifEndPending: "accept" } : { place: until },
-        );
+  const ends = until === "never" ? [] : await lookUp(start, partitions, () => endLookup(until));
   for (const [at, partition] of partitions.entries())
     start.located(partition, ends[at]?.isPending ? "pending" : ends[at]?.offset);
 }

@@ -61,6 +61,7 @@ export class Feed {
   #consumer: Consumer | undefined;
   #onDemand: (() => void) | undefined;
   readonly #ends = new SharedLookup(() => this.#lookUpEnds());
+  readonly #trueEnds = new SharedLookup(() => this.reader.awaitTrueEnds(this.#indexes, this.signal));
   readonly #starts = new SharedLookup(() => this.reader.list("earliest", this.#indexes, this.signal));
   readonly #checkedEnds = new SharedLookup(async () => {
     const ends = await this.#ends.next();
@@ -88,12 +89,15 @@ export class Feed {
 
   /** The last stable offsets, from a lookup that starts after this call. Concurrent callers share it. */
   async ends(): Promise<readonly number[]> {
-    return (await this.#ends.next()).map(({ offset }) => offset!);
+    const ends = await this.#ends.next();
+    if (ends.every(({ pendingEnd }) => pendingEnd === undefined)) return ends.map(({ offset }) => offset!);
+    await this.#trueEnds.next();
+    return this.ends();
   }
 
   /**
    * Looks up the last stable offsets, and records them in `history`. If a log was truncated below what this node
-   * has read, this reader of the topic fails.
+   * has read, this reader of the topic fails. Unlike `ends`, it accepts the known end below min ISR.
    */
   checkedEnds(): Promise<readonly LogEnd[]> {
     return this.#checkedEnds.next();
@@ -168,7 +172,7 @@ export class Feed {
       this.#reading = new AbortController();
       const { signal } = this.#reading;
       try {
-        if (this.partitions.length === 0) await this.ends();
+        if (this.partitions.length === 0) await this.#ends.next();
         await this.#read(signal);
       } catch (error) {
         if (signal.aborted) continue;

@@ -44,8 +44,14 @@ export class TopicReader {
     return (await this.#lookUp(position, partitions, signal)).map(({ offset }) => offset);
   }
 
+  /** Looks up the last stable offsets. Below min ISR, one may be only the known end, marked with `pendingEnd`. */
   async ends(partitions: readonly number[], signal: AbortSignal): Promise<readonly LogEnd[]> {
     return (await this.#lookUp("latest", partitions, signal)).map((end) => ({ ...end, topicId: this.topicId }));
+  }
+
+  /** Waits until no partition's end is pending. @throws {ClusterError} OFFSET_NOT_AVAILABLE if that takes too long. */
+  async awaitTrueEnds(partitions: readonly number[], signal: AbortSignal): Promise<void> {
+    await (await this.#client()).admin.listOffsets(this.topic, "latest", { partitions, signal });
   }
 
   async #lookUp(
@@ -57,6 +63,7 @@ export class TopicReader {
     const listed = await varve.admin.listOffsets(this.topic, position, {
       partitions,
       isolation: "read-committed",
+      allowPendingEnd: true,
       signal,
     });
     await this.#checkIncarnation(varve, signal);
