@@ -122,6 +122,12 @@ test("the lag and a lookup that allows a pending end show what is known at once"
     expect(lag).toMatchObject({ lag: 20, partitions: [{ end: 19, pendingEnd }], notes: [advice] });
   }));
 
+test("a group can be moved to the start", () =>
+  inOutage(async ({ world, varve: { admin } }) => {
+    const { partitions } = await world.run(admin.groups.seek("billing", "earliest"), 3_000);
+    expect(partitions).toMatchObject([{ offset: 0 }]);
+  }));
+
 test("calls that need the true end fail in time, and name the node to start", () =>
   inOutage(async ({ world, varve, table, error }) => {
     const consumer = varve.consume("orders", { from: "earliest" });

@@ -51,6 +51,7 @@ export * from "./join-bytes.ts";
 export * from "./kafka-copy.ts";
 export * from "./leader-epochs.ts";
 export * from "./listeners.ts";
+export * from "./offline-partition.ts";
 export * from "./offset.ts";
 export * from "./pending-end.ts";
 export * from "./pipeline-topics.ts";

@@ -14,12 +14,16 @@ export function run(invocation: Invocation<GroupFlags & typeof lagFlags>): Promi
   const { args, flags, output, say, signal } = invocation;
   return withCluster(invocation, async ({ admin }) => {
     for (;;) {
-      const group = await admin.groups.lag(args[0]!, { signal });
+      const group = await admin.groups.lag(args[0]!, { allowOffline: true, signal });
       if (flags.format === "json") output.json(lagJson(group));
       else output.print(flags.watch ? `${new Date().toISOString()}\n${lagText(group)}\n` : lagText(group));
       await output.flush();
       if (flags.max !== undefined && group.lag > flags.max) {
         say(`varve: the lag of ${grouped(group.lag)} exceeds --max ${flags.max}`);
+        return exitCodes.conditionNotMet.code;
+      }
+      if (flags.max !== undefined && group.offline !== undefined) {
+        say("varve: cannot check --max, because a partition has no leader");
         return exitCodes.conditionNotMet.code;
       }
       if (!flags.watch) return exitCodes.ok.code;
@@ -37,7 +41,7 @@ function lagJson(group: GroupLag): object {
   return { ...group, partitions, held: group.held.map((item) => ({ ...item, transaction: item.transaction ?? null })) };
 }
 
-function lagText({ groupId, state, lag: total, partitions, notes }: GroupLag): string {
+function lagText({ groupId, state, lag: total, partitions, offline = [], notes }: GroupLag): string {
   const rows = partitions.map(({ topic, partition, start, committed, end, pendingEnd, lag, memberId }) => {
     return [
       topic,
@@ -49,6 +53,9 @@ function lagText({ groupId, state, lag: total, partitions, notes }: GroupLag): s
       memberId ?? "-",
     ];
   });
+  for (const { topic, partition, committed, memberId } of offline)
+    rows.push([topic, partition, "?", committed ?? "-", "?", "?", memberId ?? "-"]);
+  const atLeast = offline.length > 0 ? "at least " : "";
   const heads = ["TOPIC", "PARTITION", "START", "COMMITTED", "END", "LAG", "MEMBER"];
-  return `${groupId}  ${state}, total lag ${grouped(total)}\n\n${table(heads, rows)}${notes.map((note) => `\n\n${printable(note)}`).join("")}`;
+  return `${groupId}  ${state}, total lag ${atLeast}${grouped(total)}\n\n${table(heads, rows)}${notes.map((note) => `\n\n${printable(note)}`).join("")}`;
 }

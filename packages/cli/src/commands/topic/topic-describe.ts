@@ -1,7 +1,7 @@
 // `varve topic desc`: a topic's partitions with their offsets and sizes, and its settings.
 
 import type { PartitionDescription, PartitionOffset, PendingEnd } from "@varve/client";
-import { pendingEndFailure, pipelineTopicText } from "@varve/model";
+import { offlinePartitionNote, pendingEndFailure, pipelineTopicText } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
@@ -16,11 +16,12 @@ export async function run(
   const name = args[0]!;
   const topic = await withCluster(invocation, async ({ admin }) => {
     const { topicId, partitions, pipeline } = await admin.describeTopic(name, { signal });
+    const led = partitions.filter(({ leader }) => leader !== undefined).map(({ partition }) => partition);
     const [settings, [size], starts, ends] = await Promise.all([
       visibleConfig(admin, name, signal),
       admin.describeSizes([name], { signal }),
-      admin.listOffsets(name, "earliest", { signal }),
-      admin.listOffsets(name, "latest", { allowPendingEnd: true, signal }),
+      admin.listOffsets(name, "earliest", { partitions: led, signal }),
+      admin.listOffsets(name, "latest", { partitions: led, allowPendingEnd: true, signal }),
     ]);
     return {
       name,
@@ -78,8 +79,10 @@ export async function run(
   );
   const sizeColumns = isTiered ? ["LOCAL", "REMOTE", "LOCAL START", "REMOTE END"] : ["SIZE"];
   output.print(table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END", ...sizeColumns], rows));
-  for (const { partition, pendingEnd } of topic.partitions)
+  for (const { partition, leader, replicas, pendingEnd } of topic.partitions) {
+    if (leader === undefined) output.print(`\n${offlinePartitionNote(name, partition, replicas)}`);
     if (pendingEnd !== undefined) output.print(`\n${pendingEndFailure(name, partition, pendingEnd).message}`);
+  }
   if (topic.settings === null) {
     output.print("\nThe settings are hidden; they need describe-configs on the topic.");
     return 0;

@@ -1,9 +1,10 @@
 // The notes of a group's lag that concern its progress: stalls, expiring offsets and deleted records.
 
-import { ClusterError, pendingEndFailure } from "@varve/model";
+import { ClusterError, type NodeId, offlinePartitionNote, pendingEndFailure } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
 
 const lookupMsMax = 2_000;
@@ -21,6 +22,13 @@ export function pendingEndNotes(partitions: readonly PartitionRange[]): string[]
       pendingEnd ? pendingEndFailure(topic, partition, pendingEnd).message : [],
     )
     .slice(0, namedPartitionsMax);
+}
+
+/** Says which nodes to start, for the first few partitions without a leader. */
+export function offlineNotes(partitions: readonly (TopicPartition & { replicas: readonly NodeId[] })[]): string[] {
+  return partitions
+    .slice(0, namedPartitionsMax)
+    .map((one) => offlinePartitionNote(one.topic, one.partition, one.replicas));
 }
 
 export function deletedRecordNotes(

@@ -1,12 +1,13 @@
 // Computes how far a group's committed offsets are behind the ends of its partitions.
 
 import type { GroupState } from "@varve/api";
-import type { Offset } from "@varve/model";
+import type { NodeId, Offset } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import {
   byPartition,
   describeTopics,
+  type IdentifiedPartition,
   keyOf,
   type PartitionRange,
   partitionsOf,
@@ -15,7 +16,7 @@ import {
 import { type HeldPartition, heldPartitionNotes } from "../transaction-admin/held-partitions.ts";
 import { TransactionAdmin } from "../transaction-admin/transaction-admin.ts";
 import { readProgress } from "./group-progress.ts";
-import { deletedRecordNotes, healthNotes, pendingEndNotes } from "./lag-notes.ts";
+import { deletedRecordNotes, healthNotes, offlineNotes, pendingEndNotes } from "./lag-notes.ts";
 import { describeGroup } from "./queries.ts";
 import { writeProblemNotes } from "./rebalance-notes.ts";
 
@@ -32,6 +33,11 @@ export interface PartitionLag extends PartitionRange {
   readonly memberId: string | undefined;
 }
 
+/** A partition without a leader, whose lag is unknown. */
+export interface OfflinePartition extends IdentifiedPartition, Pick<PartitionLag, "committed" | "memberId"> {
+  readonly replicas: readonly NodeId[];
+}
+
 export interface GroupLag {
   readonly groupId: string;
   readonly state: GroupState;
@@ -39,6 +45,8 @@ export interface GroupLag {
   readonly lag: number;
   /** Every partition of the topics that the group is assigned, has offsets for, or will read from their start. */
   readonly partitions: readonly PartitionLag[];
+  /** The partitions that `partitions` and `lag` leave out. Absent if there are none. Needs `allowOffline`. */
+  readonly offline?: readonly OfflinePartition[];
   /** The partitions with lag in which an open transaction holds back read-committed members. */
   readonly held: readonly HeldPartition[];
   /**
@@ -54,12 +62,14 @@ export interface LagOptions extends CallOptions {
    * members. False saves those requests, and leaves `held` empty. Default true.
    */
   readonly findHeld?: boolean | undefined;
+  /** Whether partitions without a leader are listed in `offline`. By default, the call waits for their leaders. */
+  readonly allowOffline?: boolean | undefined;
 }
 
 export async function groupLag(
   context: ClientContext,
   groupId: string,
-  { signal, findHeld = true }: LagOptions,
+  { signal, findHeld = true, allowOffline }: LagOptions,
 ): Promise<GroupLag> {
   const [{ state, members, writeProblem }, { offsets, unreadTopics }] = await Promise.all([
     describeGroup(context, groupId, signal),
@@ -73,10 +83,21 @@ export async function groupLag(
   // Members are assigned all that they subscribe to, so any other topic is one that the group has left.
   const awaited = members.length === 0 ? partitionsOf(unreadTopics) : [];
   const names = [...offsets, ...owned, ...awaited].map(({ topic }) => topic).filter((topic) => topic !== "");
-  const all = partitionsOf(await describeTopics(context, names, "skip", signal));
-  const ranges = await rangesOf(context, all, signal, { allowPendingEnd: true });
+  const topics = await describeTopics(context, names, "skip", signal);
   const commits = byPartition(offsets);
   const owners = byPartition(owned);
+  const offline = topics.flatMap(({ name: topic, topicId, partitions }) =>
+    partitions
+      .filter(({ leader }) => allowOffline && leader === undefined)
+      .map(({ partition, replicas }) => {
+        const key = keyOf({ topic, partition });
+        const committed = commits.get(key)?.offset;
+        return { topic, topicId, partition, replicas, committed, memberId: owners.get(key)?.memberId };
+      }),
+  );
+  const isOffline = byPartition(offline);
+  const led = partitionsOf(topics).filter((item) => !isOffline.has(keyOf(item)));
+  const ranges = await rangesOf(context, led, signal, { allowPendingEnd: true });
   const partitions = ranges.map((range) => {
     const committed = commits.get(keyOf(range))?.offset;
     const end = range.pendingEnd?.logEnd ?? range.recordsEnd ?? range.end;
@@ -93,10 +114,12 @@ export async function groupLag(
       : [[], []];
   const notes = [
     ...writeProblemNotes(writeProblem),
+    ...offlineNotes(offline),
     ...pendingEndNotes(partitions),
     ...heldPartitionNotes(held),
     ...warnings,
     ...deletedRecordNotes(partitions),
   ];
-  return { groupId, state, lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions, held, notes };
+  const lag = partitions.reduce((sum, { lag }) => sum + lag, 0);
+  return { groupId, state, lag, partitions, ...(offline.length > 0 && { offline }), held, notes };
 }

@@ -117,7 +117,8 @@ export async function planSeek(
     : saved
       ? all.filter((item) => !commits.has(keyOf(item)))
       : [];
-  const ranges = await rangesOf(context, select(all, listed && [...listed, ...added], options.partitions), signal);
+  const selected = select(all, listed && [...listed, ...added], options.partitions);
+  const ranges = await rangesOf(context, selected, signal, { allowPendingEnd: to === "earliest" });
   const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
   const overshot = ranges.filter((range) => (targets.get(keyOf(range))?.offset ?? 0) > range.end);
   const ends = byPartition(overshot.length === 0 ? [] : await positionOffsets(context, "latest", overshot, signal));
