@@ -18,7 +18,9 @@ const settings: Script = async ({ cli }) => {
 
 const leaders: Script = async ({ product, insist }) => {
   if (product.site.bootstrap.length < nodesMin) return;
-  await insist("cluster drain 2");
+  const partitions = [...product.site.image.topics.values()].flatMap((topic) => [...topic.partitions.values()]);
+  const hasSoleReplicas = partitions.some(({ replicas }) => replicas.length === 1);
+  await insist("cluster drain 2", hasSoleReplicas ? { orFails: /no other in-sync replica/ } : {});
   await insist("cluster drain 2 --undo");
   await insist("partition elect");
   await insist("cluster demote 3");
