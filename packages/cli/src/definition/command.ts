@@ -20,6 +20,7 @@ export interface CommandPorts {
   /** The object store that backup commands use, whatever URL they are given. */
   readonly objectStore: ObjectStore;
   readonly replay: ReplayPorts;
+  readonly processId: number;
 }
 
 /** One run of a CLI command: its parsed arguments and flags, and its input and output. */

@@ -56,6 +56,7 @@ function runCommand(
   return whileWorldWaits((release) => {
     // A command has loaded its modules and read its files by the time that it needs the simulated machine.
     const ports: CommandPorts = {
+      processId: 1,
       get client() {
         release();
         return { ...operator.ports, hashing: simulatedHashing };

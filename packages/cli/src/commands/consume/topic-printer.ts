@@ -145,7 +145,7 @@ export class TopicPrinter {
         group: flags.group,
         commit: skipsRecords(pass) ? "manual" : "after",
         commitIntervalMs,
-        clientId: `varve-cli-${process.pid}`,
+        clientId: `varve-cli-${this.#invocation.ports?.processId ?? process.pid}`,
         closeTimeoutMs,
         processingTimeoutMs,
         onAssigned: (assigned) => {
