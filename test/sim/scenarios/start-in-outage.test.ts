@@ -62,9 +62,18 @@ test.each([
     await world.runFor(2_000);
     for (const [name, texts] of Object.entries(readers)) expect(texts.toSorted(), name).toEqual(values);
 
+    // A group repeats its lookup after `requestTimeoutMs`.
+    await world.runFor(31_000);
+    // This send is stored as soon as the partition recovers.
+    const waiting = replicationFactor > 1 ? cluster.varve.send("stuck", { partition: 5, value: "waiting" }) : undefined;
     server.start();
     await cluster.awaitHealthy();
     await world.runFor(5_000);
+    if (waiting !== undefined) {
+      await world.run(waiting);
+      for (const [name, texts] of Object.entries(readers))
+        expect(texts.slice(values.length), name).toEqual(["waiting"]);
+    }
     await world.run(cluster.varve.send("stuck", { partition: 5, value: "new" }));
     await world.runUntil(() => Object.values(readers).every((texts) => texts.includes("new")), 5_000);
   }),

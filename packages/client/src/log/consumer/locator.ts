@@ -1,7 +1,7 @@
 // Resolves a consumer's start, end and seek positions to offsets, retrying indefinitely.
 
 import type { Isolation } from "@varve/api";
-import { ClusterError, type Offset, type TopicId } from "@varve/model";
+import { ClusterError, errorOf, type Offset, type PendingEnd, pendingEndFailure, type TopicId } from "@varve/model";
 import { anySignal, type Backoff, sleep } from "@varve/runtime";
 import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -21,8 +21,8 @@ export interface Located {
    * another id.
    */
   readonly topicId: TopicId;
-  /** Whether `offset` is only the end of the records that are known to be committed. See `ifEndPending`. */
-  readonly isPending?: boolean;
+  /** Set if `offset` is only the end of the records that are known to be committed. See `ifEndPending`. */
+  readonly pendingEnd?: PendingEnd | undefined;
 }
 
 export interface PlacedPartition extends TopicPartition {
@@ -31,7 +31,7 @@ export interface PlacedPartition extends TopicPartition {
   readonly isolation?: Isolation | undefined;
   /**
    * What happens if the lookup needs an end that is unknown below min ISR. By default it waits. "fail" gives up after
-   * `requestTimeoutMs`. "accept" resolves to the known end, from which a reader skips no record.
+   * `requestTimeoutMs`. "accept" resolves to the known end.
    */
   readonly ifEndPending?: "fail" | "accept" | undefined;
 }
@@ -91,6 +91,31 @@ export function locate(
 }
 
 /**
+ * Like `locate`, for the places at which a reader starts. A start at a pending end waits for the true one, or it would
+ * get records that were acknowledged earlier. But it stays within the log as it was, or it would skip those that are
+ * written as the partition recovers.
+ * @param earlier keeps the first pending result, for a caller that gives up and repeats the call.
+ */
+export async function locateStarts(
+  context: ClientContext,
+  backoff: Backoff,
+  items: readonly PlacedPartition[],
+  signal: AbortSignal,
+  earlier: { pending?: Located } = {},
+): Promise<readonly Located[]> {
+  const accepting = items.map((item): PlacedPartition => ({ ...item, ifEndPending: "accept" }));
+  const known = await locate(context, backoff, accepting, signal);
+  const at = known.findIndex(({ pendingEnd }) => pendingEnd !== undefined);
+  if (at >= 0 && items.length > 1)
+    throw errorOf(pendingEndFailure(items[at]!.topic, items[at]!.partition, known[at]!.pendingEnd!));
+  if (at >= 0) earlier.pending ??= known[at]!;
+  const { topicId, pendingEnd } = earlier.pending ?? {};
+  return (at < 0 ? known : await locate(context, backoff, items, signal)).map((start) =>
+    start.topicId === topicId ? { topicId, offset: Math.min(start.offset, pendingEnd!.logEnd) as Offset } : start,
+  );
+}
+
+/**
  * Looks up the items' offsets once.
  * @returns undefined if a topic was recreated, or a pending end became known, during the lookup.
  */
@@ -137,11 +162,11 @@ async function offsetsOf(
   ends.forEach(({ offset, pendingEnd }, at) => {
     const { item } = timed[at]!;
     if (pendingEnd === undefined) offsets.set(item, { offset: offset! });
-    else if (item.ifEndPending === "accept") offsets.set(item, { offset: offset!, isPending: true });
+    else if (item.ifEndPending === "accept") offsets.set(item, { offset: offset!, pendingEnd });
   });
   const listed = await listPositions(context, lookups, signal, options);
   listed.forEach(({ offset, pendingEnd }, at) => {
-    if (offset !== undefined) offsets.set(lookups[at]!.item, { offset, ...(pendingEnd && { isPending: true }) });
+    if (offset !== undefined) offsets.set(lookups[at]!.item, { offset, pendingEnd });
   });
   return items.map((item) => offsets.get(item));
 }

@@ -15,7 +15,7 @@ import { ConsumedBatch } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import { Fetcher } from "./fetcher.ts";
-import { endLookup, type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
+import { endLookup, type Located, locate, locateStarts, type Place, type PlacedPartition } from "./locator.ts";
 import { awaitEnd } from "./pending-end.ts";
 import { type Resolved, resolveRange } from "./places.ts";
 import { PartitionPosition } from "./position.ts";
@@ -261,11 +261,12 @@ export class PartitionReader implements BatchSource {
 
   async #initPositions(starts: readonly Start[]): Promise<void> {
     const { until } = this.#options;
-    const begins = await this.#locate(starts.map((item) => ({ ...item, ifEndPending: "accept" })));
+    const places = until === "never" ? starts : starts.map((item) => ({ ...item, ifEndPending: "fail" as const }));
+    const begins = await locateStarts(this.#context, this.#backoff, places, this.#ending.signal);
     if (until !== "never") {
       const ends = await this.#locate(starts.map((item) => ({ ...item, ...endLookup(until) })));
-      for (const [at, { offset, isPending }] of ends.entries())
-        this.#setEnd(starts[at]!.position, isPending ? "pending" : offset);
+      for (const [at, { offset, pendingEnd }] of ends.entries())
+        this.#setEnd(starts[at]!.position, pendingEnd ? "pending" : offset);
     }
     begins.forEach(({ offset, topicId }, at) => {
       const { position } = starts[at]!;

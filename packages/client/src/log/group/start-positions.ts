@@ -7,7 +7,7 @@ import { withDeadline } from "../../base/retries/deadline.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { startIndependently } from "../consumer/assignments.ts";
-import { endLookup, type Located, locate, type PlacedPartition } from "../consumer/locator.ts";
+import { endLookup, type Located, locate, locateStarts, type PlacedPartition } from "../consumer/locator.ts";
 import type { ReadEnd } from "../consumer/partition-reader.ts";
 import type { Resolved } from "../consumer/places.ts";
 import type { Committer } from "./committer.ts";
@@ -60,7 +60,9 @@ async function locateWithRetry(start: StartContext, partitions: readonly OwnedPa
   const { context, session } = start;
   const { backoff, signal } = session;
   const owned = () => partitions.filter(({ state }) => state !== "released");
-  await retry(() => locateOnce(start, owned()), {
+  const earlier = {};
+  const findStarts: typeof locate = (...args) => locateStarts(...args, earlier);
+  await retry(() => locateOnce(start, findStarts, owned()), {
     clock: context.ports.clock,
     signal: anySignal([signal]),
     backoff,
@@ -68,13 +70,14 @@ async function locateWithRetry(start: StartContext, partitions: readonly OwnedPa
   });
 }
 
-async function locateOnce(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
+async function locateOnce(
+  start: StartContext,
+  findStarts: typeof locate,
+  partitions: readonly OwnedPartition[],
+): Promise<void> {
   const { from, until } = start.options;
   const fresh = partitions.filter(({ next }) => next === undefined);
-  const offsets = await lookUp(start, fresh, ({ isWhole }) => ({
-    place: isWhole ? "earliest" : from,
-    ifEndPending: "accept",
-  }));
+  const offsets = await lookUp(start, findStarts, fresh, ({ isWhole }) => ({ place: isWhole ? "earliest" : from }));
   const checkpoints = offsets.map(({ offset }) => ({ offset, leaderEpoch: undefined, metadata: start.metadata }));
   // Without this commit, a member that takes over would resolve "latest" again and skip records.
   // An explicit offset needs none, and must not be stored before it has proved to be in range.
@@ -83,9 +86,9 @@ async function locateOnce(start: StartContext, partitions: readonly OwnedPartiti
     await start.committer.commit(fresh);
   }
   for (const [at, partition] of fresh.entries()) partition.startAt(checkpoints[at]!);
-  const ends = until === "never" ? [] : await lookUp(start, partitions, () => endLookup(until));
+  const ends = until === "never" ? [] : await lookUp(start, locate, partitions, () => endLookup(until));
   for (const [at, partition] of partitions.entries())
-    start.located(partition, ends[at]?.isPending ? "pending" : ends[at]?.offset);
+    start.located(partition, ends[at]?.pendingEnd ? "pending" : ends[at]?.offset);
 }
 
 /**
@@ -94,6 +97,7 @@ async function locateOnce(start: StartContext, partitions: readonly OwnedPartiti
  */
 async function lookUp(
   { context, options: { isolation }, session }: StartContext,
+  find: typeof locate,
   partitions: readonly OwnedPartition[],
   placeOf: (partition: OwnedPartition) => Pick<PlacedPartition, "place" | "ifEndPending">,
 ): Promise<readonly Located[]> {
@@ -105,7 +109,7 @@ async function lookUp(
     context.requestTimeoutMs,
     "listing offsets",
     session.signal,
-    (signal) => locate(context, session.backoff, items, signal),
+    (signal) => find(context, session.backoff, items, signal),
   );
   if (located.every(({ topicId }) => topicId === id.topicId)) return located;
   void context.metadata.refresh(topic);
