@@ -51,6 +51,7 @@ catalog:
   croner: 11.2.0
   csv-parse: 7.0.3
   diff: 10.0.1
+  drizzle-orm: 0.45.4
   eventsource: 5.1.7
   fast-check: 4.10.2
   fastify: 5.12.10
@@ -60,6 +61,8 @@ catalog:
   ioredis: 6.2.0
   jose: 6.3.1
   kafkajs: 2.2.4
+  knex: 3.3.0
+  kysely: 0.29.10
   level: 10.0.0
   lz4-napi: 2.10.0
   mqtt: 5.17.0
@@ -72,6 +75,7 @@ catalog:
   pg-boss: 12.40.0
   pino: 10.4.0
   playwright-core: 1.66.1
+  postgres: 4.4.0
   preact: 11.3.0
   prom-client: 15.1.3
   protobufjs: 7.6.5
@@ -90,6 +94,7 @@ catalog:
   socket.io-client: 4.8.4
   sqs-consumer: 15.0.3
   testcontainers: 12.2.2
+  typeorm: 1.1.4
   typescript: 7.0.2
   uplot: 1.6.32
   valibot: 1.6.0
