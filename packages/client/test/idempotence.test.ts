@@ -274,6 +274,25 @@ test("loss of acked records is reported with acks all, and tolerated with acks l
   }
 });
 
+test.each([
+  { between: "nothing", interrupt: () => {} },
+  { between: "a new epoch", interrupt: (driver: QueueDriver) => unanswered(driver, 1) },
+])("loss of a batch with acks all is reported after $between and a batch with acks leader", ({ interrupt }) => {
+  const driver = new QueueDriver({ acks: "leader" });
+  const store = (acks: "leader" | "all") => {
+    driver.send(acks);
+    driver.heal();
+  };
+  store("leader");
+  store("all");
+  interrupt(driver);
+  store("leader");
+  driver.loseTail(driver.partition.batches.length - 1);
+  store("leader");
+  expect(numbersIn(driver)).toEqual([0]);
+  expect(driver.outcomes.get(`v${driver.sent - 1}`)?.error).toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
+});
+
 test.each([false, true])(
   "after an eviction a batch is resent only if it cannot have been stored (in doubt: %s)",
   (isInDoubt) => {

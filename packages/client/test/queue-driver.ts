@@ -126,7 +126,7 @@ export class QueueDriver {
     return this.#streams.flatMap(({ toLeader }) => toLeader.map(({ bytes }) => bytes));
   }
 
-  send(): void {
+  send(acks = this.#format.acks): void {
     const value = `v${this.#sent}`;
     this.#sent += 1;
     const settled = (error, receipt) => {
@@ -134,10 +134,8 @@ export class QueueDriver {
       this.outcomes.set(value, { error, receipt });
     };
     const padded = value.padEnd(this.#sent % 3 === 0 ? 150 : 10, ".");
-    this.queue.append(
-      { timestamp: 1, key: null, value: padded, headers: undefined, settled, ticket: 0, format: this.#format },
-      0,
-    );
+    const format = { ...this.#format, acks };
+    this.queue.append({ timestamp: 1, key: null, value: padded, headers: undefined, settled, ticket: 0, format }, 0);
   }
 
   /** Sends and acks batches one by one, while withholding the oldest response. */

@@ -82,7 +82,10 @@ export class SequenceRun {
    */
   readonly producerId: number | undefined;
   readonly epoch: number;
-  /** The acks of the last batch that was acknowledged in this run. */
+  /**
+   * The strongest acks of any batch that this log has acknowledged under this producer id, also in earlier runs. A
+   * sequence gap does not tell how many batches are lost, so it may concern any of them.
+   */
   storedAcks: Acks | undefined;
   #nextSequence: number;
   /**
@@ -132,8 +135,9 @@ export class SequenceRun {
 
   stored(batch: PendingBatch): void {
     this.#followsDoubt = false;
-    if (batch.number === undefined || batch.ordinal < this.#storedEnd.ordinal) return;
-    this.storedAcks = batch.format.acks;
+    if (batch.number === undefined) return;
+    if (this.storedAcks !== "all") this.storedAcks = batch.format.acks;
+    if (batch.ordinal < this.#storedEnd.ordinal) return;
     this.#storedEnd = { ordinal: batch.ordinal, sequence: sequencePlus(batch.number.sequence, batch.recordCount) };
   }
 
@@ -204,12 +208,16 @@ export class SequenceRun {
       const conservesEpochs = this.epoch >= conservingEpochMin && this.#nextSequence <= conservingSequenceMax;
       if (conservesEpochs && this.#missingAt === Number.POSITIVE_INFINITY) return this.#continued(this.#nextSequence);
     }
-    return this.epoch === producerEpochMax ? undefined : new SequenceRun(topicId, producerId, this.epoch + 1, 0);
+    if (this.epoch === producerEpochMax) return undefined;
+    const next = new SequenceRun(topicId, producerId, this.epoch + 1, 0);
+    if (this.matches(topicId, producerId)) next.storedAcks = this.storedAcks;
+    return next;
   }
 
   #continued(sequence: number): SequenceRun {
     const next = new SequenceRun(this.topicId, this.producerId, this.epoch, sequence);
     next.#followsDoubt = this.#followsDoubt || this.#leavesDoubt;
+    next.storedAcks = this.storedAcks;
     return next;
   }
 }

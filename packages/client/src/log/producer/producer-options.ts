@@ -22,7 +22,8 @@ export interface ProducerOptions {
   readonly stopOnError?: boolean | undefined;
   /**
    * Whether a send fails if the broker's sequence check reveals that the partition has lost acknowledged records.
-   * Otherwise the producer continues in a new epoch. Default true with acks "all".
+   * Otherwise the producer continues in a new epoch. By default it fails once the partition has acknowledged a
+   * record with acks "all".
    * @internal
    */
   readonly reportLoss?: boolean | undefined;
