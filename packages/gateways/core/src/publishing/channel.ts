@@ -26,7 +26,7 @@ import type {
   Published,
   PublishFailure,
 } from "./contract.ts";
-import { publishBacklogBytes, publishWindowBytes, publishWindowUnderPressureBytes } from "./limits.ts";
+import { publishWindowBytes, publishWindowUnderPressureBytes } from "./limits.ts";
 import { fieldOf, headersOf } from "./message-fields.ts";
 import {
   type MessageOwner,
@@ -146,7 +146,7 @@ export class Channel implements PublishChannel, MessageOwner {
     if (denial !== undefined) this.failed(message, publishFailure(denial), true);
     else if (this.#reserve(message, writer)) this.#admit(message, writer);
     // Only its own acks release a connection, so it never waits for another's topic.
-    const window = writer.bytes > publishBacklogBytes ? publishWindowUnderPressureBytes : publishWindowBytes;
+    const window = writer.isUnderPressure(message) ? publishWindowUnderPressureBytes : publishWindowBytes;
     if (this.bytes <= window && this.#throttled === undefined) return;
     this.#resumeBytes = window / 2;
     this.#release ??= this.#options.hold();
@@ -216,6 +216,7 @@ export class Channel implements PublishChannel, MessageOwner {
 
   #settled(message: PendingMessage): void {
     if (message.holder !== "") message.writer.bytes -= message.bytes;
+    if (message.partitionBacklog !== undefined) message.partitionBacklog.bytes -= message.bytes;
     if (message === this.#first) this.#schedule();
   }
 

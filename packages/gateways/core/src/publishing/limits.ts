@@ -14,13 +14,13 @@ export const fullDiskTimeoutMs = 5_000;
 /** A connection is paused while its unacknowledged messages take more than this many bytes. */
 export const publishWindowBytes = 2_097_152;
 /**
- * The lower limit on a connection's unacknowledged bytes, which replaces `publishWindowBytes` while the topic's
- * unacknowledged messages exceed `publishBacklogBytes`.
+ * The lower limit on a connection's unacknowledged bytes, which replaces `publishWindowBytes` while its
+ * partition is under pressure; see `publishBacklogBytes`.
  */
 export const publishWindowUnderPressureBytes = 16_384;
 /**
- * The bytes of unacknowledged messages, per topic and node, above which each publisher may have only
- * `publishWindowUnderPressureBytes` in flight.
+ * The bytes of unacknowledged messages, per topic and node, above which a publisher may have only
+ * `publishWindowUnderPressureBytes` in flight, if its partition has more than an equal part of these bytes.
  */
 export const publishBacklogBytes = 16_777_216;
 /**

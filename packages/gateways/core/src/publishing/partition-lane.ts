@@ -25,6 +25,8 @@ const missingTopic: readonly ErrorCode[] = ["UNKNOWN_TOPIC_OR_PARTITION", "UNKNO
 const retriesMax = 3;
 
 export class PartitionLane {
+  /** The estimated memory of the partition's messages that are neither stored nor failed yet. */
+  bytes = 0;
   readonly #host: LaneHost;
   readonly #slot: ProducerSlot;
   /** The producer that has this partition's messages in flight. */

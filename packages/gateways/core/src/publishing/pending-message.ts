@@ -53,6 +53,8 @@ export class PendingMessage {
   bytes = 0;
   holder = "";
   retries = 0;
+  /** The backlog of the message's partition, in which it counts until it has a result. Set once it has a partition. */
+  partitionBacklog: { bytes: number } | undefined;
   /** The next pending message of the same connection. */
   next: PendingMessage | undefined;
   /** Where the message was stored. Once it has a result, either this or `failure` is set. */

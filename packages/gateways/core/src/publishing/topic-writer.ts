@@ -6,6 +6,7 @@ import { type Failure, toFailure } from "@varve/model";
 import { RecordRules } from "@varve/record";
 import type { Clock } from "@varve/runtime";
 import type { KnownTopic } from "../options.ts";
+import { publishBacklogBytes } from "./limits.ts";
 import { type LaneHost, PartitionLane } from "./partition-lane.ts";
 import { type PendingMessage, publishFailure } from "./pending-message.ts";
 import type { ProducerSlot } from "./producer-slot.ts";
@@ -69,6 +70,16 @@ export class TopicWriter implements LaneHost {
     if (this.#waiting === undefined && this.#known !== undefined && this.#refresh()) this.#place(message);
     else if (this.#waiting !== undefined) this.#waiting.push(message);
     else void this.#create([message]);
+  }
+
+  /**
+   * Whether the topic's backlog is over its limit, and the message's partition has more than its part of that limit.
+   * A stuck partition thus slows down no publisher of another.
+   */
+  isUnderPressure({ partitionBacklog }: PendingMessage): boolean {
+    if (this.bytes <= publishBacklogBytes) return false;
+    if (partitionBacklog === undefined) return true;
+    return partitionBacklog.bytes > publishBacklogBytes / this.#known!.topic.partitionCount;
   }
 
   current(): KnownTopic {
@@ -136,6 +147,9 @@ export class TopicWriter implements LaneHost {
       partition = affinity === undefined ? partitionOfKey(record.key ?? "", partitionCount) : affinity % partitionCount;
     record.partition = partition;
     this.#lanes[partition] ??= new PartitionLane(this, this.#host.slot());
-    this.#lanes[partition]!.write(message);
+    const lane = this.#lanes[partition]!;
+    message.partitionBacklog = lane;
+    lane.bytes += message.bytes;
+    lane.write(message);
   }
 }

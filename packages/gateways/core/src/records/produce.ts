@@ -83,7 +83,8 @@ export async function submitRecords(
     const checked = await checkAll(client, topic, records, check, slicer, trace, jobIds);
     const quota = isShared ? produceQuota : undefined;
     const holder = holderOf(principal);
-    const sent = await sendRecords({ client, cluster, holder, clock, slicer, quota, access, signal }, topic, checked);
+    const context = { client, cluster, holder, clock, slicer, quota, access, signal };
+    const sent = await sendRecords(context, topic, known.partitionCount, checked);
     return { isShared, deliveries: finish(sent.deliveries, jobIds, client) };
   } catch (error) {
     client[Symbol.dispose]();

@@ -4,6 +4,7 @@ import {
   DeliveryError,
   type Producer,
   type ProducerRecord,
+  partitionOfKey,
   type Receipt,
   type Settled,
   type Varve,
@@ -34,6 +35,10 @@ export interface SendContext {
   readonly signal: AbortSignal | undefined;
 }
 
+interface Sent {
+  readonly deliveries: Promise<readonly Delivery[]>;
+}
+
 interface Writer {
   readonly slot: ProducerSlot;
   readonly windows: WriteWindows;
@@ -55,17 +60,49 @@ const sharedBufferBytes = 536_870_912;
  */
 const writers = new WeakMap<Varve, Writer>();
 
-/** Resolves once each record is in the producer or has failed. */
-export async function sendRecords(
+/**
+ * Resolves once each record is in the producer or has failed. If the caller's window for the topic is full, each
+ * partition's records go through a window of their own, so that those of a stuck partition hold up no others.
+ */
+export function sendRecords(
   context: SendContext,
   topic: string,
+  partitionCount: number,
   records: readonly ProducerRecord[],
-): Promise<{ readonly deliveries: Promise<readonly Delivery[]> }> {
+): Promise<Sent> {
+  if (!writerOf(context.client).windows.isFull(context.holder, topic)) return sendPart(context, topic, topic, records);
+  const byPartition = Map.groupBy(records.keys(), (index) => {
+    const { partition, key = null } = records[index]!;
+    // The producer places a record without a key, and avoids stuck partitions.
+    return partition ?? (key === null ? "any" : partitionOfKey(key, partitionCount));
+  });
+  const parts = [...byPartition].map(([partition, indexes]) => {
+    const part = indexes.map((index) => records[index]!);
+    return sendPart(context, topic, `${topic}/${partition}`, part);
+  });
+  return Promise.all(parts).then((sent) => ({ deliveries: inRequestOrder(sent, [...byPartition.values()].flat()) }));
+}
+
+/** @param indexes the position in the request of each record of `parts`. */
+async function inRequestOrder(parts: readonly Sent[], indexes: readonly number[]): Promise<readonly Delivery[]> {
+  const deliveries = (await Promise.all(parts.map((part) => part.deliveries))).flat();
+  const ordered = new Array<Delivery>(indexes.length);
+  for (const [at, index] of indexes.entries()) ordered[index] = deliveries[at]!;
+  return ordered;
+}
+
+/** Sends records in order, once the caller's window of that name has space. */
+async function sendPart(
+  context: SendContext,
+  topic: string,
+  window: string,
+  records: readonly ProducerRecord[],
+): Promise<Sent> {
   const { client, holder, clock, slicer, access, signal } = context;
   const { slot, windows } = writerOf(client);
   let totalBytes = 0;
   for (const record of records) totalBytes += producedBytes(record, lengthOf);
-  const leaveWindow = await windows.enter(holder, topic, totalBytes);
+  const leaveWindow = await windows.enter(holder, window, totalBytes);
   const quota = context.quota?.bytesPerSecond === Number.POSITIVE_INFINITY ? undefined : context.quota;
   const untilMs = clock.monotonicMs() + gatewayDeliveryMs;
   const results = new Results(records.length, leaveWindow);

@@ -1,29 +1,34 @@
-// Limits the bytes that one caller has in the shared producer for a topic, so that it cannot hold up other
-// callers.
+// Limits the bytes that one caller has in the shared producer for a topic or a partition, so that it cannot hold
+// up other callers.
 
-/** A produce request waits while its caller has this many bytes in flight for the topic. */
-const windowBytes = 16_777_216;
+/**
+ * The bytes in flight at which a window is full. A caller has one window for a topic and one for each partition, so
+ * it can be about twice this far ahead of others in a partition.
+ */
+const windowBytes = 8_388_608;
 
 interface Window {
   bytes: number;
-  /**
-   * The produce requests that wait for their caller's bytes in flight to the topic to fall below the limit, oldest
-   * first.
-   */
+  /** The produce requests that wait for `bytes` to fall below the limit, oldest first. */
   readonly waiting: Set<() => void>;
 }
 
 export class WriteWindows {
   readonly #windows = new Map<string, Window>();
 
+  /** Whether `enter` would wait. */
+  isFull(holder: string, name: string): boolean {
+    return (this.#windows.get(`${name} ${holder}`)?.bytes ?? 0) >= windowBytes;
+  }
+
   /**
-   * Waits until the caller (`holder`) has less than `windowBytes` in flight to the topic, and then counts `bytes`
+   * Waits until the caller (`holder`) has less than `windowBytes` in its window `name`, and then counts `bytes`
    * as in flight. Requests proceed in the order of the calls. The wait always ends, since records in flight time
    * out.
    * @returns a function to call once, when the request's records are stored or have failed.
    */
-  enter(holder: string, topic: string, bytes: number): Promise<() => void> {
-    const key = `${topic} ${holder}`;
+  enter(holder: string, name: string, bytes: number): Promise<() => void> {
+    const key = `${name} ${holder}`;
     const window = this.#windows.get(key) ?? { bytes: 0, waiting: new Set() };
     this.#windows.set(key, window);
     return new Promise((resolve) => {

@@ -1,8 +1,10 @@
 // The gateways' shared publisher on a cluster: topic creation, order through failures, and isolation.
 
+import { partitionOfKey } from "@varve/client";
 import {
   actingClient,
   busMessageBytesMax,
+  type GatewayRecord,
   locateRange,
   produceRecords,
   readPage,
@@ -211,6 +213,58 @@ test("2,000 users write and read at once through one node", () =>
     };
     const users = numbered("user", 2_000);
     expect(await run(Promise.all(users.map(writeAndRead)))).toEqual(users);
+  }));
+
+/**
+ * Creates the topic `far` with one partition on each node, and kills node 3.
+ * @returns a key of the partition that is now offline, and one of a healthy partition.
+ */
+async function losePartition({ varve, run, kill, pass }: GatewayWorld) {
+  await run(varve.admin.createTopic({ name: "far", partitions: 3, replicationFactor: 1 }));
+  const { partitions } = await run(varve.admin.describeTopic("far"));
+  const keyOn = (node: number) => numbered("k", 50).find((key) => partitions[partitionOfKey(key, 3)]!.leader === node)!;
+  kill(3);
+  await pass(15_000);
+  return { offlineKey: keyOn(3), healthyKey: keyOn(2) };
+}
+
+test("a caller's records for an offline partition do not delay its records for a healthy one", () =>
+  inGatewayWorld({}, async (fixture) => {
+    const { gateway, run, pass, world } = fixture;
+    const { offlineKey, healthyKey } = await losePartition(fixture);
+    const produce = (...records: GatewayRecord[]) => produceRecords(gateway(1), writerOf("ann"), "far", records);
+    const large = { key: offlineKey, value: new Uint8Array(1_000_000) };
+    const stuck = Array.from({ length: 20 }, () => produce(large));
+    await pass(100);
+    const mixed = produce(large, { key: healthyKey, value: "mixed" }, large);
+    await pass(100);
+    const startMs = world.nowMs;
+    expect(await run(produce({ key: healthyKey, value: "keyed" }))).toMatchObject([{ offset: 1 }]);
+    expect(await run(produce({ value: "keyless" }))).toMatchObject([{ offset: expect.any(Number) }]);
+    expect(world.nowMs - startMs).toBeLessThan(1_000);
+    await run(Promise.all(stuck));
+    expect(await run(mixed)).toMatchObject([{ outcome: "refused" }, { offset: 0 }, { outcome: "refused" }]);
+  }));
+
+test("an offline partition's backlog pauses its own publishers, and not those of a healthy partition", () =>
+  inGatewayWorld({}, async (fixture) => {
+    const { gateway, run, pass } = fixture;
+    const { offlineKey, healthyKey } = await losePartition(fixture);
+    const far = gateway(1).publisher.destination("far", () => gateway(1).busTopics.ensure("far"));
+    const publish = (key: string, bytes: number) => {
+      const publisher = new TestPublisher(gateway(1));
+      const record = { key, value: new Uint8Array(bytes), headers: undefined, partition: undefined };
+      const sent = new Promise((resolve) => publisher.channel.write(far, record, resolve));
+      return { isPaused: publisher.holds > 0, sent };
+    };
+    const stuck = Array.from({ length: 20 }, () => publish(offlineKey, 1_000_000));
+    await pass(100);
+    const [offline, healthy] = [publish(offlineKey, 100_000), publish(healthyKey, 100_000)];
+    expect(offline.isPaused).toBe(true);
+    expect(healthy.isPaused).toBe(false);
+    expect(await run(healthy.sent)).toBeUndefined();
+    await fixture.start(3);
+    await run(Promise.all(stuck.map(({ sent }) => sent)));
   }));
 
 test("a request's key is checked again after a wait", () =>
