@@ -70,6 +70,8 @@ import { restoreApi } from "./tiering/restore-api.ts";
 import { Tiering } from "./tiering/tiering.ts";
 import { createTransactions, type Transactions } from "./transactions/transactions.ts";
 import { brokerView } from "./view/broker-view.ts";
+import { monitorWaits } from "./waits/wait-monitor.ts";
+import { WaitRegistry } from "./waits/wait-registry.ts";
 
 /** How long a starting broker waits for the logs of its assigned partitions to be created. */
 export const firstLogsMsMax = 10_000;
@@ -251,6 +253,7 @@ export function createBroker(
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),
     remoteHealth: new HealthSources(nodeId, clock),
+    waits: new WaitRegistry(clock),
     memory: memory.budget,
     limits,
     shardLoads: memory.loads,
@@ -283,6 +286,7 @@ export function createBroker(
   context.health.add(() => leftoverThrottleFindings(metadata.image, options.settings, nodeId));
   context.health.add(() => restoreFindings(metadata.image, nodeId));
   monitorBackupAge(context, metrics);
+  monitorWaits(context.waits, context.remoteHealth, metrics);
   const file = options.settings;
   const publisher = new FilePublisher({ nodeId, incarnation, file, clock, logger, link, closeSignal: lifetime.signal });
   context.health.add(() => publisher.findings(metadata.image));

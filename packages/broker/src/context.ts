@@ -23,6 +23,7 @@ import type { Tiering } from "./tiering/tiering.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
 import type { ClientRedirects } from "./view/client-redirects.ts";
 import type { ViewMonitor } from "./view/view-monitor.ts";
+import type { WaitRegistry } from "./waits/wait-registry.ts";
 
 /** A metrics counter whose value can be read back, so that DescribeTraffic can report it too. */
 class ReadableCounter implements Counter {
@@ -96,10 +97,11 @@ export interface BrokerContext {
   readonly mirrors: MirrorApi;
   readonly health: HealthSources;
   /**
-   * The health sources that ask another node for its findings. They run only for a client's request, or nodes
-   * could ask each other without end.
+   * The health sources that run only for a client's request: those whose findings every broker has, and those that
+   * ask another node, since nodes could ask each other without end.
    */
   readonly remoteHealth: HealthSources;
+  readonly waits: WaitRegistry;
   readonly memory: StateMemory & Pick<MemoryBudget, "current">;
   readonly limits: LimitWatcher;
   readonly shardLoads: Pick<ShardLoads, "begin">;

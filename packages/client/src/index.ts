@@ -10,6 +10,7 @@ export type {
   BrokerHealth,
   BrokerSetting,
   BrokerTraffic,
+  ClientWait,
   ClusterDescription,
   ClusterHealth,
   ConfigEntry,
@@ -38,6 +39,7 @@ export type {
   TransactionDescription,
   TransactionState,
   TransactionSummary,
+  WaiterKind,
 } from "@varve/api";
 export {
   ClusterError,
@@ -73,6 +75,7 @@ export type { ClientLogger, LogFields } from "./base/telemetry/client-log.ts";
 export type { ClientPorts } from "./connection/client-context.ts";
 export type { TopicPartition } from "./connection/routing/leader-calls.ts";
 export type { PartitionOffset, Position } from "./connection/routing/list-positions.ts";
+export type { WaitDetails, Waiter, WaitReporter } from "./connection/waits/wait-reporter.ts";
 export * from "./deprecated.ts";
 // Named, because the types of mirror-admin.ts include this name too.
 export { isSplitFrom } from "./deprecated.ts";

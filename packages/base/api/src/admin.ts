@@ -83,6 +83,8 @@ export interface HealthFinding {
    * describe them all sees it.
    */
   readonly resources: readonly AclResource[];
+  /** The error that a client reports. Only a caller who may read all topics in `resources` sees it. */
+  readonly clientError?: string | undefined;
 }
 
 /** Cluster health as seen by one broker. */

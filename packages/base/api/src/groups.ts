@@ -3,6 +3,7 @@
 import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 import type { Outcome } from "./outcome.ts";
 import type { PartitionRestore, PipelineStatus, PipelineSummary } from "./pipelines.ts";
+import type { ClientWait, RecordToSkip, WaitReport } from "./waits.ts";
 
 /** The `memberEpoch` of a heartbeat that joins the group. */
 export const joinEpoch = 0;
@@ -278,6 +279,8 @@ export interface GroupDescription {
    * Absent without one, below feature level 8, and if the caller may not describe the topic.
    */
   readonly deadLetterTopic?: string | undefined;
+  /** What the members report to be stuck on, the oldest first. Absent if there is nothing. */
+  readonly waits?: readonly ClientWait[] | undefined;
 }
 
 /**
@@ -342,4 +345,15 @@ export interface GroupApi {
   describeGroup(groupId: string, signal: AbortSignal): Promise<GroupDescription>;
   /** Deletes the group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP. */
   deleteGroup(groupId: string, signal: AbortSignal): Promise<void>;
+  /**
+   * Tells one broker what a client is stuck on. Waits that the caller may not report, or that exceed the broker's
+   * capacity, are dropped.
+   * @returns the records of this report that an operator has asked to skip.
+   */
+  reportWaits(report: WaitReport, signal: AbortSignal): Promise<readonly RecordToSkip[]>;
+  /**
+   * Asks the sink that is stuck on this record to skip it. The response to its next report carries the request.
+   * @throws {ClusterError} INVALID_REQUEST if no sink offers to skip the record.
+   */
+  skipRecord(record: RecordToSkip, signal: AbortSignal): Promise<void>;
 }

@@ -43,3 +43,4 @@ export * from "./temporary-queues.ts";
 export * from "./topic-claims.ts";
 export * from "./transactions.ts";
 export * from "./unread-offset.ts";
+export * from "./waits.ts";

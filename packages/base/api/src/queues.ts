@@ -8,6 +8,7 @@ import type { ClientIdentity } from "./coordinator-api.ts";
 import type { TopicPartitions } from "./groups.ts";
 import type { AcknowledgeRequest, AcquiredJobs, AcquireRequest, QueueStart, RevocationWait } from "./job-delivery.ts";
 import type { Outcome } from "./outcome.ts";
+import type { ClientWait } from "./waits.ts";
 
 /** A share group's settings, by the keys of `queueConfigTable`. It holds only the settings that were set. */
 export type QueueConfig = ReadonlyMap<string, string>;
@@ -309,6 +310,8 @@ export interface QueueDescription {
   readonly deletedTopics: readonly string[];
   /** Whether the cluster's feature level lets the group remember its `deletedTopics`. */
   readonly keepsDeletedTopics: boolean;
+  /** What the workers report to be stuck on, the oldest first. Absent if there is nothing. */
+  readonly waits?: readonly ClientWait[] | undefined;
 }
 
 export interface QueueHeartbeatRequest extends QueueMember {

@@ -1410,6 +1410,11 @@ export interface HealthFindingInput {
   topicNames?: readonly string[] | undefined;
   groupIds?: readonly string[] | undefined;
   transactionalIds?: readonly string[] | undefined;
+  /**
+   * The error that a client reports. Only for a caller who may read all the topics.
+   */
+  clientError?: string | undefined;
+  _clientError?: "clientError" | undefined;
 }
 
 export interface HealthFinding {
@@ -1436,6 +1441,11 @@ export interface HealthFinding {
   topicNames: readonly string[];
   groupIds: readonly string[];
   transactionalIds: readonly string[];
+  /**
+   * The error that a client reports. Only for a caller who may read all the topics.
+   */
+  clientError?: string | undefined;
+  _clientError?: "clientError" | undefined;
 }
 
 /**
@@ -7242,6 +7252,76 @@ export interface AssignedTopic {
   firstAddedPartition: number;
 }
 
+export interface ClientWaitInput {
+  /**
+   * "group", "queue", "pipeline", "sink" or "relay". Later versions may add kinds.
+   */
+  kind?: string | undefined;
+  /**
+   * The group's id, or the name of a relay's outbox.
+   */
+  name?: string | undefined;
+  /**
+   * The topics that `last_error` may quote, at most 100.
+   */
+  topics?: readonly string[] | undefined;
+  /**
+   * The record that the client is stuck on.
+   */
+  topic?: string | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+  waitedMs?: number | undefined;
+  /**
+   * At most 1,000 characters. Empty for a caller who may not read all `topics`.
+   */
+  lastError?: string | undefined;
+  /**
+   * The rows that wait in a relay's outbox.
+   */
+  backlog?: number | undefined;
+  canSkip?: boolean | undefined;
+  _topic?: "topic" | undefined;
+  _partition?: "partition" | undefined;
+  _offset?: "offset" | undefined;
+  _backlog?: "backlog" | undefined;
+}
+
+export interface ClientWait {
+  /**
+   * "group", "queue", "pipeline", "sink" or "relay". Later versions may add kinds.
+   */
+  kind: string;
+  /**
+   * The group's id, or the name of a relay's outbox.
+   */
+  name: string;
+  /**
+   * The topics that `last_error` may quote, at most 100.
+   */
+  topics: readonly string[];
+  /**
+   * The record that the client is stuck on.
+   */
+  topic?: string | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+  waitedMs: number;
+  /**
+   * At most 1,000 characters. Empty for a caller who may not read all `topics`.
+   */
+  lastError: string;
+  /**
+   * The rows that wait in a relay's outbox.
+   */
+  backlog?: number | undefined;
+  canSkip: boolean;
+  _topic?: "topic" | undefined;
+  _partition?: "partition" | undefined;
+  _offset?: "offset" | undefined;
+  _backlog?: "backlog" | undefined;
+}
+
 export interface CommitOffsetsRequestInput {
   groupId?: string | undefined;
   /**
@@ -7406,6 +7486,10 @@ export interface DescribeGroupResponseInput {
    * Set if a member has named one.
    */
   deadLetterTopic?: string | undefined;
+  /**
+   * What its members report to be stuck on, the oldest first. At most 100.
+   */
+  waits?: readonly ClientWaitInput[] | undefined;
   _classicProtocolType?: "classicProtocolType" | undefined;
   _writeProblem?: "writeProblem" | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
@@ -7437,6 +7521,10 @@ export interface DescribeGroupResponse {
    * Set if a member has named one.
    */
   deadLetterTopic?: string | undefined;
+  /**
+   * What its members report to be stuck on, the oldest first. At most 100.
+   */
+  waits: readonly ClientWait[];
   _classicProtocolType?: "classicProtocolType" | undefined;
   _writeProblem?: "writeProblem" | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
@@ -8090,6 +8178,20 @@ export interface Rebalance {
   movedPartitions: number;
 }
 
+export interface RecordToSkipInput {
+  groupId?: string | undefined;
+  topic?: string | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+}
+
+export interface RecordToSkip {
+  groupId: string;
+  topic: string;
+  partition: number;
+  offset: number;
+}
+
 export interface RedriveTargetInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
@@ -8116,6 +8218,42 @@ export interface RedriveTarget {
   endOffset: number;
 }
 
+export interface ReportWaitsRequestInput {
+  /**
+   * Random, at most 64 characters. A report replaces the previous one with this id.
+   */
+  reporterId?: string | undefined;
+  /**
+   * At most 64.
+   */
+  waits?: readonly ClientWaitInput[] | undefined;
+}
+
+export interface ReportWaitsRequest {
+  /**
+   * Random, at most 64 characters. A report replaces the previous one with this id.
+   */
+  reporterId: string;
+  /**
+   * At most 64.
+   */
+  waits: readonly ClientWait[];
+}
+
+export interface ReportWaitsResponseInput {
+  /**
+   * The records of this report that an operator has asked to skip.
+   */
+  skips?: readonly RecordToSkipInput[] | undefined;
+}
+
+export interface ReportWaitsResponse {
+  /**
+   * The records of this report that an operator has asked to skip.
+   */
+  skips: readonly RecordToSkip[];
+}
+
 /**
  * The changelog offsets that a restore has read, and that it reads in all.
  */
@@ -8130,6 +8268,12 @@ export interface RestoreProgressInput {
 export interface RestoreProgress {
   done: number;
   total: number;
+}
+
+export interface SkipRecordResponseInput {
+}
+
+export interface SkipRecordResponse {
 }
 
 export interface TopicPartitionsInput {
@@ -10310,6 +10454,10 @@ export interface DescribeQueueResponseInput {
    * Whether `deleted_topics` is kept. Below feature level 8, it is always empty.
    */
   keepsDeletedTopics?: boolean | undefined;
+  /**
+   * What its workers report to be stuck on, the oldest first. At most 100.
+   */
+  waits?: readonly ClientWaitInput[] | undefined;
 }
 
 export interface DescribeQueueResponse {
@@ -10332,6 +10480,10 @@ export interface DescribeQueueResponse {
    * Whether `deleted_topics` is kept. Below feature level 8, it is always empty.
    */
   keepsDeletedTopics: boolean;
+  /**
+   * What its workers report to be stuck on, the oldest first. At most 100.
+   */
+  waits: readonly ClientWait[];
 }
 
 export interface FinishedJobInput {

@@ -4655,6 +4655,13 @@ HealthFinding.prototype.brokerId = 0;
 HealthFinding.prototype.topicNames = $util.emptyArray;
 HealthFinding.prototype.groupIds = $util.emptyArray;
 HealthFinding.prototype.transactionalIds = $util.emptyArray;
+HealthFinding.prototype.clientError = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(HealthFinding.prototype, "_clientError", {
+get: $util.oneOfGetter($oneOfFields = ["clientError"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 HealthFinding.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -4684,6 +4691,8 @@ if (m.transactionalIds != null && m.transactionalIds.length) {
 for (var i = 0; i < m.transactionalIds.length; ++i)
 w.uint32(66).string(m.transactionalIds[i]);
 }
+if (m.clientError != null && Object.hasOwnProperty.call(m, "clientError"))
+w.uint32(74).string(m.clientError);
 return w;
 };
 HealthFinding.decode = function decode(r, l, e, n) {
@@ -4735,6 +4744,10 @@ case 8: {
 if (!(m.transactionalIds && m.transactionalIds.length))
 m.transactionalIds = [];
 m.transactionalIds.push(r.string());
+break;
+}
+case 9: {
+m.clientError = r.string();
 break;
 }
 default:
@@ -4796,6 +4809,11 @@ d.transactionalIds = [];
 for (var j = 0; j < m.transactionalIds.length; ++j) {
 d.transactionalIds[j] = m.transactionalIds[j];
 }
+}
+if (m.clientError != null && Object.hasOwnProperty.call(m, "clientError")) {
+d.clientError = m.clientError;
+if (o.oneofs)
+d._clientError = "clientError";
 }
 return d;
 };
@@ -28403,6 +28421,7 @@ v1.DescribeGroupResponse = (function() {
 function DescribeGroupResponse(p) {
 this.members = [];
 this.rebalances = [];
+this.waits = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -28418,6 +28437,7 @@ DescribeGroupResponse.prototype.classicProtocolType = null;
 DescribeGroupResponse.prototype.writeProblem = null;
 DescribeGroupResponse.prototype.pipeline = null;
 DescribeGroupResponse.prototype.deadLetterTopic = null;
+DescribeGroupResponse.prototype.waits = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeGroupResponse.prototype, "_classicProtocolType", {
@@ -28465,6 +28485,10 @@ if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
 $root.varve.v1.PipelineStatus.encode(m.pipeline, w.uint32(74).fork(), q + 1).ldelim();
 if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"))
 w.uint32(82).string(m.deadLetterTopic);
+if (m.waits != null && m.waits.length) {
+for (var i = 0; i < m.waits.length; ++i)
+$root.varve.v1.ClientWait.encode(m.waits[i], w.uint32(90).fork(), q + 1).ldelim();
+}
 return w;
 };
 DescribeGroupResponse.decode = function decode(r, l, e, n) {
@@ -28524,6 +28548,12 @@ case 10: {
 m.deadLetterTopic = r.string();
 break;
 }
+case 11: {
+if (!(m.waits && m.waits.length))
+m.waits = [];
+m.waits.push($root.varve.v1.ClientWait.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -28542,6 +28572,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.members = [];
 d.rebalances = [];
+d.waits = [];
 }
 if (o.defaults) {
 d.groupId = "";
@@ -28591,6 +28622,12 @@ if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"
 d.deadLetterTopic = m.deadLetterTopic;
 if (o.oneofs)
 d._deadLetterTopic = "deadLetterTopic";
+}
+if (m.waits && m.waits.length) {
+d.waits = [];
+for (var j = 0; j < m.waits.length; ++j) {
+d.waits[j] = $root.varve.v1.ClientWait.toObject(m.waits[j], o, q + 1);
+}
 }
 return d;
 };
@@ -29598,6 +29635,515 @@ DeleteGroupResponse.toObject = function toObject() {
 return {};
 };
 return DeleteGroupResponse;
+})();
+v1.ReportWaitsRequest = (function() {
+function ReportWaitsRequest(p) {
+this.waits = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReportWaitsRequest.prototype.reporterId = "";
+ReportWaitsRequest.prototype.waits = $util.emptyArray;
+ReportWaitsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.reporterId != null && Object.hasOwnProperty.call(m, "reporterId"))
+w.uint32(10).string(m.reporterId);
+if (m.waits != null && m.waits.length) {
+for (var i = 0; i < m.waits.length; ++i)
+$root.varve.v1.ClientWait.encode(m.waits[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+ReportWaitsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportWaitsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.reporterId = r.string();
+break;
+}
+case 2: {
+if (!(m.waits && m.waits.length))
+m.waits = [];
+m.waits.push($root.varve.v1.ClientWait.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReportWaitsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.waits = [];
+}
+if (o.defaults) {
+d.reporterId = "";
+}
+if (m.reporterId != null && Object.hasOwnProperty.call(m, "reporterId")) {
+d.reporterId = m.reporterId;
+}
+if (m.waits && m.waits.length) {
+d.waits = [];
+for (var j = 0; j < m.waits.length; ++j) {
+d.waits[j] = $root.varve.v1.ClientWait.toObject(m.waits[j], o, q + 1);
+}
+}
+return d;
+};
+return ReportWaitsRequest;
+})();
+v1.ReportWaitsResponse = (function() {
+function ReportWaitsResponse(p) {
+this.skips = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReportWaitsResponse.prototype.skips = $util.emptyArray;
+ReportWaitsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.skips != null && m.skips.length) {
+for (var i = 0; i < m.skips.length; ++i)
+$root.varve.v1.RecordToSkip.encode(m.skips[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+ReportWaitsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportWaitsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.skips && m.skips.length))
+m.skips = [];
+m.skips.push($root.varve.v1.RecordToSkip.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReportWaitsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.skips = [];
+}
+if (m.skips && m.skips.length) {
+d.skips = [];
+for (var j = 0; j < m.skips.length; ++j) {
+d.skips[j] = $root.varve.v1.RecordToSkip.toObject(m.skips[j], o, q + 1);
+}
+}
+return d;
+};
+return ReportWaitsResponse;
+})();
+v1.ClientWait = (function() {
+function ClientWait(p) {
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ClientWait.prototype.kind = "";
+ClientWait.prototype.name = "";
+ClientWait.prototype.topics = $util.emptyArray;
+ClientWait.prototype.topic = null;
+ClientWait.prototype.partition = null;
+ClientWait.prototype.offset = null;
+ClientWait.prototype.waitedMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ClientWait.prototype.lastError = "";
+ClientWait.prototype.backlog = null;
+ClientWait.prototype.canSkip = false;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ClientWait.prototype, "_topic", {
+get: $util.oneOfGetter($oneOfFields = ["topic"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ClientWait.prototype, "_partition", {
+get: $util.oneOfGetter($oneOfFields = ["partition"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ClientWait.prototype, "_offset", {
+get: $util.oneOfGetter($oneOfFields = ["offset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ClientWait.prototype, "_backlog", {
+get: $util.oneOfGetter($oneOfFields = ["backlog"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+ClientWait.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind"))
+w.uint32(10).string(m.kind);
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(18).string(m.name);
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+w.uint32(26).string(m.topics[i]);
+}
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic"))
+w.uint32(34).string(m.topic);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(40).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(48).int64(m.offset);
+if (m.waitedMs != null && Object.hasOwnProperty.call(m, "waitedMs"))
+w.uint32(56).int64(m.waitedMs);
+if (m.lastError != null && Object.hasOwnProperty.call(m, "lastError"))
+w.uint32(66).string(m.lastError);
+if (m.backlog != null && Object.hasOwnProperty.call(m, "backlog"))
+w.uint32(72).int64(m.backlog);
+if (m.canSkip != null && Object.hasOwnProperty.call(m, "canSkip"))
+w.uint32(80).bool(m.canSkip);
+return w;
+};
+ClientWait.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClientWait();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.kind = r.string();
+break;
+}
+case 2: {
+m.name = r.string();
+break;
+}
+case 3: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push(r.string());
+break;
+}
+case 4: {
+m.topic = r.string();
+break;
+}
+case 5: {
+m.partition = r.int32();
+break;
+}
+case 6: {
+m.offset = r.int64();
+break;
+}
+case 7: {
+m.waitedMs = r.int64();
+break;
+}
+case 8: {
+m.lastError = r.string();
+break;
+}
+case 9: {
+m.backlog = r.int64();
+break;
+}
+case 10: {
+m.canSkip = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ClientWait.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+}
+if (o.defaults) {
+d.kind = "";
+d.name = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.waitedMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.waitedMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.lastError = "";
+d.canSkip = false;
+}
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind")) {
+d.kind = m.kind;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = m.topics[j];
+}
+}
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic")) {
+d.topic = m.topic;
+if (o.oneofs)
+d._topic = "topic";
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+if (o.oneofs)
+d._partition = "partition";
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+if (o.oneofs)
+d._offset = "offset";
+}
+if (m.waitedMs != null && Object.hasOwnProperty.call(m, "waitedMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.waitedMs = typeof m.waitedMs === "number" ? BigInt(m.waitedMs) : $util.Long.fromBits(m.waitedMs.low >>> 0, m.waitedMs.high >>> 0, false).toBigInt();
+else if (typeof m.waitedMs === "number")
+d.waitedMs = o.longs === String ? String(m.waitedMs) : m.waitedMs;
+else
+d.waitedMs = o.longs === String ? $util.Long.prototype.toString.call(m.waitedMs) : o.longs === Number ? new $util.LongBits(m.waitedMs.low >>> 0, m.waitedMs.high >>> 0).toNumber() : m.waitedMs;
+}
+if (m.lastError != null && Object.hasOwnProperty.call(m, "lastError")) {
+d.lastError = m.lastError;
+}
+if (m.backlog != null && Object.hasOwnProperty.call(m, "backlog")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.backlog = typeof m.backlog === "number" ? BigInt(m.backlog) : $util.Long.fromBits(m.backlog.low >>> 0, m.backlog.high >>> 0, false).toBigInt();
+else if (typeof m.backlog === "number")
+d.backlog = o.longs === String ? String(m.backlog) : m.backlog;
+else
+d.backlog = o.longs === String ? $util.Long.prototype.toString.call(m.backlog) : o.longs === Number ? new $util.LongBits(m.backlog.low >>> 0, m.backlog.high >>> 0).toNumber() : m.backlog;
+if (o.oneofs)
+d._backlog = "backlog";
+}
+if (m.canSkip != null && Object.hasOwnProperty.call(m, "canSkip")) {
+d.canSkip = m.canSkip;
+}
+return d;
+};
+return ClientWait;
+})();
+v1.RecordToSkip = (function() {
+function RecordToSkip(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RecordToSkip.prototype.groupId = "";
+RecordToSkip.prototype.topic = "";
+RecordToSkip.prototype.partition = 0;
+RecordToSkip.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RecordToSkip.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic"))
+w.uint32(18).string(m.topic);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(32).int64(m.offset);
+return w;
+};
+RecordToSkip.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordToSkip();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topic = r.string();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.offset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RecordToSkip.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.topic = "";
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic")) {
+d.topic = m.topic;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+return d;
+};
+return RecordToSkip;
+})();
+v1.SkipRecordResponse = (function() {
+function SkipRecordResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SkipRecordResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+SkipRecordResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SkipRecordResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SkipRecordResponse.toObject = function toObject() {
+return {};
+};
+return SkipRecordResponse;
 })();
 v1.MetadataRecord = (function() {
 function MetadataRecord(p) {
@@ -45703,6 +46249,7 @@ this.config = {};
 this.members = [];
 this.partitions = [];
 this.deletedTopics = [];
+this.waits = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -45714,6 +46261,7 @@ DescribeQueueResponse.prototype.members = $util.emptyArray;
 DescribeQueueResponse.prototype.partitions = $util.emptyArray;
 DescribeQueueResponse.prototype.deletedTopics = $util.emptyArray;
 DescribeQueueResponse.prototype.keepsDeletedTopics = false;
+DescribeQueueResponse.prototype.waits = $util.emptyArray;
 DescribeQueueResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -45742,6 +46290,10 @@ w.uint32(42).string(m.deletedTopics[i]);
 }
 if (m.keepsDeletedTopics != null && Object.hasOwnProperty.call(m, "keepsDeletedTopics"))
 w.uint32(48).bool(m.keepsDeletedTopics);
+if (m.waits != null && m.waits.length) {
+for (var i = 0; i < m.waits.length; ++i)
+$root.varve.v1.ClientWait.encode(m.waits[i], w.uint32(58).fork(), q + 1).ldelim();
+}
 return w;
 };
 DescribeQueueResponse.decode = function decode(r, l, e, n) {
@@ -45808,6 +46360,12 @@ case 6: {
 m.keepsDeletedTopics = r.bool();
 break;
 }
+case 7: {
+if (!(m.waits && m.waits.length))
+m.waits = [];
+m.waits.push($root.varve.v1.ClientWait.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -45827,6 +46385,7 @@ if (o.arrays || o.defaults) {
 d.members = [];
 d.partitions = [];
 d.deletedTopics = [];
+d.waits = [];
 }
 if (o.objects || o.defaults) {
 d.config = {};
@@ -45867,6 +46426,12 @@ d.deletedTopics[j] = m.deletedTopics[j];
 }
 if (m.keepsDeletedTopics != null && Object.hasOwnProperty.call(m, "keepsDeletedTopics")) {
 d.keepsDeletedTopics = m.keepsDeletedTopics;
+}
+if (m.waits && m.waits.length) {
+d.waits = [];
+for (var j = 0; j < m.waits.length; ++j) {
+d.waits[j] = $root.varve.v1.ClientWait.toObject(m.waits[j], o, q + 1);
+}
 }
 return d;
 };

@@ -104,6 +104,8 @@ export const groupMethods: {
   readonly ListGroups: MethodCodec<contract.ListGroupsRequestInput, contract.ListGroupsRequest, contract.ListGroupsResponseInput, contract.ListGroupsResponse>;
   readonly DescribeGroup: MethodCodec<contract.DescribeGroupRequestInput, contract.DescribeGroupRequest, contract.DescribeGroupResponseInput, contract.DescribeGroupResponse>;
   readonly DeleteGroup: MethodCodec<contract.DeleteGroupRequestInput, contract.DeleteGroupRequest, contract.DeleteGroupResponseInput, contract.DeleteGroupResponse>;
+  readonly ReportWaits: MethodCodec<contract.ReportWaitsRequestInput, contract.ReportWaitsRequest, contract.ReportWaitsResponseInput, contract.ReportWaitsResponse>;
+  readonly SkipRecord: MethodCodec<contract.RecordToSkipInput, contract.RecordToSkip, contract.SkipRecordResponseInput, contract.SkipRecordResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Groups", varveMessages, {
   FindCoordinator: ["FindCoordinatorRequest", "FindCoordinatorResponse"],
   Heartbeat: ["GroupHeartbeatRequest", "GroupHeartbeatResponse"],
@@ -114,6 +116,8 @@ export const groupMethods: {
   ListGroups: ["ListGroupsRequest", "ListGroupsResponse"],
   DescribeGroup: ["DescribeGroupRequest", "DescribeGroupResponse"],
   DeleteGroup: ["DeleteGroupRequest", "DeleteGroupResponse"],
+  ReportWaits: ["ReportWaitsRequest", "ReportWaitsResponse"],
+  SkipRecord: ["RecordToSkip", "SkipRecordResponse"],
 });
 
 export const transactionMethods: {

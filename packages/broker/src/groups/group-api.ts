@@ -68,8 +68,14 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     async describeGroup(groupId, signal) {
       const partition = partitionOf(groupId);
       const group = await confirmed(partition, signal, (shard) => shard.describeGroup(groupId));
-      return { ...group, writeProblem: coordinator.writeProblem(partition) };
+      return {
+        ...group,
+        writeProblem: coordinator.writeProblem(partition),
+        ...context.waits.describe("group", groupId),
+      };
     },
+    reportWaits: async (report) => context.waits.report(report),
+    skipRecord: async (record) => context.waits.requestSkip(record),
     deleteGroup: async (groupId, signal) =>
       confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
 

@@ -7,6 +7,7 @@ import type { Tracing } from "../base/telemetry/tracing.ts";
 import type { Brokers, BrokersOptions } from "./brokers/brokers.ts";
 import type { CoordinatorCalls } from "./brokers/coordinator-calls.ts";
 import type { MetadataCache } from "./metadata/metadata-cache.ts";
+import type { WaitReports } from "./waits/wait-reports.ts";
 
 /** A client's I/O. If these are supplied, the client uses none of Node's, and does not load gRPC. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
@@ -115,6 +116,7 @@ export interface ClientContext {
   readonly log: ClientLog;
   readonly tracing: Tracing;
   readonly waits: WaitWarnings;
+  readonly waitReports: Pick<WaitReports, "open">;
   /** Where the client runs; undefined if consumers read only from leaders. */
   readonly rack?: string | undefined;
   readonly requestTimeoutMs: number;

@@ -13,6 +13,7 @@ import { CoordinatorCalls } from "../connection/brokers/coordinator-calls.ts";
 import type { ClientContext, ClientPorts } from "../connection/client-context.ts";
 import { MetadataCache } from "../connection/metadata/metadata-cache.ts";
 import { resolveWildcardHosts } from "../connection/metadata/wildcard-hosts.ts";
+import { WaitReports } from "../connection/waits/wait-reports.ts";
 import { parseBootstrap } from "./bootstrap.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { parseAuth, parseTls } from "./connect-security.ts";
@@ -103,6 +104,7 @@ export function buildContext(setup: ClientSetup, ports: ClientPorts, firstContac
     log,
     tracing,
     waits,
+    waitReports: new WaitReports(clock, entropy, brokers),
     rack: rack || undefined,
     requestTimeoutMs,
     unknownTopicMs,

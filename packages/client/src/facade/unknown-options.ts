@@ -100,7 +100,7 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   jobOptions: jobOptionNames,
   consume: { ...reading, ...names("partitions") },
   assignment: names("topic", "partition", "from"),
-  "group consume": { ...member, ...names("commit") },
+  "group consume": { ...member, ...names("commit", "positionsIn") },
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
   retry: { ...retryBounds, ...names("when") },
   work: worker,

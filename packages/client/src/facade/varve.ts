@@ -9,6 +9,7 @@ import type { ConsumerRecord } from "../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../base/records/producer-record.ts";
 import { abandonable, withDeadline } from "../base/retries/deadline.ts";
 import type { ClientContext } from "../connection/client-context.ts";
+import type { Waiter, WaitReporter } from "../connection/waits/wait-reporter.ts";
 import type {
   BatchReturn,
   JobOf,
@@ -469,6 +470,14 @@ export class Varve implements AsyncDisposable {
   ): Promise<Awaited<T>> {
     this.#context.tracing.refresh();
     return await this.#context.tracing.handle(handler, record as ConsumerRecord, options.group, undefined);
+  }
+
+  /**
+   * Returns a reporter through which a sink or a relay tells the cluster what it is stuck on, for `varve health` and
+   * the console. Group members, workers and pipelines report by themselves. See docs/observability.md.
+   */
+  reportWaits(waiter: Waiter): WaitReporter {
+    return this.#context.waitReports.open(waiter);
   }
 
   /**

@@ -244,7 +244,8 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     },
     async describeQueue(groupId, signal) {
       await requireTopic(groupId, signal);
-      return forward(groupId, signal, (peer, within) => peer.describeQueue(groupId, within));
+      const queue = await forward(groupId, signal, (peer, within) => peer.describeQueue(groupId, within));
+      return { ...queue, ...broker.waits.describe("queue", groupId) };
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {
       checkCondition(ifOwner);

@@ -83,7 +83,9 @@ function adviceIfExplained(
 }
 
 function findingsOf({ findings = [] }: ClusterHealth, severity: HealthFinding["severity"]): readonly HealthProblem[] {
-  return findings.filter((finding) => finding.severity === severity).map(({ what, next }) => ({ what, next }));
+  return findings
+    .filter((finding) => finding.severity === severity)
+    .map(({ what, next, clientError }) => ({ what: clientError ? `${what}: ${clientError}` : what, next }));
 }
 
 function named(noun: string, nodes: readonly { readonly id: number }[]): string {

@@ -20,6 +20,8 @@ export class Committer {
   readonly #session: Session;
   readonly #intervalMs: number;
   readonly #onCommitted: OnCommitted;
+  /** If set, the metadata of every commit. */
+  readonly #metadata: string | undefined;
   readonly #alarm: Alarm;
   readonly #queued = new Set<OwnedPartition>();
   #sequence = 0;
@@ -27,7 +29,8 @@ export class Committer {
   /** The next offset commit, which is waiting for the one in flight to end. Further `flush` calls share it. */
   #waiting: Promise<Rejections> | undefined;
 
-  constructor(clock: Clock, session: Session, intervalMs: number, onCommitted: OnCommitted) {
+  constructor(clock: Clock, session: Session, intervalMs: number, onCommitted: OnCommitted, metadata?: string) {
+    this.#metadata = metadata;
     this.#clock = clock;
     this.#session = session;
     this.#intervalMs = intervalMs;
@@ -79,7 +82,10 @@ export class Committer {
   async #commitQueued(): Promise<Rejections> {
     this.#waiting = undefined;
     this.#alarm.cancel();
-    const entries = [...this.#queued].map((partition) => [partition, partition.uncommitted!()] as const);
+    const entries = [...this.#queued].map((partition) => {
+      const checkpoint = partition.uncommitted!();
+      return [partition, { ...checkpoint, metadata: this.#metadata ?? checkpoint.metadata }] as const;
+    });
     for (const partition of this.#queued) partition.uncommitted = undefined;
     this.#queued.clear();
     const rejections: Rejections = new Map();

@@ -90,6 +90,11 @@ export interface GroupConsumerOptions extends GroupOptions {
    * `commit`.
    */
   readonly commit?: "after" | "before" | "manual" | undefined;
+  /**
+   * For a sink that keeps its positions in a database, and commits offsets only to show its lag. The commits then
+   * carry a mark as their metadata, for which a seek of the group is rejected.
+   */
+  readonly positionsIn?: "database" | undefined;
 }
 
 export type GroupTimeouts = Values<typeof groupBounds>;
@@ -109,6 +114,7 @@ export function memberSettings(
   validateGroupId(group);
   checkChoice("assignor", assignor, ["uniform", "range"]);
   checkChoice("commit", options.commit, ["after", "before", "manual"]);
+  checkChoice("positionsIn", options.positionsIn, ["database"]);
   checkChoice("onOutOfRange", options.onOutOfRange, ["throw", "earliest", "latest"]);
   const isPattern = topics instanceof RegExp;
   const topicNames = isPattern ? [] : [...new Set([topics].flat())];

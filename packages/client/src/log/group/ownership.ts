@@ -1,7 +1,7 @@
 // Reconciles the partitions of one session with its assignment. A revoked partition is drained and
 // committed before a heartbeat acks the revocation; the other partitions keep flowing meanwhile.
 
-import type { AssignedTopic, MemberSettings } from "@varve/api";
+import { type AssignedTopic, type MemberSettings, sinkOffsetMetadata } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
 import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import { abandonable, withDeadline, withGrace } from "../../base/retries/deadline.ts";
@@ -77,9 +77,13 @@ export class Ownership {
       owned: () => toTopicPartitions([...this.#held.values(), ...this.#target.values()].map(({ id }) => id)),
       assigned: (topics) => this.#assigned(topics),
     });
-    this.committer = new Committer(context.ports.clock, this.session, timeouts.commitIntervalMs, (offsets, member) => {
-      void host.notify(() => options.onCommitted?.(offsets, member));
-    });
+    this.committer = new Committer(
+      context.ports.clock,
+      this.session,
+      timeouts.commitIntervalMs,
+      (offsets, member) => void host.notify(() => options.onCommitted?.(offsets, member)),
+      options.positionsIn && sinkOffsetMetadata,
+    );
     this.session.signal.addEventListener("abort", () => this.#lost(), { once: true });
     this.session.heartbeat();
   }
@@ -202,6 +206,9 @@ export class Ownership {
     const { reader } = this.#host;
     const { id, topic, next, leaderEpoch, pendingSeek } = partition;
     partition.position = reader.add({ ...id, topic, offset: next!, leaderEpoch, end });
+    // An idle or stuck sink commits nothing else that would mark its group.
+    if (this.#host.options.positionsIn !== undefined && partition.startMetadata !== sinkOffsetMetadata)
+      partition.store({ offset: next!, leaderEpoch, metadata: sinkOffsetMetadata });
     if (partition.isPaused) reader.pause(partition.position);
     if (pendingSeek === undefined) return;
     this.seek(partition, pendingSeek).catch((error: unknown) => {

@@ -1,6 +1,6 @@
 // The rows of the Groups service. See table.ts.
 
-import type { GroupApi, MemberDescription } from "@varve/api";
+import { type GroupApi, type MemberDescription, topicsPerWaitMax, waitsPerReportMax } from "@varve/api";
 import { commitOffsetsMax } from "@varve/model";
 import { invalidRequest, onePerItem } from "../admin/values.ts";
 import { checkPartitions, toSettings } from "../groups/values.ts";
@@ -49,6 +49,13 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
       result: { decode: (group) => ({ ...group, members: group.members.map(toMember) }), encode: (group) => group },
     },
     deleteGroup: { route: "coordinator", request: ["groupId"], result: "nothing" },
+    reportWaits: {
+      route: "any",
+      request: ["*"],
+      bounds: { waits: waitsPerReportMax, topics: topicsPerWaitMax },
+      result: "skips",
+    },
+    skipRecord: { route: "coordinator", request: ["*"], result: "nothing" },
   },
 );
 

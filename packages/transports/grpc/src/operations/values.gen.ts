@@ -107,8 +107,10 @@ export interface GroupService {
   readonly exportGroup: Rpc<ValueCodec<ExportGroupRequestInput, ExportGroupRequest, never>, ValueCodec<ExportGroupResponseInput, ExportGroupResponse, "offsets" | "topics">>;
   readonly deleteOffsets: Rpc<ValueCodec<DeleteOffsetsRequestInput, DeleteOffsetsRequest, "topics" | "partitions">, ValueCodec<DeleteOffsetsResponseInput, DeleteOffsetsResponse, never>>;
   readonly listGroups: Rpc<ValueCodec<ListGroupsRequestInput, ListGroupsRequest, never>, ValueCodec<ListGroupsResponseInput, ListGroupsResponse, "groups" | "inputs">>;
-  readonly describeGroup: Rpc<ValueCodec<DescribeGroupRequestInput, DescribeGroupRequest, never>, ValueCodec<DescribeGroupResponseInput, DescribeGroupResponse, "members" | "rebalances" | "assigned" | "revoking" | "target" | "topicNames" | "partitions" | "inputs">>;
+  readonly describeGroup: Rpc<ValueCodec<DescribeGroupRequestInput, DescribeGroupRequest, never>, ValueCodec<DescribeGroupResponseInput, DescribeGroupResponse, "members" | "rebalances" | "waits" | "assigned" | "revoking" | "target" | "topicNames" | "partitions" | "inputs" | "topics">>;
   readonly deleteGroup: Rpc<ValueCodec<DeleteGroupRequestInput, DeleteGroupRequest, never>, ValueCodec<DeleteGroupResponseInput, DeleteGroupResponse, never>>;
+  readonly reportWaits: Rpc<ValueCodec<ReportWaitsRequestInput, ReportWaitsRequest, "waits" | "topics">, ValueCodec<ReportWaitsResponseInput, ReportWaitsResponse, "skips">>;
+  readonly skipRecord: Rpc<ValueCodec<RecordToSkipInput, RecordToSkip, never>, ValueCodec<SkipRecordResponseInput, SkipRecordResponse, never>>;
 }
 export function groupService(): GroupService {
 return {
@@ -120,6 +122,8 @@ return {
   listGroups: rpc(proto.groupMethods.ListGroups, toListGroupsRequest, fromListGroupsRequest, toListGroupsResponse, fromListGroupsResponse),
   describeGroup: rpc(proto.groupMethods.DescribeGroup, toDescribeGroupRequest, fromDescribeGroupRequest, toDescribeGroupResponse, fromDescribeGroupResponse),
   deleteGroup: rpc(proto.groupMethods.DeleteGroup, toDeleteGroupRequest, fromDeleteGroupRequest, toDeleteGroupResponse, fromDeleteGroupResponse),
+  reportWaits: rpc(proto.groupMethods.ReportWaits, toReportWaitsRequest, fromReportWaitsRequest, toReportWaitsResponse, fromReportWaitsResponse),
+  skipRecord: rpc(proto.groupMethods.SkipRecord, toRecordToSkip, fromRecordToSkip, toSkipRecordResponse, fromSkipRecordResponse),
 };
 }
 
@@ -159,7 +163,7 @@ export interface QueueService {
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
   readonly alterQueueConfig: Rpc<ValueCodec<AlterQueueConfigRequestInput, AlterQueueConfigRequest, "unset">, ValueCodec<AlterQueueConfigResponseInput, AlterQueueConfigResponse, never>>;
   readonly listQueues: Rpc<ValueCodec<ListQueuesRequestInput, ListQueuesRequest, never>, ValueCodec<ListQueuesResponseInput, ListQueuesResponse, "queues">>;
-  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "deletedTopics" | "topicNames" | "problems">>;
+  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "deletedTopics" | "waits" | "topicNames" | "problems" | "topics">>;
   readonly deleteQueue: Rpc<ValueCodec<DeleteQueueRequestInput, DeleteQueueRequest, "topicIds">, ValueCodec<DeleteQueueResponseInput, DeleteQueueResponse, never>>;
 }
 export function queueService(): QueueService {
@@ -427,7 +431,7 @@ export interface CoordinationService {
   readonly queueHeartbeat: Rpc<ValueCodec<QueueHeartbeatRequestInput, QueueHeartbeatRequest, "topicNames">, ValueCodec<QueueHeartbeatResponseInput, QueueHeartbeatResponse, "assignment" | "problems" | "partitions">>;
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
   readonly alterQueueConfig: Rpc<ValueCodec<AlterQueueConfigRequestInput, AlterQueueConfigRequest, "unset">, ValueCodec<AlterQueueConfigResponseInput, AlterQueueConfigResponse, never>>;
-  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "deletedTopics" | "topicNames" | "problems">>;
+  readonly describeQueue: Rpc<ValueCodec<DescribeQueueRequestInput, DescribeQueueRequest, never>, ValueCodec<DescribeQueueResponseInput, DescribeQueueResponse, "members" | "partitions" | "deletedTopics" | "waits" | "topicNames" | "problems" | "topics">>;
   readonly deleteQueue: Rpc<ValueCodec<DeleteQueueRequestInput, DeleteQueueRequest, "topicIds">, ValueCodec<DeleteQueueResponseInput, DeleteQueueResponse, never>>;
   readonly writeMarkers: Rpc<ValueCodec<WriteMarkersRequestInput, WriteMarkersRequest, "markers" | "topicIds">, ValueCodec<WriteMarkersResponseInput, WriteMarkersResponse, "results">>;
   readonly queueStatus: Rpc<ValueCodec<QueueStatusRequestInput, QueueStatusRequest, "partitions">, ValueCodec<QueueStatusResponseInput, QueueStatusResponse, "results" | "problems">>;
@@ -1879,6 +1883,7 @@ export type HealthFinding = {
   readonly topicNames: readonly string[];
   readonly groupIds: readonly string[];
   readonly transactionalIds: readonly string[];
+  readonly clientError: string | undefined;
 };
 export type HealthFindingInput = {
   readonly kind?: string | undefined;
@@ -1889,6 +1894,7 @@ export type HealthFindingInput = {
   readonly topicNames?: readonly string[] | undefined;
   readonly groupIds?: readonly string[] | undefined;
   readonly transactionalIds?: readonly string[] | undefined;
+  readonly clientError?: string | undefined;
 };
 export function toHealthFinding(message: contract.HealthFinding, bounds: Bounds): HealthFinding {
 return {
@@ -1900,6 +1906,7 @@ return {
   topicNames: withinBound(message.topicNames, "topic_names", bounds.topicNames),
   groupIds: withinBound(message.groupIds, "group_ids", bounds.groupIds),
   transactionalIds: withinBound(message.transactionalIds, "transactional_ids", bounds.transactionalIds),
+  clientError: message.clientError != null ? message.clientError : undefined,
 };
 }
 export function fromHealthFinding(value: HealthFindingInput): contract.HealthFindingInput {
@@ -1912,6 +1919,7 @@ return {
   topicNames: value.topicNames,
   groupIds: value.groupIds,
   transactionalIds: value.transactionalIds,
+  clientError: value.clientError,
 };
 }
 
@@ -4253,6 +4261,7 @@ export type DescribeGroupResponse = {
   readonly writeProblem: string | undefined;
   readonly pipeline?: PipelineStatus;
   readonly deadLetterTopic: string | undefined;
+  readonly waits?: readonly ClientWait[];
 };
 export type DescribeGroupResponseInput = {
   readonly groupId?: string | undefined;
@@ -4265,6 +4274,7 @@ export type DescribeGroupResponseInput = {
   readonly writeProblem?: string | undefined;
   readonly pipeline?: PipelineStatusInput | undefined;
   readonly deadLetterTopic?: string | undefined;
+  readonly waits?: readonly ClientWaitInput[] | undefined;
 };
 export function toDescribeGroupResponse(message: contract.DescribeGroupResponse, bounds: Bounds): DescribeGroupResponse {
 return {
@@ -4278,6 +4288,7 @@ return {
   writeProblem: message.writeProblem != null ? message.writeProblem : undefined,
   ...(message.pipeline != null && { pipeline: toPipelineStatus(message.pipeline, bounds) }),
   deadLetterTopic: message.deadLetterTopic != null ? message.deadLetterTopic : undefined,
+  ...(message.waits.length > 0 && { waits: withinBound(message.waits, "waits", bounds.waits).map((item) => toClientWait(item, bounds)) }),
 };
 }
 export function fromDescribeGroupResponse(value: DescribeGroupResponseInput): contract.DescribeGroupResponseInput {
@@ -4292,6 +4303,7 @@ return {
   writeProblem: value.writeProblem,
   pipeline: value.pipeline === undefined ? undefined : fromPipelineStatus(value.pipeline),
   deadLetterTopic: value.deadLetterTopic,
+  waits: value.waits === undefined ? undefined : value.waits.map((item) => fromClientWait(item)),
 };
 }
 
@@ -4529,6 +4541,59 @@ return {
 };
 }
 
+export type ClientWait = {
+  readonly kind: api.WaiterKind;
+  readonly name: string;
+  readonly topics: readonly string[];
+  readonly topic: string | undefined;
+  readonly partition: number | undefined;
+  readonly offset: number | undefined;
+  readonly waitedMs: number;
+  readonly lastError: string;
+  readonly backlog: number | undefined;
+  readonly canSkip: boolean;
+};
+export type ClientWaitInput = {
+  readonly kind?: api.WaiterKind | undefined;
+  readonly name?: string | undefined;
+  readonly topics?: readonly string[] | undefined;
+  readonly topic?: string | undefined;
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+  readonly waitedMs?: number | undefined;
+  readonly lastError?: string | undefined;
+  readonly backlog?: number | undefined;
+  readonly canSkip?: boolean | undefined;
+};
+export function toClientWait(message: contract.ClientWait, bounds: Bounds): ClientWait {
+return {
+  kind: message.kind as api.WaiterKind,
+  name: message.name,
+  topics: withinBound(message.topics, "topics", bounds.topics),
+  topic: message.topic != null ? message.topic : undefined,
+  partition: message.partition != null ? message.partition : undefined,
+  offset: message.offset != null ? atLeast(0, message.offset, "offset") : undefined,
+  waitedMs: atLeast(0, message.waitedMs, "waited_ms"),
+  lastError: message.lastError,
+  backlog: message.backlog != null ? atLeast(0, message.backlog, "backlog") : undefined,
+  canSkip: message.canSkip,
+};
+}
+export function fromClientWait(value: ClientWaitInput): contract.ClientWaitInput {
+return {
+  kind: value.kind,
+  name: value.name,
+  topics: value.topics,
+  topic: value.topic,
+  partition: value.partition,
+  offset: value.offset,
+  waitedMs: value.waitedMs,
+  lastError: value.lastError,
+  backlog: value.backlog,
+  canSkip: value.canSkip,
+};
+}
+
 export type DescribeGroupRequest = {
   readonly groupId: string;
 };
@@ -4573,6 +4638,86 @@ return {
 export function fromDeleteGroupRequest(value: DeleteGroupRequestInput): contract.DeleteGroupRequestInput {
 return {
   groupId: value.groupId,
+};
+}
+
+export type ReportWaitsResponse = {
+  readonly skips: readonly RecordToSkip[];
+};
+export type ReportWaitsResponseInput = {
+  readonly skips?: readonly RecordToSkipInput[] | undefined;
+};
+export function toReportWaitsResponse(message: contract.ReportWaitsResponse, bounds: Bounds): ReportWaitsResponse {
+return {
+  skips: withinBound(message.skips, "skips", bounds.skips).map((item) => toRecordToSkip(item, bounds)),
+};
+}
+export function fromReportWaitsResponse(value: ReportWaitsResponseInput): contract.ReportWaitsResponseInput {
+return {
+  skips: value.skips === undefined ? undefined : value.skips.map((item) => fromRecordToSkip(item)),
+};
+}
+
+export type RecordToSkip = {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+};
+export type RecordToSkipInput = {
+  readonly groupId?: string | undefined;
+  readonly topic?: string | undefined;
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+};
+export function toRecordToSkip(message: contract.RecordToSkip, _bounds: Bounds): RecordToSkip {
+return {
+  groupId: message.groupId,
+  topic: message.topic,
+  partition: message.partition,
+  offset: atLeast(0, message.offset, "offset"),
+};
+}
+export function fromRecordToSkip(value: RecordToSkipInput): contract.RecordToSkipInput {
+return {
+  groupId: value.groupId,
+  topic: value.topic,
+  partition: value.partition,
+  offset: value.offset,
+};
+}
+
+export type ReportWaitsRequest = {
+  readonly reporterId: string;
+  readonly waits: readonly ClientWait[];
+};
+export type ReportWaitsRequestInput = {
+  readonly reporterId?: string | undefined;
+  readonly waits?: readonly ClientWaitInput[] | undefined;
+};
+export function toReportWaitsRequest(message: contract.ReportWaitsRequest, bounds: Bounds): ReportWaitsRequest {
+return {
+  reporterId: message.reporterId,
+  waits: withinBound(message.waits, "waits", bounds.waits).map((item) => toClientWait(item, bounds)),
+};
+}
+export function fromReportWaitsRequest(value: ReportWaitsRequestInput): contract.ReportWaitsRequestInput {
+return {
+  reporterId: value.reporterId,
+  waits: value.waits === undefined ? undefined : value.waits.map((item) => fromClientWait(item)),
+};
+}
+
+export type SkipRecordResponse = {
+};
+export type SkipRecordResponseInput = {
+};
+export function toSkipRecordResponse(_message: contract.SkipRecordResponse, _bounds: Bounds): SkipRecordResponse {
+return {
+};
+}
+export function fromSkipRecordResponse(_value: SkipRecordResponseInput): contract.SkipRecordResponseInput {
+return {
 };
 }
 
@@ -6046,6 +6191,7 @@ export type DescribeQueueResponse = {
   readonly partitions: readonly QueuePartition[];
   readonly deletedTopics: readonly string[];
   readonly keepsDeletedTopics: boolean;
+  readonly waits?: readonly ClientWait[];
 };
 export type DescribeQueueResponseInput = {
   readonly groupId?: string | undefined;
@@ -6054,6 +6200,7 @@ export type DescribeQueueResponseInput = {
   readonly partitions?: readonly QueuePartitionInput[] | undefined;
   readonly deletedTopics?: readonly string[] | undefined;
   readonly keepsDeletedTopics?: boolean | undefined;
+  readonly waits?: readonly ClientWaitInput[] | undefined;
 };
 export function toDescribeQueueResponse(message: contract.DescribeQueueResponse, bounds: Bounds): DescribeQueueResponse {
 return {
@@ -6063,6 +6210,7 @@ return {
   partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toQueuePartition(item, bounds)),
   deletedTopics: withinBound(message.deletedTopics, "deleted_topics", bounds.deletedTopics),
   keepsDeletedTopics: message.keepsDeletedTopics,
+  ...(message.waits.length > 0 && { waits: withinBound(message.waits, "waits", bounds.waits).map((item) => toClientWait(item, bounds)) }),
 };
 }
 export function fromDescribeQueueResponse(value: DescribeQueueResponseInput): contract.DescribeQueueResponseInput {
@@ -6073,6 +6221,7 @@ return {
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromQueuePartition(item)),
   deletedTopics: value.deletedTopics,
   keepsDeletedTopics: value.keepsDeletedTopics,
+  waits: value.waits === undefined ? undefined : value.waits.map((item) => fromClientWait(item)),
 };
 }
 

@@ -25,6 +25,7 @@ import { guardInspection } from "./inspection.ts";
 import { guardSettings } from "./settings.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";
+import { withVisibleError } from "./waits.ts";
 
 /** The internal topics that anyone may describe, since clients list groups and transactions through their leaders. */
 const coordinatorTopics: readonly string[] = [offsetsTopicName, transactionTopicName];
@@ -180,9 +181,9 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         leaderless: visible(leaderless),
         underReplicated: visible(underReplicated),
         belowMinInSync: visible(belowMinInSync),
-        findings: health.findings?.filter(({ resources }) =>
-          resources.every((resource) => caller.allows("describe", resource)),
-        ),
+        findings: health.findings
+          ?.filter(({ resources }) => resources.every((resource) => caller.allows("describe", resource)))
+          .map((finding) => withVisibleError(finding, caller)),
       };
     },
     // The store holds the records of other clusters and of deleted topics, which no topic ACL covers.

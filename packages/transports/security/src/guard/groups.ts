@@ -15,6 +15,7 @@ import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditEach, auditOne, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";
+import { guardWaits, withVisibleWaits } from "./waits.ts";
 
 export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: TopicAccess): CoordinatorApi {
   const requireGroup = (operation: AclOperation, name: string) => caller.require(operation, { type: "group", name });
@@ -83,10 +84,11 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       const changes = rebalance.detail.split("; ").filter((change) => topics.isVisible(topicOfChange(change)));
       return changes.length === 0 ? [] : { ...rebalance, detail: changes.join("; "), movedPartitions: 0 };
     });
-    return { ...withVisibleDeadLetters(withVisiblePipeline(group)), members, rebalances };
+    return { ...withVisibleWaits(withVisibleDeadLetters(withVisiblePipeline(group)), caller), members, rebalances };
   }
 
   return {
+    ...guardWaits(groups, caller),
     async findCoordinator(groupId, signal) {
       requireGroup("describe", groupId);
       return groups.findCoordinator(groupId, signal);

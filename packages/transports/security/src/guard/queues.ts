@@ -8,6 +8,7 @@ import { guardDeliveries } from "./deliveries.ts";
 import { guardJobs } from "./jobs.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";
+import { withVisibleWaits } from "./waits.ts";
 
 const deadLetterTopicKey: QueueConfigKey = "errors.deadletterqueue.topic.name";
 
@@ -139,7 +140,7 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
           ? row
           : { ...row, status: { ...row.status, value: { ...row.status.value, lastError: "" } } };
       return {
-        ...queue,
+        ...withVisibleWaits(queue, caller),
         members: queue.members.map((member) => ({
           ...member,
           topicNames: member.topicNames.filter((name) => topics.isVisible(name)),

@@ -1,0 +1,87 @@
+// Turns the waits that clients report into health findings and gauges.
+
+import { type ClientWait, placeOfWait, resourceOfWaiter, type WaiterKind } from "@varve/api";
+import { commandAdvice } from "@varve/model";
+import { gaugeSeriesMax, type Metrics } from "@varve/runtime";
+import type { HealthSources, LocalFinding } from "../health-sources.ts";
+import type { WaitRegistry } from "./wait-registry.ts";
+
+/** A shorter wait causes no finding. */
+const findingAfterMs = 10_000;
+
+const subjects: Readonly<Record<WaiterKind, string>> = {
+  group: "group",
+  queue: "a worker of queue",
+  pipeline: "pipeline",
+  sink: "sink",
+  relay: "the relay of outbox",
+};
+
+/** @param health must serve only this broker's clients, since every broker has the same waits. */
+export function monitorWaits(registry: WaitRegistry, health: Pick<HealthSources, "add">, metrics: Metrics): void {
+  /** Groups the waits by who waits and on which topic. Each group has its oldest wait first. */
+  const grouped = (isSelected?: (wait: ClientWait) => boolean) => {
+    const groups = Map.groupBy(registry.list(isSelected), ({ kind, name, topic }) =>
+      JSON.stringify([kind, name, topic]),
+    );
+    return [...groups.values()].slice(0, gaugeSeriesMax);
+  };
+  health.add(function* () {
+    for (const waits of grouped())
+      if (waits[0]!.waitedMs >= findingAfterMs) yield findingOf(waits[0]!, waits.length - 1);
+  });
+  metrics.gauge(
+    {
+      name: "varve_client_wait_seconds",
+      help: "How long a client reports to be stuck. Every broker has the same series.",
+      labels: ["kind", "name", "topic"],
+    },
+    () =>
+      grouped().map(([oldest]) => {
+        const { kind, name, topic = "", waitedMs } = oldest!;
+        return { labels: { kind, name, topic }, value: waitedMs / 1_000 };
+      }),
+  );
+  metrics.gauge(
+    {
+      name: "varve_outbox_backlog_rows",
+      help: "Rows that wait in an outbox, while its relay is stuck.",
+      labels: ["name"],
+    },
+    () =>
+      [
+        ...Map.groupBy(
+          registry.list(({ backlog }) => backlog !== undefined),
+          ({ name }) => name,
+        ),
+      ]
+        .slice(0, gaugeSeriesMax)
+        .map(([name, waits]) => ({ labels: { name }, value: Math.max(...waits.map(({ backlog }) => backlog!)) })),
+  );
+}
+
+function findingOf(wait: ClientWait, otherCount: number): LocalFinding {
+  const { kind, name, topics, waitedMs, backlog, lastError } = wait;
+  const seconds = Math.floor(waitedMs / 1_000);
+  const age = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
+  const place = wait.topic === undefined ? "" : ` at ${placeOfWait(wait)}`;
+  const rows = backlog === undefined ? "" : `, with a backlog of ${backlog}`;
+  const others = otherCount === 0 ? "" : ` (and ${otherCount} more)`;
+  return {
+    kind: "client-waiting",
+    severity: "warning",
+    what: `${subjects[kind]} ${name} has waited${place} for ${age}${rows}${others}`,
+    next: adviceFor(wait),
+    clientError: lastError,
+    resources: [resourceOfWaiter(wait), ...topics.map((topic) => ({ type: "topic", name: topic }) as const)],
+  };
+}
+
+function adviceFor({ kind, name, topic, partition, offset, canSkip }: ClientWait): string {
+  const fix = "fix the cause, and it continues by itself";
+  if (kind === "relay") return `${fix}; \`outbox.status\` and \`outbox.failed\` of @varve/postgres show the rows`;
+  if (!canSkip)
+    return `${fix}; ${commandAdvice(kind === "queue" ? "queue desc" : "group desc", name)} lists every wait`;
+  const flags = ["--topic", `${topic}`, "--partition", `${partition}`, "--offset", `${offset}`];
+  return `${fix}; to drop this record instead, run ${commandAdvice("group skip", name, ...flags)}`;
+}
