@@ -30,6 +30,8 @@ export class ClientResources {
   readonly producers: ClientProducers;
   readonly consumers: Set<Consumer> = new Set();
   readonly members: Set<Member> = new Set();
+  /** The functions that `varve.onClose` has registered. */
+  readonly closeHooks: Set<() => unknown> = new Set();
   readonly transactions: Transactions;
   readonly queues: Queues;
   #jobs: JobLookups | undefined;
@@ -98,8 +100,11 @@ export class ClientResources {
 
   async #close(options: WaitOptions): Promise<void> {
     for (const consumer of [...this.consumers]) consumer.close();
+    const hooks = [...this.closeHooks].map(async (hook) => hook());
+    const hooksEnded = Promise.allSettled(hooks);
     // Handlers that are finishing may still send.
     if (this.members.size + this.queues.workers.size > 0) await this.#closeMembers(options.signal);
+    if (hooks.length > 0) await abandonable(hooksEnded, options.signal).catch(() => {});
     if (this.#queueHost !== undefined) await abandonable(this.#queueHost.adds.drain(), options.signal).catch(() => {});
     this.queues.requester.close();
     await this.transactions.close(options);

@@ -488,6 +488,22 @@ export class Varve implements AsyncDisposable {
     return this.#resources.close(options);
   }
 
+  /**
+   * Makes `close` call `hook`, and wait for its promise before it disconnects. An error of the hook is ignored.
+   * Relays and sinks of `@varve/postgres` end this way.
+   * @returns a function that removes the hook.
+   */
+  onClose(hook: () => unknown): () => void {
+    const { closeHooks } = this.#resources;
+    closeHooks.add(hook);
+    return () => void closeHooks.delete(hook);
+  }
+
+  /** The time on this client's clock, in Unix milliseconds. For a client of a test cluster, it is the test's time. */
+  now(): number {
+    return this.#context.ports.clock.wallMs();
+  }
+
   /** Whether `close` has been called. */
   get isClosed(): boolean {
     return this.#resources.isClosed;

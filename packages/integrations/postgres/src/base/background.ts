@@ -1,6 +1,6 @@
 // Keeps a relay or a sink running: starts it again after each outage, and says what it waits for.
 
-import type { CallOptions, GroupRun, Varve } from "@varve/client";
+import type { CallOptions, GroupRun, Varve, Waiter, WaitReporter } from "@varve/client";
 import { checkFunction, invalid, messageOf } from "./options.ts";
 import { abandonable, Scope, sleep } from "./signals.ts";
 
@@ -17,7 +17,9 @@ export interface BackgroundOptions {
 export interface Attempt {
   /** Aborts when the application closes the relay or the sink. */
   readonly closing: AbortSignal;
-  /** Resolves the application's `ready()`. */
+  /** Tells the cluster what the run is stuck on. It outlives the attempt, and closes when the run ends. */
+  readonly waits: WaitReporter;
+  /** Resolves the application's `ready()`. If the attempt then keeps running, its predecessor's failure is over. */
   markReady(): void;
   /** Tells the application of a failure. Never throws. */
   report(error: unknown): void;
@@ -27,6 +29,8 @@ export interface Background {
   /** The prefix of each message, such as "outbox shop". */
   readonly name: string;
   readonly varve: Varve;
+  /** Who the run is in its reports to the cluster. */
+  readonly waiter: Waiter;
   /** Whether the application has ended the pool. */
   isPoolEnded(): boolean;
   /** Runs the relay or sink until a failure, or until `closing` aborts. It is called again whenever it settles. */
@@ -37,7 +41,10 @@ export interface Background {
 
 const backoffMsMin = 100;
 const backoffMsMax = 5_000;
-const closedPollMs = 1_000;
+/** An attempt counts as working once it has been ready for this long. */
+const workingAfterMs = 2_000;
+/** The key under which a failed attempt is reported to the cluster. No partition has this name. */
+const failureKey = "failed attempt";
 const repeatAfterMs = 30_000;
 const rememberedMessagesMax = 100;
 
@@ -51,33 +58,46 @@ export function runInBackground(background: Background, options: BackgroundOptio
   const report = reporter(name, options.onError);
   const scope = new Scope(options.signal);
   const started = Promise.withResolvers<void>();
-  const attempt: Attempt = { closing: scope.signal, markReady: started.resolve, report };
-  // A relay that waits makes no call that a closed client would reject.
-  const watch = setInterval(() => varve.isClosed && scope.abort(), closedPollMs).unref();
-  const run = repeat(background, attempt).finally(() => {
-    clearInterval(watch);
+  const waits = varve.reportWaits(background.waiter);
+  const ended = Promise.withResolvers<void>();
+  const removeHook = varve.onClose(() => {
+    scope.abort();
+    return ended.promise;
+  });
+  const run = repeat(background, { closing: scope.signal, waits, markReady: started.resolve, report }).finally(() => {
+    removeHook();
+    waits.close();
     scope[Symbol.dispose]();
+    ended.resolve();
   });
   // Without a handler of its own, a failed run that the application ignores stays an unhandled rejection.
   const ready = ({ signal }: CallOptions = {}) => {
-    const ended = run.then(() => Promise.reject(new Error(`${name} was closed before it was ready`)));
-    return abandonable(Promise.race([started.promise, ended]), signal);
+    const closed = run.then(() => Promise.reject(new Error(`${name} was closed before it was ready`)));
+    return abandonable(Promise.race([started.promise, closed]), signal);
   };
   return Object.assign(run, { ready, close: () => scope.abort() });
 }
 
 async function repeat(background: Background, attempt: Attempt): Promise<void> {
-  const { closing, report } = attempt;
+  const { closing, waits, report } = attempt;
   const isOver = () => closing.aborted || background.isPoolEnded() || background.varve.isClosed;
   let backoffMs = backoffMsMin;
   while (!isOver()) {
     const startMs = performance.now();
+    let working: NodeJS.Timeout | undefined;
+    const markReady = () => {
+      working ??= setTimeout(() => waits.clear(failureKey), workingAfterMs).unref();
+      attempt.markReady();
+    };
     try {
-      await background.attempt(attempt);
+      await background.attempt({ ...attempt, markReady });
     } catch (error) {
       if (background.isFatal(error)) throw error;
       if (isOver()) return;
       report(error);
+      waits.set(failureKey, { error });
+    } finally {
+      clearTimeout(working);
     }
     backoffMs = performance.now() - startMs > backoffMsMax ? backoffMsMin : Math.min(backoffMsMax, 2 * backoffMs);
     if (!isOver()) await sleep(backoffMs * (0.5 + Math.random() / 2), closing).catch(() => {});

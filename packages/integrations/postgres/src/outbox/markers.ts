@@ -45,6 +45,8 @@ const historyMs = 7 * 86_400_000;
  */
 const transactionTimeoutMs = 10_000;
 
+export const markerTopicOf = (outbox: string): string => `outbox.${outbox}`;
+
 /**
  * Writes and reads an outbox's markers: the records, committed with each batch, that list its rows. Databases
  * whose outboxes have the same name share a topic, but no markers.
@@ -57,7 +59,7 @@ export class Markers {
   readonly #tablesId: string;
 
   constructor(varve: Varve, name: string, tablesId: string) {
-    this.topic = `outbox.${name}`;
+    this.topic = markerTopicOf(name);
     this.relayId = `${this.topic}.${tablesId}`;
     this.#varve = varve;
     this.#tablesId = tablesId;

@@ -7,7 +7,7 @@ import { Scope, sleep } from "../base/signals.ts";
 import { Database } from "../database/database.ts";
 import type { Pool } from "../database/pool.ts";
 import { Lease, renewalMs } from "./lease.ts";
-import { Markers } from "./markers.ts";
+import { Markers, markerTopicOf } from "./markers.ts";
 import { readState } from "./relay-store.ts";
 import { Sender } from "./sender.ts";
 import { dropSentRowsForever } from "./sent-rows.ts";
@@ -28,13 +28,14 @@ const releaseTimeoutMs = 1_000;
 const waitingPollMs = 500;
 
 export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, options: BackgroundOptions): GroupRun {
-  const { label } = settings;
+  const { name, label } = settings;
   checkNames(label, options, ["signal", "onError"]);
   const database = new Database(label, pool);
   const attempt = (given: Attempt) => runTerm(settings, varve, pool, given);
+  const waiter = { kind: "relay", name, topics: [markerTopicOf(name)] } as const;
   // The rows are safe in the database, so no failure is worth the application's process.
   return runInBackground(
-    { name: label, varve, attempt, isPoolEnded: () => database.isEnded, isFatal: () => false },
+    { name: label, varve, waiter, attempt, isPoolEnded: () => database.isEnded, isFatal: () => false },
     options,
   );
 }

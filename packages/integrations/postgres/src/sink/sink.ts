@@ -43,7 +43,11 @@ export function sink<const T extends Topics, P extends Pool>(
     const member = { varve, settings, database: limited, positions, batchSize, pacer, signal, markReady, report };
     return runMember({ ...member, handler: handler as SinkHandler });
   };
-  return runInBackground({ name: label, varve, attempt, isFatal, isPoolEnded: () => database.isEnded }, options);
+  const waiter = { kind: "sink", name: settings.id, topics: [...settings.topics.keys()] } as const;
+  return runInBackground(
+    { name: label, varve, waiter, attempt, isFatal, isPoolEnded: () => database.isEnded },
+    options,
+  );
 }
 
 /** Whether only a change to the application, or an operator's decision, gets the sink past this error. */

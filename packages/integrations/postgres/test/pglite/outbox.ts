@@ -250,6 +250,16 @@ describe("an outbox", { timeout }, () => {
     expect(shop.errors).toEqual([]);
   });
 
+  test("has released its lease when its client's close resolves", async () => {
+    const shop = await openShop(varve, pool);
+    const client = await cluster.connect();
+    await shop.relay(client).ready();
+    const holders = () => shop.query(`SELECT FROM "${shop.schema}".varve_${shop.name}_relay WHERE holder IS NOT NULL`);
+    expect(await holders()).toHaveLength(1);
+    await client.close();
+    expect(await holders()).toHaveLength(0);
+  });
+
   test("names missing tables and those of a later release, and ends with its client", async () => {
     const shop = await openShop(varve, pool);
     await expect(defineOutbox({ name: "absent" }).status(pool)).rejects.toThrow("run outbox.sql in a migration");
