@@ -260,6 +260,14 @@ groups:
           summary: Queue {{ $labels.group }} has ready jobs and no worker
           description: Start a worker, or pause the queue if its jobs are meant to wait.
 
+      - alert: VarveClientStuck
+        expr: max by (job, kind, name) (varve_client_wait_seconds) > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.name }} is stuck
+          description: "`varve cluster health` shows its error and its record."
+
       - alert: VarvePipelineMisplacedKeys
         expr: varve_pipeline_misplaced_keys > 0
         for: 1m

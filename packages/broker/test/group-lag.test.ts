@@ -29,7 +29,7 @@ const at = (groupId: string, offsets: Record<number, number>): TopicPositions =>
   retentionMs: 600_000,
   isRestoring: false,
   forEach(visit) {
-    for (const [partition, offset] of Object.entries(offsets)) visit(Number(partition), offset, 0);
+    for (const [partition, offset] of Object.entries(offsets)) visit(Number(partition), offset, 0, "");
   },
 });
 const lag = (group: string, value: number) => ({ labels: { group, topic: "orders" }, value });

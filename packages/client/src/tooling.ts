@@ -1,5 +1,6 @@
 // `@varve/client/tooling`: what the command and the gateways need beside the SDK. Applications do not.
 
+export { placeOfWait } from "@varve/api";
 export { epochMargin, resolveLogPlace, successorEpochMin } from "@varve/model";
 export {
   connectBounds,

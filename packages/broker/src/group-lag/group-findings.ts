@@ -1,7 +1,7 @@
 // Finds, in one pass over committed offsets, the groups that have stalled and the stopped groups that
 // are losing records.
 
-import type { LogBounds } from "@varve/api";
+import { type LogBounds, sinkOffsetMetadata } from "@varve/api";
 import type { TopicPositions } from "@varve/coordinators";
 import { commandAdvice } from "@varve/model";
 import type { Clock } from "@varve/runtime";
@@ -69,12 +69,13 @@ export class GroupFindings {
 
   #checkProgress(positions: TopicPositions, byPartition: TopicBounds, idleMs: number): void {
     const waitedMs = this.#stalls.track(positions);
-    positions.forEach((partition, offset) => {
+    positions.forEach((partition, offset, _commitTimeMs, metadata) => {
       const bounds = byPartition[partition];
       // Records behind an open transaction are not waiting for the group.
       if (bounds?.stableEnd === undefined || Math.max(offset, bounds.logStart) >= bounds.stableEnd) return;
       const stalledMs = waitedMs(partition, offset) - idleMs;
-      if (stalledMs >= stallMs) this.#addStalled(positions, partition, offset, stalledMs);
+      if (stalledMs >= stallMs)
+        this.#addStalled(positions, partition, offset, stalledMs, metadata === sinkOffsetMetadata);
     });
   }
 
@@ -95,16 +96,19 @@ export class GroupFindings {
     else this.#dueMs = Math.min(this.#dueMs, warnsAtMs);
   }
 
-  #addStalled(positions: TopicPositions, partition: number, offset: number, stalledMs: number): void {
+  #addStalled(positions: TopicPositions, partition: number, offset: number, stalledMs: number, isSink: boolean): void {
     const { groupId, topicName } = positions;
     this.#add("group-stalled", positions, () => {
       const where = `${topicName}-${partition} offset ${offset}`;
       const flags = ["--topic", topicName, "--partition", `${partition}`, "--to", `@${offset + 1}`];
+      const remedy = isSink
+        ? `it is a sink, so ${commandAdvice("group desc", groupId)} shows its error, and how to skip a record`
+        : `to skip the record, stop the members and run ${commandAdvice("group seek", groupId, ...flags)}`;
       return {
         what: `group ${groupId} has made no progress at ${where} for ${Math.floor(stalledMs / 1_000)} s, although records are waiting`,
         next: this.#stalls.hasMoved(groupId)
           ? "the group is working through the backlog of another partition, so this one may only wait its turn; if it stays behind, look for a failing or stuck handler"
-          : `unless it is paused, look for a failing, stuck or crashing handler; to skip the record, stop the members and run ${commandAdvice("group seek", groupId, ...flags)}`,
+          : `unless it is paused, look for a failing, stuck or crashing handler; ${remedy}`,
       };
     });
   }

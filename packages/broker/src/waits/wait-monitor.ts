@@ -68,7 +68,7 @@ function findingOf(wait: ClientWait, otherCount: number): LocalFinding {
   const rows = backlog === undefined ? "" : `, with a backlog of ${backlog}`;
   const others = otherCount === 0 ? "" : ` (and ${otherCount} more)`;
   return {
-    kind: "client-waiting",
+    kind: `${kind}-waiting`,
     severity: "warning",
     what: `${subjects[kind]} ${name} has waited${place} for ${age}${rows}${others}`,
     next: adviceFor(wait),

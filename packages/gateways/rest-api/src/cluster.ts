@@ -8,12 +8,15 @@ const affected = object({
   first: array(topicPartition, "Up to 100, of the topics that the caller may see."),
 });
 const advice = object({ what: text(), next: text("What to do.") });
-const warning = object({
-  what: text(),
-  next: text("What to do."),
-  kind: text("A stable name for programs."),
-  resources: array(object({ type: text(), name: text() }), "The topics and groups that it is about."),
-});
+const warning = object(
+  {
+    what: text(),
+    next: text("What to do."),
+    kind: text("A stable name for programs."),
+    resources: array(object({ type: text(), name: text() }), "The topics and groups that it is about."),
+  },
+  { clientError: text("The error that a stuck client reports. Needs the right to read the topics.") },
+);
 
 export const nodeFields = {
   nodeId: integer(),

@@ -4,6 +4,7 @@ import { figureAge } from "./lists.ts";
 import { pipelineStatusSchema, pipelineSummarySchema } from "./pipelines.ts";
 import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 import { pendingEndSchema } from "./topics.ts";
+import { waitsSchema } from "./waits.ts";
 
 const groupState = text(undefined, { enum: ["empty", "reconciling", "stable"] });
 
@@ -59,7 +60,7 @@ export const groupSchema = object(
     ),
     notes: array(text(), "What a rebalance waits for, and how to avoid the ones above."),
   },
-  { pipeline: pipelineStatusSchema, deadLetterTopic },
+  { pipeline: pipelineStatusSchema, deadLetterTopic, waits: waitsSchema },
 );
 
 export type GroupLag = Static<typeof groupLagSchema>;

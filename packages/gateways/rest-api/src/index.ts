@@ -26,3 +26,4 @@ export * from "./streams.ts";
 export * from "./subjects.ts";
 export * from "./topics.ts";
 export * from "./transactions.ts";
+export type { Wait } from "./waits.ts";

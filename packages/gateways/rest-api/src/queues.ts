@@ -4,6 +4,7 @@ import { figureAge } from "./lists.ts";
 import { topicName } from "./names.ts";
 import { recordRef } from "./records.ts";
 import { array, boolean, integer, nullable, object, type Static, text, unchecked } from "./schema.ts";
+import { waitsSchema } from "./waits.ts";
 
 const figures = {
   depth: nullable(integer("Unfinished jobs. Null if unknown.")),
@@ -31,29 +32,32 @@ export const queueRowSchema = object(summary, figureAge);
 const total = (what: string) => integer(`${what} Counted since the queue began, in the partitions that responded.`);
 
 export type Queue = Static<typeof queueSchema>;
-export const queueSchema = object({
-  ...summary,
-  deadLettered: total("Jobs that were dead-lettered."),
-  dropped: total("Failed jobs that had no dead-letter topic to go to."),
-  removed: total("Unfinished jobs whose records were deleted, compacted or lost."),
-  cancelled: total("Jobs that were cancelled."),
-  purged: total("Jobs deleted by a purge with states."),
-  expired: total("Jobs that expired."),
-  deduplicated: total("Jobs skipped because another job had their id."),
-  filtered: total("Jobs skipped by the queue's filter."),
-  rateLimit: nullable(object({ jobs: integer(), intervalMs: integer() })),
-  problems: array(object({ kind: text(), what: text(), next: text("What to do about it.") })),
-  members: array(object({ memberId: text(), clientId: text(), clientHost: text(), topics: array(text()) })),
-  partitions: array(
-    object({
-      topic: text(),
-      partition: integer(),
-      startOffset: nullable(integer("Every job below it is finished.")),
-      ...figures,
-      error: nullable(text("Why the leader gave no figures.")),
-    }),
-  ),
-});
+export const queueSchema = object(
+  {
+    ...summary,
+    deadLettered: total("Jobs that were dead-lettered."),
+    dropped: total("Failed jobs that had no dead-letter topic to go to."),
+    removed: total("Unfinished jobs whose records were deleted, compacted or lost."),
+    cancelled: total("Jobs that were cancelled."),
+    purged: total("Jobs deleted by a purge with states."),
+    expired: total("Jobs that expired."),
+    deduplicated: total("Jobs skipped because another job had their id."),
+    filtered: total("Jobs skipped by the queue's filter."),
+    rateLimit: nullable(object({ jobs: integer(), intervalMs: integer() })),
+    problems: array(object({ kind: text(), what: text(), next: text("What to do about it.") })),
+    members: array(object({ memberId: text(), clientId: text(), clientHost: text(), topics: array(text()) })),
+    partitions: array(
+      object({
+        topic: text(),
+        partition: integer(),
+        startOffset: nullable(integer("Every job below it is finished.")),
+        ...figures,
+        error: nullable(text("Why the leader gave no figures.")),
+      }),
+    ),
+  },
+  { waits: waitsSchema },
+);
 
 export const deadLetterTopicName = {
   ...topicName,

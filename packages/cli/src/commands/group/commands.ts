@@ -2,7 +2,7 @@
 
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
-import { changeFlags, type GroupFlags, lagFlags, seekFlags, topicFlags } from "./flags.ts";
+import { changeFlags, type GroupFlags, lagFlags, seekFlags, skipFlags, topicFlags } from "./flags.ts";
 
 const flags: GroupFlags = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
 const shared = Object.keys(flags);
@@ -21,7 +21,7 @@ export const groupCommands: readonly Command[] = [
   command({
     path: "group describe",
     alias: "desc",
-    about: "Show a group's members and their partitions",
+    about: "Show a group's members, their partitions and what they are stuck on",
     arguments: [group],
     flags,
     shared,
@@ -54,6 +54,15 @@ export const groupCommands: readonly Command[] = [
     shared,
     example: "group seek billing --to -2h --topic orders --yes",
     load: () => import("./group-seek.ts"),
+  }),
+  command({
+    path: "group skip",
+    about: "Make a running sink skip the one record that it is stuck on",
+    arguments: [group],
+    flags: { ...flags, ...skipFlags },
+    shared,
+    example: "group skip totals --topic orders --partition 0 --offset 42",
+    load: () => import("./group-skip.ts"),
   }),
   command({
     path: "group export",

@@ -1,5 +1,5 @@
-// Counts the dead letters of consumer groups, for `group desc` and `cluster health`. Brokers cannot: only
-// the records of a dead-letter topic tell which group they belong to.
+// Counts the dead letters of consumer groups and queues, for `group desc` and `cluster health`. Brokers
+// cannot: only the records of a dead-letter topic tell which group they belong to.
 
 import { ClusterError, type ClusterHealth, type GroupSummary, type HealthFinding, type Varve } from "@varve/client";
 import { commandAdvice, featureLevels } from "@varve/model";
@@ -17,6 +17,7 @@ export interface GroupLetters {
   readonly isExact: boolean;
 }
 
+type CountedLetters = GroupLetters & { readonly groupId: string };
 type Group = Pick<GroupSummary, "groupId" | "deadLetterTopic">;
 
 /**
@@ -36,38 +37,64 @@ export async function lettersOf(varve: Varve, group: Group, signal: AbortSignal)
   return found ?? { topic, count: null, isExact: false };
 }
 
-/** A warning for each group with dead letters, the most first. Groups that cannot be counted in time are left out. */
+/** A warning for each group or queue with dead letters, the most first. Those that cannot be counted in time are left out. */
 export async function deadLetterFindings(
   varve: Varve,
   { featureLevel = 0, leaderless, view }: ClusterHealth,
   signal: AbortSignal,
 ): Promise<readonly HealthFinding[]> {
   // A partition without a leader could hold up each check for the whole time limit.
-  if (featureLevel < featureLevels.groupDeadLetters || view === undefined || view.isCutOff || leaderless.count > 0)
-    return [];
-  const found: (GroupLetters & { readonly groupId: string })[] = [];
-  await inTime(varve, signal, async (within) => {
-    const groups = (await varve.admin.groups.list({ signal: within })).values();
-    const countRest = async () => {
-      for (const { groupId, deadLetterTopic: topic } of groups) {
-        const letters = topic === undefined ? undefined : await count(varve, groupId, topic, within);
-        if (letters?.count) found.push({ groupId, ...letters });
-      }
-    };
-    await Promise.all(Array.from({ length: concurrentCounts }, countRest));
-  });
-  found.sort((one, other) => other.count! - one.count! || (one.groupId < other.groupId ? -1 : 1));
-  return found.slice(0, findingsMax).map(({ groupId, ...letters }) => ({
-    kind: "group-dead-letters",
+  if (view === undefined || view.isCutOff || leaderless.count > 0) return [];
+  const { groups, queues } = varve.admin;
+  const [ofGroups, ofQueues] = await Promise.all([
+    countEach(
+      varve,
+      signal,
+      async (within) => (featureLevel < featureLevels.groupDeadLetters ? [] : groups.list({ signal: within })),
+      async ({ groupId, deadLetterTopic: topic }: Group, within) =>
+        topic === undefined ? undefined : count(varve, groupId, topic, within),
+    ),
+    countEach(
+      varve,
+      signal,
+      (within) => queues.list({ signal: within }),
+      ({ groupId }, within) => countInQueue(varve, groupId, within),
+    ),
+  ]);
+  const findingOf = (noun: "group" | "queue", { groupId, ...letters }: CountedLetters): HealthFinding => ({
+    kind: `${noun}-dead-letters`,
     severity: "warning",
-    what: `group ${groupId} has ${lettersText(letters)}`,
+    what: `${noun} ${groupId} has ${lettersText(letters)}`,
     next: lettersAdvice(groupId, letters),
     brokerId: view.brokerId,
     resources: [
       { type: "group", name: groupId },
       { type: "topic", name: letters.topic },
     ],
-  }));
+  });
+  return [...ofGroups.map((one) => findingOf("group", one)), ...ofQueues.map((one) => findingOf("queue", one))];
+}
+
+/** Counts the dead letters of the listed groups or queues, and returns those that have the most. */
+async function countEach<Owner extends { readonly groupId: string }>(
+  varve: Varve,
+  signal: AbortSignal,
+  list: (signal: AbortSignal) => Promise<readonly Owner[]>,
+  countOne: (owner: Owner, signal: AbortSignal) => Promise<GroupLetters | undefined>,
+): Promise<readonly CountedLetters[]> {
+  const found: CountedLetters[] = [];
+  await inTime(varve, signal, async (within) => {
+    const owners = (await list(within)).values();
+    const countRest = async () => {
+      for (const owner of owners) {
+        const letters = await countOne(owner, within);
+        if (letters?.count) found.push({ groupId: owner.groupId, ...letters });
+      }
+    };
+    await Promise.all(Array.from({ length: concurrentCounts }, countRest));
+  });
+  found.sort((one, other) => other.count! - one.count! || (one.groupId < other.groupId ? -1 : 1));
+  return found.slice(0, findingsMax);
 }
 
 export function lettersText({ topic, count, isExact }: GroupLetters): string {
@@ -92,6 +119,18 @@ async function count(
 ): Promise<GroupLetters | undefined> {
   try {
     return { topic, ...(await admin.queues.countDeadLetters(groupId, { deadLetterTopic: topic, signal })) };
+  } catch (error) {
+    if (signal.aborted || !(error instanceof ClusterError)) throw error;
+    return undefined;
+  }
+}
+
+/** Counts a queue's outstanding dead letters. Undefined if it has no dead-letter topic, or cannot be described. */
+async function countInQueue({ admin }: Varve, groupId: string, signal: AbortSignal): Promise<GroupLetters | undefined> {
+  try {
+    const { config, counts } = await admin.queues.describe(groupId, { signal });
+    const topic = config["errors.deadletterqueue.topic.name"];
+    return topic ? { topic, count: counts.deadLetters ?? null, isExact: counts.isDeadLettersExact } : undefined;
   } catch (error) {
     if (signal.aborted || !(error instanceof ClusterError)) throw error;
     return undefined;

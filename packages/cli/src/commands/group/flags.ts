@@ -32,6 +32,12 @@ export const lagFlags = {
   watch: { kind: "switch", short: "w", about: "Print the lag every two seconds until Ctrl-C" },
 } as const;
 
+export const skipFlags = {
+  topic: { kind: "text", short: "t", value: "name", about: "The record's topic" },
+  partition: { kind: "count", short: "p", value: "n", min: 0, max: 2_147_483_647, about: "The record's partition" },
+  offset: { kind: "count", value: "n", min: 0, max: 9_007_199_254_740_991, about: "The record's offset" },
+} as const;
+
 export const seekFlags = {
   to: {
     kind: "text",

@@ -7,6 +7,7 @@ import { counted, printable, table } from "../../terminal/table.ts";
 import { lettersAdvice, lettersOf, lettersText } from "./dead-letters.ts";
 import type { GroupFlags } from "./flags.ts";
 import { pipelineText } from "./pipeline-text.ts";
+import { waitNotes } from "./wait-notes.ts";
 
 export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
@@ -18,9 +19,20 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
     ]);
     return { group, offsets, deadLetters: await lettersOf(varve, group, signal) };
   });
-  const { groupId, state, groupEpoch, assignor, classicProtocolType, members, pipeline } = group;
+  const { groupId, state, groupEpoch, assignor, classicProtocolType, members, pipeline, waits } = group;
   if (flags.format === "json") {
-    output.json({ groupId, state, groupEpoch, assignor, classicProtocolType, members, offsets, pipeline, deadLetters });
+    output.json({
+      groupId,
+      state,
+      groupEpoch,
+      assignor,
+      classicProtocolType,
+      members,
+      offsets,
+      pipeline,
+      deadLetters,
+      waits,
+    });
     return 0;
   }
   const protocol = classicProtocolType === undefined ? "" : `, classic ${classicProtocolType} protocol`;
@@ -29,6 +41,7 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
       `${groupId}  ${state}, ${counted(members.length, "member")}, epoch ${groupEpoch}, ${assignor || "no"} assignor${protocol}`,
     ),
   );
+  for (const note of waitNotes(waits)) output.print(printable(`! ${note}`));
   if (deadLetters !== undefined) {
     const advice = deadLetters.count === 0 ? "" : `: ${lettersAdvice(groupId, deadLetters)}`;
     output.print(printable(`${lettersText(deadLetters)}${advice}`));

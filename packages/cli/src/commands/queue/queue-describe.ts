@@ -8,6 +8,7 @@ import { exitCodes } from "../../failures/exit-codes.ts";
 import { age } from "../../terminal/age.ts";
 import type { Output } from "../../terminal/output.ts";
 import { counted, grouped, printable, table } from "../../terminal/table.ts";
+import { waitNotes } from "../group/wait-notes.ts";
 import type { QueueFlags } from "./flags.ts";
 import { withQueue } from "./with-queue.ts";
 
@@ -24,7 +25,7 @@ export async function run(invocation: Invocation<QueueFlags>): Promise<number> {
   const failed = queue.partitions.filter(({ error }) => error !== undefined);
   if (flags.format === "json") output.json({ ...queue, depth: queue.counts.depth, held });
   else {
-    print(queue, [...heldPartitionNotes(held), ...notesOn(queue, held.length > 0)], output);
+    print(queue, [...waitNotes(queue.waits), ...heldPartitionNotes(held), ...notesOn(queue, held.length > 0)], output);
     await output.flush();
     for (const { topic, partition, error } of failed)
       say(printable(`varve: ${topic}-${partition} is not counted: ${error!.message}`));

@@ -6,6 +6,8 @@ import { errorText } from "../../base/errors/error-text.ts";
 
 /** A shorter wait is not reported. */
 const reportAfterMs = 5_000;
+/** How long a postponed job stays reported after its delay. Another worker may finish it, which this one never learns. */
+export const postponedLapseMs = 3_000;
 /** A reporter ignores new keys beyond this many. */
 const keysMax = 1_000;
 
@@ -46,6 +48,16 @@ export interface OpenWait {
   details: WaitDetails;
   /** When the wait began, on the monotonic clock. */
   sinceMs: number;
+  /** When the wait ends unless it is set again, on the monotonic clock. */
+  lapsesAtMs: number;
+}
+
+/** The reporter as the SDK's own members and workers use it. */
+export type OwnWaits = Pick<OpenWaits, "set" | "clear" | "close">;
+
+/** The fields of a record or job that a wait names. A wait must not keep the record's batch in memory. */
+export function placeOf({ topic, partition, offset }: Omit<WaitDetails, "error">): Omit<WaitDetails, "error"> {
+  return { topic, partition, offset };
 }
 
 export class OpenWaits implements WaitReporter {
@@ -66,11 +78,13 @@ export class OpenWaits implements WaitReporter {
     return this.#waits.size === 0;
   }
 
-  set(key: string, details: WaitDetails): void {
+  /** @param lapseMs ends the wait after this long without another `set`, if its end may go unnoticed by this client. */
+  set(key: string, details: WaitDetails, lapseMs: number = Number.POSITIVE_INFINITY): void {
     const known = this.#waits.get(key);
     if (this.#isClosed || (known === undefined && this.#waits.size === keysMax)) return;
     const nowMs = this.#clock.monotonicMs();
-    const wait = known ?? { details, sinceMs: nowMs };
+    const wait = known ?? { details, sinceMs: nowMs, lapsesAtMs: nowMs };
+    wait.lapsesAtMs = nowMs + lapseMs;
     wait.details = { ...details };
     const givenMs = wait.details.sinceMs ?? Number.NaN;
     if (Number.isFinite(givenMs)) wait.sinceMs = nowMs - Math.max(0, this.#clock.wallMs() - Math.max(0, givenMs));
@@ -92,6 +106,7 @@ export class OpenWaits implements WaitReporter {
 
   /** The waits that have lasted long enough to be reported, the oldest first. */
   due(nowMs: number): readonly OpenWait[] {
+    for (const [key, { lapsesAtMs }] of this.#waits) if (lapsesAtMs <= nowMs) this.clear(key);
     const due = [...this.#waits.values()].filter(({ sinceMs }) => nowMs - sinceMs >= reportAfterMs);
     return due.sort((a, b) => a.sinceMs - b.sinceMs);
   }

@@ -8,7 +8,7 @@ import { Alarm } from "../../base/retries/alarm.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { Wait } from "../../base/retries/wait-warnings.ts";
 import type { Brokers } from "../brokers/brokers.ts";
-import { OpenWaits, type Waiter, type WaitReporter } from "./wait-reporter.ts";
+import { OpenWaits, type OwnWaits, type Waiter } from "./wait-reporter.ts";
 
 /** The shortest time between two reports. */
 const gapMs = 250;
@@ -39,7 +39,7 @@ export class WaitReports {
     brokers.signal.addEventListener("abort", () => this.#alarm.cancel(), { once: true });
   }
 
-  open(waiter: Waiter): WaitReporter {
+  open(waiter: Waiter): OwnWaits {
     return new OpenWaits(waiter, this.#clock, (reporter, dueMs) => {
       if (reporter.isEmpty) this.#reporters.delete(reporter);
       else this.#reporters.add(reporter);

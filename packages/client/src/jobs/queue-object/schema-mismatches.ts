@@ -2,6 +2,7 @@
 // There is no deadline: a worker cannot tell whether a newer one is missing, or only paused or busy.
 
 import type { ClientContext } from "../../connection/client-context.ts";
+import { type OwnWaits, placeOf, postponedLapseMs } from "../../connection/waits/wait-reporter.ts";
 import { Job } from "../../log/job-records/job.ts";
 
 const warningIntervalMs = 300_000;
@@ -22,6 +23,7 @@ export class SchemaMismatches {
   #firstSeenMs = 0;
   #lastSeenMs = Number.NEGATIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
+  #waits: OwnWaits | undefined;
 
   constructor(context: ClientContext) {
     this.#context = context;
@@ -47,6 +49,15 @@ export class SchemaMismatches {
     const ageMs = Math.min(nowMs - this.#firstSeenMs, clock.wallMs() - job.timestamp);
     // The jitter keeps the job from meeting the same worker each time.
     const delayMs = Math.min(delayMsMax, Math.max(delayMsMin, Math.ceil(ageMs / 8))) + entropy.bytes(1)[0]!;
+    const waitsFor = new Error("this worker's schema rejects a value, so the job waits for a newer worker", {
+      cause: error,
+    });
+    this.#waits ??= this.#context.waitReports.open({ kind: "queue", name: job.topic, topics: [job.topic] });
+    this.#waits.set(
+      "schema",
+      { error: waitsFor, ...placeOf(job), sinceMs: clock.wallMs() - ageMs },
+      delayMs + postponedLapseMs,
+    );
     return Job.lockOf(job).acknowledge({ kind: "postpone", delayMs, isUnstarted });
   }
 }

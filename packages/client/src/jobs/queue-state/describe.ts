@@ -1,6 +1,6 @@
 // Reads a queue's settings, members and partitions, and selects among the partitions.
 
-import type { QueueDescription, QueueMember, QueuePartitionStatus } from "@varve/api";
+import type { ClientWait, QueueDescription, QueueMember, QueuePartitionStatus } from "@varve/api";
 import { ClusterError, type Failure, type QueueConfigKey } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -32,6 +32,8 @@ export interface QueueState {
    * that is restored or recreated under such a name. An empty name stands for topics whose names are unknown.
    */
   readonly deletedTopics?: readonly string[] | undefined;
+  /** What the workers report to be stuck on, the oldest first. Absent if there is nothing. */
+  readonly waits?: readonly ClientWait[] | undefined;
 }
 
 /** Narrows a call to some of the queue's partitions. */
@@ -71,9 +73,16 @@ export function toQueueState(groupId: string, queue: QueueDescription): QueueSta
     error: status.kind === "failed" && status.failure.code !== "GROUP_ID_NOT_FOUND" ? status.failure : undefined,
   }));
   partitions.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
-  const { members, deletedTopics } = queue;
+  const { members, deletedTopics, waits } = queue;
   const config = Object.fromEntries(queue.config);
-  return { groupId, config, members, partitions, ...(deletedTopics.length > 0 && { deletedTopics }) };
+  return {
+    groupId,
+    config,
+    members,
+    partitions,
+    ...(deletedTopics.length > 0 && { deletedTopics }),
+    ...(waits && { waits }),
+  };
 }
 
 /**

@@ -76,7 +76,7 @@ class HandlerLanes {
   constructor(worker: QueueWorker, handler: JobHandler | BatchWork) {
     this.#worker = worker;
     this.#handler = handler;
-    this.#outages = new OutageWaits(worker.context, "queue", worker.options.group);
+    this.#outages = new OutageWaits(worker.context, "queue", worker.options.group, worker.waits);
     for (let at = 0; at < worker.limits.concurrency; at += 1) this.#start();
   }
 

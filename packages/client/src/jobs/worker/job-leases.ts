@@ -5,6 +5,7 @@ import { ClusterError, isRevocation, type NodeId, partitionKey } from "@varve/mo
 import type { Clock } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import { Alarm } from "../../base/retries/alarm.ts";
+import { type OwnWaits, placeOf } from "../../connection/waits/wait-reporter.ts";
 import { AckError, type Job } from "../../log/job-records/job.ts";
 import type { EncodedProgress } from "../../log/job-records/job-values.ts";
 import type { PendingAck } from "./ack-ranges.ts";
@@ -36,6 +37,8 @@ export interface JobLeasesOptions {
   readonly clock: Clock;
   readonly acks: Acknowledger;
   readonly reports: JobReports;
+  /** Told of each job that has used more than half of its time limit. */
+  readonly waits: OwnWaits;
   readonly processingTimeoutMs: number;
   /** The name of the option by which the application sets the processing timeout, for error messages. */
   readonly timeoutOption?: string;
@@ -165,6 +168,7 @@ export class JobLeases implements LeaseOwner {
       if (this.#options.reportsDurations) sent = { ...sent, durationMs: Math.round(nowMs - lease.startedAtMs) };
       this.#checkBlocked(lease, nowMs);
       if (lease.acceptance !== undefined) this.#watchAccept(lease, nowMs);
+      if (this.#isSlow(lease, nowMs)) this.#options.waits.clear(lease.name);
       this.#running -= 1;
       this.#finished?.resolve();
       this.#finished = undefined;
@@ -332,9 +336,20 @@ export class JobLeases implements LeaseOwner {
           ),
         );
       }
+      if (lease.state === "running" && this.#isSlow(lease, nowMs)) this.#reportSlow(lease, nowMs);
       if (nowMs >= lease.timeoutAtMs) this.#timeOut(lease, nowMs);
       if (lease.state !== "finished") this.#schedule(lease);
     }
+  }
+
+  #isSlow({ startedAtMs, ownTimeoutMs }: Lease, nowMs: number): boolean {
+    return nowMs - startedAtMs > (ownTimeoutMs ?? this.#options.processingTimeoutMs) / 2;
+  }
+
+  #reportSlow(lease: Lease, nowMs: number): void {
+    const { clock, waits } = this.#options;
+    const error = `the handler ${lease.hasTimedOut ? "ignores its timeout" : "has used over half of its time limit"}`;
+    waits.set(lease.name, { error, ...placeOf(lease), sinceMs: clock.wallMs() - (nowMs - lease.startedAtMs) });
   }
 
   #renew(lease: Lease, nowMs: number): void {

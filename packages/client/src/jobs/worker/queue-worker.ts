@@ -9,6 +9,7 @@ import { type Values, withDefaults } from "../../base/options/options.ts";
 import { abandonable, withGrace } from "../../base/retries/deadline.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import type { OwnWaits } from "../../connection/waits/wait-reporter.ts";
 import { retryIndefinitely } from "../../log/consumer/locator.ts";
 import { checkChoice } from "../../log/group/group-options.ts";
 import type { Job } from "../../log/job-records/job.ts";
@@ -99,6 +100,8 @@ export class QueueWorker {
   readonly limits: Values<typeof workBounds>;
   readonly leases: JobLeases;
   readonly warnings: WorkerWarnings;
+  /** Tells the cluster which jobs the worker is stuck on. */
+  readonly waits: OwnWaits;
   readonly buffer: PrefetchBuffer;
   /**
    * Tells the worker when to yield to the event loop, so that synchronous handlers do not starve acks and lock
@@ -197,8 +200,10 @@ export class QueueWorker {
     const warnings = new WorkerWarnings(context, groupId);
     const onBlocked = (lease: Lease, blockedMs: number) => warnings.blocked(lease, blockedMs);
     const reports = new JobReports(context, groupId, (kind, message) => warnings.report(kind, message));
+    this.waits = context.waitReports.open({ kind: "queue", name: groupId, topics: this.#topics });
     const leases = new JobLeases({
       clock,
+      waits: this.waits,
       acks,
       reports,
       processingTimeoutMs: this.limits.processingTimeoutMs,
@@ -339,6 +344,7 @@ export class QueueWorker {
       if (!closing.aborted) this.fail(error);
     }
     await this.#shutDown(heartbeats);
+    this.waits.close();
     signal?.removeEventListener("abort", abort);
     if (this.#failure !== undefined) throw this.#failure.error;
   }

@@ -12,6 +12,7 @@ import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
 import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
 import type { SeekTarget } from "./seek-target.ts";
+import { skipRecord } from "./skip-record.ts";
 
 /**
  * Inspects and changes consumer groups, as `varve.admin.groups`. A call is retried at the new coordinator if the
@@ -68,7 +69,7 @@ export class GroupAdmin {
    * Computes the offsets to which `seek` would move a consumer group, without committing them. It also works while
    * the group has members.
    * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION; OFFSET_OUT_OF_RANGE for
-   * an explicit offset past the end.
+   * an explicit offset past the end; INVALID_REQUEST for a sink's group.
    */
   planSeek(
     groupId: string,
@@ -108,6 +109,20 @@ export class GroupAdmin {
     const plan = await this.planSeek(groupId, to, options);
     await this.applySeek(plan, options);
     return plan;
+  }
+
+  /**
+   * Has a running sink skip the one record that it reports as stuck, and resolves when the sink has passed it.
+   * @throws {ClusterError} INVALID_REQUEST if the sink is not stuck on this record; REQUEST_TIMED_OUT if it has not
+   * passed the record after 20 s.
+   */
+  skip(
+    groupId: string,
+    record: { readonly topic: TopicRef; readonly partition: number; readonly offset: number },
+    options: CallOptions = {},
+  ): Promise<void> {
+    const { topic, partition, offset } = record;
+    return skipRecord(this.#context, { groupId, topic: topicName(topic), partition, offset }, options.signal);
   }
 
   /** Deletes a group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */

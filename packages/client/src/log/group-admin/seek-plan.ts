@@ -1,6 +1,6 @@
 // Resolves a seek target to one absolute offset per partition, without changing the group.
 
-import type { GroupHistory } from "@varve/api";
+import { type GroupHistory, sinkOffsetMetadata } from "@varve/api";
 import { ClusterError, commitOffsetsMax, type Offset } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -88,6 +88,12 @@ export async function planSeek(
     readProgress(context, groupId, signal),
   ]);
   const committed = progress.offsets;
+  if (committed.some(({ metadata }) => metadata === sinkOffsetMetadata))
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `group ${groupId} is a sink, whose positions are in its database, so a seek would have no effect; ` +
+        "to move it, call `rewindSink` of @varve/postgres, and to drop the record that it is stuck on, run `varve group skip`",
+    );
   const copied =
     typeof to === "object" && "group" in to
       ? await readCopiedGroup(context, to.group, options.topics, signal)
@@ -131,13 +137,13 @@ export async function planSeek(
       range.end,
       Math.max(range.start, lowest, ends.get(keyOf(range))?.offset ?? requested),
     ) as Offset;
-    // Metadata describes one position, so it does not follow a clamped offset.
+    // Metadata describes one position, so it does not follow a clamped offset. A copy of a sink's group is no sink.
     return {
       ...range,
       committed: commits.get(keyOf(range))?.offset,
       requested,
       offset,
-      metadata: offset === requested ? metadata : "",
+      metadata: offset === requested && metadata !== sinkOffsetMetadata ? metadata : "",
     };
   });
   rejectPastEnd(to, partitions);

@@ -57,6 +57,7 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
   #clockReadMs = Number.NEGATIVE_INFINITY;
   #untimedItemsLeft = 0;
   #isInHandTimed = true;
+  #isInHandSlow = false;
 
   constructor(member: Member, granularity: Granularity<Item>) {
     const { commit = "after" } = member.options;
@@ -65,14 +66,18 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     this.#granularity = granularity;
     this.#commitsAfter = commit === "after";
     this.#commitsBefore = commit === "before";
-    this.#watchdog = new Watchdog(this.#clock, () => {
-      if (!this.#isInHandTimed) {
-        this.#readClock();
-        return this.#startTimeLimit(true);
-      }
-      const what = `the loop body for ${this.#open!.partition.name} offset ${granularity.offsetAfter(this.#inHand!) - 1}`;
-      member.abandon(new ProcessingTimeoutError(what, member.timeouts.processingTimeoutMs));
-    });
+    this.#watchdog = new Watchdog(
+      this.#clock,
+      () => {
+        if (!this.#isInHandTimed) {
+          this.#readClock();
+          return this.#startTimeLimit(true);
+        }
+        const what = `the loop body for ${this.#open!.partition.name} offset ${granularity.offsetAfter(this.#inHand!) - 1}`;
+        member.abandon(new ProcessingTimeoutError(what, member.timeouts.processingTimeoutMs));
+      },
+      (sinceMs) => this.#reportSlowBody(sinceMs),
+    );
     void Promise.allSettled([member.closed]).then(() => this.#watchdog.dispose());
   }
 
@@ -111,6 +116,8 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     const open = this.#open!;
     this.#inHand = undefined;
     this.#watchdog.stop();
+    if (this.#isInHandSlow) this.#member.waits.clear("loop");
+    this.#isInHandSlow = false;
     if (isFinished) this.#advance(open, this.#granularity.offsetAfter(item), item.leaderEpoch);
     open.partition.endWork();
   }
@@ -152,7 +159,15 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
 
   #startTimeLimit(isTimed: boolean): void {
     this.#isInHandTimed = isTimed;
-    this.#watchdog.start(this.#clockReadMs + (isTimed ? this.#member.timeouts.processingTimeoutMs : untimedCheckMs));
+    this.#watchdog.start(this.#clockReadMs, isTimed ? this.#member.timeouts.processingTimeoutMs : untimedCheckMs);
+  }
+
+  #reportSlowBody(sinceMs: number): void {
+    const item = this.#inHand!;
+    const { topic, partition, next } = this.#open!.partition;
+    const offset = "offset" in item ? item.offset : next;
+    this.#member.waits.set("loop", { error: "the loop body has not finished", topic, partition, offset, sinceMs });
+    this.#isInHandSlow = true;
   }
 
   #decode(open: OpenBatch<Item>): Item | undefined {

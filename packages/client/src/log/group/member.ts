@@ -9,6 +9,7 @@ import { groupBounds, withDefaults } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { abandonable, withGrace } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import type { OwnWaits } from "../../connection/waits/wait-reporter.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { PartitionReader } from "../consumer/partition-reader.ts";
@@ -65,6 +66,7 @@ export interface MemberExtension {
  * member.
  */
 export interface MemberRole {
+  readonly isPipeline?: boolean;
   /**
    * A setup step, such as creating topics, that runs before the member joins its group. It is repeated after a
    * transient error.
@@ -83,6 +85,8 @@ export class Member implements OwnershipHost {
   readonly timeouts: GroupTimeouts;
   readonly reader: PartitionReader;
   readonly extension: MemberExtension | undefined;
+  /** Tells the cluster which records the member is stuck on. */
+  readonly waits: OwnWaits;
   /** Settles after the member has left. Rejects with its first failure. */
   readonly closed: Promise<void>;
   /** The partitions that the member owns in its current session. */
@@ -111,7 +115,7 @@ export class Member implements OwnershipHost {
     topics: Subscription,
     options: GroupConsumerOptions,
     members: Set<Member>,
-    { prepare, extension, deadLetterTopic }: MemberRole = {},
+    { prepare, extension, deadLetterTopic, isPipeline }: MemberRole = {},
   ) {
     this.deadLetterTopic = deadLetterTopic;
     this.context = context;
@@ -135,6 +139,8 @@ export class Member implements OwnershipHost {
       },
     };
     this.reader = new PartitionReader(context, control, { ...this.options, signal: undefined }, () => {});
+    const kind = isPipeline ? "pipeline" : options.positionsIn === undefined ? "group" : "sink";
+    this.waits = context.waitReports.open({ kind, name: options.group, topics: settings.topicNames });
     members.add(this);
     this.closed = this.#run(settings.topicNames, prepare).finally(() => members.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
@@ -258,6 +264,7 @@ export class Member implements OwnershipHost {
     }
     signal?.removeEventListener("abort", abort);
     this.#closeTimer?.cancel();
+    this.waits.close();
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 

@@ -138,6 +138,7 @@ class Dispatcher {
     } catch (error) {
       this.#member.fail(error);
     }
+    worker.endWait();
     partition.endWork();
     this.#idleWorkers.push(worker);
     this.#candidates.add(partition);

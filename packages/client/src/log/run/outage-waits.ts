@@ -5,6 +5,7 @@ import { withJitter } from "@varve/runtime";
 import type { OutageError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import { type OwnWaits, placeOf, postponedLapseMs } from "../../connection/waits/wait-reporter.ts";
 
 const delayMsMin = 200;
 const delayMsMax = 10_000;
@@ -26,6 +27,7 @@ export class OutageWaits {
   readonly #context: ClientContext;
   readonly #kind: "group" | "queue";
   readonly #group: string;
+  readonly #waits: OwnWaits | undefined;
   /**
    * The offsets of the first records that have met the current outage; empty if there is none. Partitions are not
    * told apart, which at worst shortens a delay once.
@@ -35,7 +37,9 @@ export class OutageWaits {
   #lastMs = Number.NEGATIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: ClientContext, kind: "group" | "queue", group: string) {
+  /** @param waits reports a worker's outage as a whole. A group's member reports each of its records instead. */
+  constructor(context: ClientContext, kind: "group" | "queue", group: string, waits?: OwnWaits) {
+    this.#waits = waits;
     this.#context = context;
     this.#kind = kind;
     this.#group = group;
@@ -59,7 +63,13 @@ export class OutageWaits {
       this.#warnedMs = nowMs;
       this.#warn(error, record, waitedMs);
     }
-    return Math.ceil(withJitter(entropy, Math.min(delayMsMax, Math.max(delayMsMin, waitedMs * delayShare))));
+    const delayMs = Math.ceil(withJitter(entropy, Math.min(delayMsMax, Math.max(delayMsMin, waitedMs * delayShare))));
+    this.#waits?.set(
+      "outage",
+      { error, ...placeOf(record), sinceMs: clock.wallMs() - waitedMs },
+      delayMs + postponedLapseMs,
+    );
+    return delayMs;
   }
 
   /**
@@ -67,7 +77,9 @@ export class OutageWaits {
    * nothing, since they may not need the service that is down.
    */
   succeeded({ offset }: Pick<ConsumerRecord, "offset">): void {
-    if (this.#waitingOffsets.has(offset)) this.#waitingOffsets.clear();
+    if (!this.#waitingOffsets.has(offset)) return;
+    this.#waitingOffsets.clear();
+    this.#waits?.clear("outage");
   }
 
   #warn({ message, cause }: OutageError, { topic, partition, offset }: ConsumerRecord, waitedMs: number): void {

@@ -3,6 +3,7 @@
 import { anySignal, sleep } from "@varve/runtime";
 import { OutageError, ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { placeOf } from "../../connection/waits/wait-reporter.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
 import { Watchdog } from "../group/watchdog.ts";
@@ -51,10 +52,16 @@ export class Worker {
   readonly #shared: WorkerOptions;
   readonly #watchdog: Watchdog;
   #running: Running | undefined;
+  /** The key under which the current record is reported as a wait, once it has failed or is slow. */
+  #waitKey: string | undefined;
 
   constructor(shared: WorkerOptions) {
     this.#shared = shared;
-    this.#watchdog = new Watchdog(shared.member.context.ports.clock, () => this.#timedOut(this.#running!));
+    this.#watchdog = new Watchdog(
+      shared.member.context.ports.clock,
+      () => this.#timedOut(this.#running!),
+      (sinceMs) => this.#reportWait(this.#running!.record, "the handler has not returned", sinceMs),
+    );
   }
 
   /**
@@ -71,7 +78,7 @@ export class Worker {
       const running: Running = { record, partition, context: new Attempt(attempt), timeout: undefined };
       let error: unknown;
       this.#running = running;
-      this.#watchdog.start(clock.monotonicMs() + member.timeouts.processingTimeoutMs);
+      this.#watchdog.start(clock.monotonicMs(), member.timeouts.processingTimeoutMs);
       try {
         await member.context.tracing.handle(handler, record, member.options.group, attempt, running.context);
         policy.outages.succeeded(record);
@@ -87,6 +94,7 @@ export class Worker {
       }
       // The abort probably caused the error. The next owner starts over with this record.
       if (partition.signal.aborted) return false;
+      this.#reportWait(record, error);
       if (error instanceof OutageError) {
         await this.#backOff(policy.outages.report(error, record), partition);
         continue;
@@ -100,6 +108,18 @@ export class Worker {
       await this.#backOff(policy.backoff.delayMs(attempt), partition);
       attempt += 1;
     }
+  }
+
+  /** Ends the report of the record that `handle` has finished or given up, if it had one. */
+  endWait(): void {
+    if (this.#waitKey !== undefined) this.#shared.member.waits.clear(this.#waitKey);
+    this.#waitKey = undefined;
+  }
+
+  #reportWait(record: ConsumerRecord, error: unknown, sinceMs?: number): void {
+    const isFirst = this.#waitKey === undefined;
+    this.#waitKey ??= `${record.topic}-${record.partition} ${record.offset}`;
+    this.#shared.member.waits.set(this.#waitKey, { error, ...placeOf(record), sinceMs: isFirst ? sinceMs : undefined });
   }
 
   /**
@@ -129,7 +149,7 @@ export class Worker {
       `the handler for ${running.partition.name} offset ${running.record.offset}`,
       processingTimeoutMs,
     );
-    this.#watchdog.start(member.context.ports.clock.monotonicMs() + closeTimeoutMs);
+    this.#watchdog.start(member.context.ports.clock.monotonicMs(), closeTimeoutMs);
     running.context.abort(running.timeout);
   }
 }

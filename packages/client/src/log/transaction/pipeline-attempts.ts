@@ -3,6 +3,7 @@
 import { isThenable, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { DeliveryError, HandlerError, OutageError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { placeOf } from "../../connection/waits/wait-reporter.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
 import type { FailurePolicy } from "../run/failure-policy.ts";
@@ -32,6 +33,10 @@ interface FailedRecord {
   /** The monotonic time of the record's next attempt. */
   readonly retryAtMs: number;
   readonly hasAborted: boolean;
+}
+
+function waitKey({ name }: OwnedPartition, id: AttemptId): string {
+  return `${name} ${id}`;
 }
 
 export class PipelineAttempts {
@@ -140,8 +145,10 @@ export class PipelineAttempts {
   }
 
   #finish(partition: OwnedPartition, id: AttemptId, earlier: FailedRecord | undefined): AttemptResult {
-    if (earlier !== undefined) this.#failed.get(partition)!.delete(id);
-    return earlier?.hasAborted ? "commit" : "finished";
+    if (earlier === undefined) return "finished";
+    this.#failed.get(partition)!.delete(id);
+    this.#member.waits.clear(waitKey(partition, id));
+    return earlier.hasAborted ? "commit" : "finished";
   }
 
   /**
@@ -163,7 +170,7 @@ export class PipelineAttempts {
         : this.#useAttempt(record, error, attempt);
     this.afterAbort = isClean ? undefined : "rewind";
     const retryAtMs = this.#member.context.ports.clock.monotonicMs() + delayMs;
-    const ofPartition = this.#failed.get(partition) ?? new Map<AttemptId, FailedRecord>();
+    const ofPartition = this.#failed.get(partition) ?? this.#trackFailures(partition);
     ofPartition.set(id, {
       attempts,
       error,
@@ -171,9 +178,18 @@ export class PipelineAttempts {
       retryAtMs,
       hasAborted: !isClean || earlier?.hasAborted === true,
     });
-    this.#failed.set(partition, ofPartition);
+    if (!partition.signal.aborted) this.#member.waits.set(waitKey(partition, id), { error, ...placeOf(record) });
     if (!isClean)
       throw new HandlerError(record, `attempt ${attempt} failed after part of its output or state was written`, error);
+  }
+
+  #trackFailures(partition: OwnedPartition): Map<AttemptId, FailedRecord> {
+    const failed = new Map<AttemptId, FailedRecord>();
+    this.#failed.set(partition, failed);
+    partition.signal.addEventListener("abort", () => {
+      for (const id of failed.keys()) this.#member.waits.clear(waitKey(partition, id));
+    });
+    return failed;
   }
 
   /**

@@ -8,6 +8,7 @@ import { type Values, withDefaults } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import type { ScopedTransaction } from "../../connection/client-context.ts";
+import { placeOf } from "../../connection/waits/wait-reporter.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { checkChoice } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
@@ -120,6 +121,7 @@ class PipelineRunner {
         );
       },
       extension,
+      isPipeline: true,
       deadLetterTopic: policy.deadLetters?.name,
     });
     this.#attempts = new PipelineAttempts(this.member, handler, policy);
@@ -178,6 +180,7 @@ class PipelineRunner {
     }
     this.#failures = 0;
     this.#handlerTimeouts = 0;
+    member.waits.clear("timeout");
     inputs.committed();
     return "committed";
   }
@@ -240,6 +243,9 @@ class PipelineRunner {
     if (timedOut !== undefined && ++this.#handlerTimeouts === handlerTimeoutsMax) {
       throw new HandlerError(timedOut, `the handler has outlasted ${handlerTimeoutsMax} transactions in a row`, error);
     }
+    // The wait lapses, since no commit clears it if the partition moves to another member.
+    if (timedOut !== undefined)
+      member.waits.set("timeout", { error, ...placeOf(timedOut) }, 2 * this.#limits.timeoutMs);
     this.#failures += 1;
     void member.notify(() => this.#options.onAbort?.(error));
     if (isFencing(error)) inputs.fence(error);

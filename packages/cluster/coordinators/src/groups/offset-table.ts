@@ -8,7 +8,7 @@ import type { StoredOffset } from "./records/record.ts";
 
 export type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer" | "outputs" | "redriveEnds">;
 
-export type PositionVisitor = (partition: number, offset: number, commitTimeMs: number) => void;
+export type PositionVisitor = (partition: number, offset: number, commitTimeMs: number, metadata: string) => void;
 
 /**
  * The fields of a committed offset that are not numbers. Offsets of nearby partitions with equal fields share one
@@ -92,7 +92,8 @@ export class OffsetTable {
         if (details[row] !== matching && details[row]!.topicId !== topicId) continue;
         matching = details[row];
         const offset = rows[start + offsetColumn]!;
-        if (offset >= 0) visit(firstPartition + (rows[start]! & slotMask), offset, rows[start + timeColumn]!);
+        if (offset >= 0)
+          visit(firstPartition + (rows[start]! & slotMask), offset, rows[start + timeColumn]!, matching!.metadata);
       }
     }
   }

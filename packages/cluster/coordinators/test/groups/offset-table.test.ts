@@ -39,7 +39,9 @@ test("a table returns what was last written to each partition, and counts no byt
       const positions = [];
       table.forEachPosition("b", "new", (...position) => positions.push(position));
       const visible = expected.filter((one) => one.topicName === "b" && one.id.topicId === "new" && one.offset >= 0);
-      expect(positions).toEqual(visible.map(({ id, offset, commitTimeMs }) => [id.partition, offset, commitTimeMs]));
+      expect(positions).toEqual(
+        visible.map(({ id, offset, commitTimeMs, metadata }) => [id.partition, offset, commitTimeMs, metadata]),
+      );
 
       for (const { topicName, id } of expected) table.delete(topicName, id.partition);
       expect(table).toMatchObject({ size: 0, heapBytes: 0 });

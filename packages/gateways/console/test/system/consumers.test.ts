@@ -38,7 +38,7 @@ test("a group shows its members, lag and rebalances, and is reset after a previe
   await reading;
   await screen.click("Reset 3 offsets");
   await lag().toBe("270");
-  await screen.region("Lag in records").getByText("270").waitFor();
+  await screen.region("Lag in offsets").getByText("270").waitFor();
   expect(await screen.runCopiedCommand()).toContain("270");
 
   await screen.click("Overview");

@@ -2,7 +2,7 @@
 
 import type { AffectedPartitions, ClusterHealth } from "@varve/client";
 import { healthProblems } from "@varve/client/tooling";
-import { ClusterError, clusterResource } from "@varve/model";
+import { ClusterError, clusterResource, redriveProgressSuffix } from "@varve/model";
 import {
   array,
   boolean,
@@ -87,7 +87,7 @@ export function clusterRoutes(app: App): void {
           200: object(
             {
               groups: array(groupRowSchema, "Largest lag first."),
-              total: integer("Groups that the caller may list."),
+              total: integer("Groups that the caller may list, without those that hold the progress of redrives."),
               measured: integer("Those whose lag is known. Groups with members are measured first."),
             },
             {
@@ -102,9 +102,9 @@ export function clusterRoutes(app: App): void {
     },
     async ({ caller, query }) => {
       const { admin } = await caller.client();
-      const all = (await admin.groups.list({ signal: caller.signal })).toSorted(
-        (a, b) => b.memberCount - a.memberCount,
-      );
+      const all = (await admin.groups.list({ signal: caller.signal }))
+        .filter(({ groupId }) => !groupId.endsWith(redriveProgressSuffix))
+        .sort((a, b) => b.memberCount - a.memberCount);
       const [rows, letters] = await Promise.all([
         withLag(caller, all, query.lastKnown),
         query.deadLetters ? lettersOf(caller, all, query.lastKnown) : undefined,
@@ -152,7 +152,7 @@ function describe(health: ClusterHealth): Cluster {
     problems,
     warnings: (health.findings ?? [])
       .filter(({ severity }) => severity === "warning")
-      .map(({ what, next, kind, resources }) => ({ what, next, kind, resources })),
+      .map(({ what, next, kind, resources, clientError }) => ({ what, next, kind, resources, clientError })),
     nodes: nodesOf(health),
     partitionCount,
     leaderless: named(leaderless),

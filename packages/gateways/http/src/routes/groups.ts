@@ -1,4 +1,4 @@
-// /v1/groups: list, describe and delete consumer groups, and read their lag.
+// /v1/groups: list, describe and delete consumer groups, read their lag, and skip a sink's record.
 
 import type { AssignedTopic, GroupDescription } from "@varve/client";
 import { rebalanceNotes } from "@varve/client/tooling";
@@ -14,9 +14,12 @@ import {
   groupSchema,
   noContent,
   object,
+  offsetNumber,
   orderedListFields,
   pageFields,
+  partitionNumber,
   responses,
+  topicName,
 } from "@varve/rest-api";
 import { withLag } from "../admin/group-rows.ts";
 import { listRowsMax } from "../admin/limits.ts";
@@ -103,6 +106,25 @@ export function groupRoutes(app: App): void {
     },
   );
 
+  app.post(
+    "/v1/groups/:group/skip",
+    {
+      schema: {
+        operationId: "skipGroupRecord",
+        summary: "Make a running sink skip the record that it is stuck on, and wait until it has",
+        tags,
+        params: groupParams,
+        body: object({ topic: topicName, partition: partitionNumber, offset: offsetNumber }),
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params, body }, reply) => {
+      const { admin } = await caller.client();
+      await admin.groups.skip(params.group, body, { signal: caller.signal });
+      return reply.code(204).send();
+    },
+  );
+
   app.delete(
     "/v1/groups/:group",
     {
@@ -149,5 +171,6 @@ function describe(group: GroupDescription): Group {
     notes: rebalanceNotes(group),
     pipeline,
     deadLetterTopic,
+    waits: group.waits,
   };
 }

@@ -71,6 +71,7 @@ export function queueRoutes(app: App): void {
         ...{ deadLettered, dropped, removed, cancelled, purged, expired, deduplicated, filtered },
         rateLimit: queue.rateLimit ?? null,
         problems: problemsOf(queue),
+        waits: queue.waits,
         members: queue.members.map(({ topicNames, ...member }) => ({ ...member, topics: topicNames })),
         partitions: queue.partitions.map(({ topic, partition, status, error }) => ({
           topic,

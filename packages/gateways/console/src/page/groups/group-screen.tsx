@@ -20,6 +20,7 @@ import { GroupDeadLetters, useGroupLetters } from "./group-dead-letters.tsx";
 import { GroupState } from "./group-list.tsx";
 import { PipelineBadges, PipelineState } from "./pipeline-state.tsx";
 import { ResetOffsets } from "./reset-offsets.tsx";
+import { Waits } from "./waits.tsx";
 
 type Member = Group["members"][number];
 type Rebalance = Group["rebalances"][number];
@@ -72,11 +73,12 @@ export function GroupScreen({ id }: { id: string }) {
       </PageHeader>
       {group.data && <Tabs base={url`#/groups/${id}`} tabs={tabs} current={tab} />}
       <Loaded resource={group}>
-        {({ members, rebalances, notes, groupEpoch, protocol }) =>
+        {({ members, rebalances, notes, groupEpoch, protocol, waits }) =>
           tab === "dead-letters" ? (
             <GroupDeadLetters id={id} topics={topics} letters={letters} />
           ) : (
             <>
+              <Waits id={id} waits={waits} />
               <Notes notes={[...new Set([...notes, ...(lag.data?.notes ?? [])])]} />
               {pipeline ? (
                 <PipelineState id={id} pipeline={pipeline} lag={lag.data?.lag} />
@@ -125,7 +127,7 @@ function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
   return (
     <>
       <Card
-        title={committed.length < lag.partitions.length ? "Lag in the partitions with an offset" : "Lag in records"}
+        title={committed.length < lag.partitions.length ? "Lag in the partitions with an offset" : "Lag in offsets"}
       >
         <Chart
           labels={["Lag"]}
@@ -134,6 +136,9 @@ function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
           sampleKey={lag}
           format={compact}
         />
+        <footer class="pager">
+          <span>Transaction markers and compacted records take up offsets too, so fewer records may be waiting.</span>
+        </footer>
       </Card>
       <Card title="Offsets">
         <Table columns={columns} rows={lag.partitions} empty={<Empty title="No committed offsets" />} />

@@ -21,7 +21,9 @@ export function HealthBadge({ cluster: { status, warnings } }: { cluster: Cluste
 
 export function Health({ cluster }: { cluster: Cluster }) {
   const { status, problems, warnings, nodes, partitionCount, underReplicated, leaderless } = cluster;
-  const byResource = Map.groupBy(warnings, (warning) => placeOf(warning)?.href ?? warning.what);
+  // A stuck client's error says more than the stall that it causes.
+  const sorted = warnings.toSorted((a, b) => Number("clientError" in b) - Number("clientError" in a));
+  const byResource = Map.groupBy(sorted, (warning) => placeOf(warning)?.href ?? warning.what);
   const shown = [
     ...problems.map((problem) => (
       <Finding key={problem.what} {...problem} tone={status === "unavailable" ? "bad" : "warn"} />
@@ -60,12 +62,15 @@ export function Health({ cluster }: { cluster: Cluster }) {
   );
 }
 
-function Finding(props: { what: string; next: string; tone: "warn" | "bad"; children?: ComponentChildren }) {
+function Finding(
+  props: Pick<Warning, "what" | "next" | "clientError"> & { tone: "warn" | "bad"; children?: ComponentChildren },
+) {
   return (
     <Notice tone={props.tone}>
       <strong>
         <Prose text={props.what} />
       </strong>{" "}
+      {props.clientError && <code class="client-error">{props.clientError}</code>}
       <Prose text={props.next} /> {props.children}
     </Notice>
   );

@@ -3,6 +3,7 @@
 import type { Queue } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { useQueueHistory } from "../api/use-history.ts";
+import { Waits } from "../groups/waits.tsx";
 import { compact, count, duration, rate } from "../text/format.ts";
 import { withNames } from "../text/member-name.ts";
 import { Chart } from "../ui/chart.tsx";
@@ -29,6 +30,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
   const recentRates = [useRate(accepted, queue, chartSpanMs), useRate(failed, queue, chartSpanMs)];
   return (
     <>
+      <Waits id={queue.groupId} waits={queue.waits} />
       {problems.map(({ what, next }) => (
         <Notice key={what} tone="warn">
           <strong>
