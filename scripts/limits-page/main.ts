@@ -1,5 +1,6 @@
 // Prints docs/reference/limits.md: the limits that a user can reach, with their values from the source.
 
+import { waitErrorLengthMax, waitsPerReportMax } from "../../packages/base/api/src/waits.ts";
 import { amqpConfigTable } from "../../packages/base/model/src/config/amqp-config.ts";
 import * as model from "../../packages/base/model/src/index.ts";
 import * as record from "../../packages/base/record/src/decompressed-size.ts";
@@ -9,6 +10,7 @@ import * as values from "../../packages/base/schemas/src/values/value.ts";
 import * as jobs from "../../packages/broker/src/queues/limits.ts";
 import * as remoteFetches from "../../packages/broker/src/tiering/remote-fetches.ts";
 import { concurrentUploadsMax } from "../../packages/broker/src/tiering/tiering.ts";
+import { waitBytesMax, waitBytesPerUserMax } from "../../packages/broker/src/waits/wait-registry.ts";
 import { flowBytesMax } from "../../packages/client/src/jobs/queue-object/flow-size.ts";
 import { pendingRequestsMax } from "../../packages/client/src/jobs/request-reply/requester.ts";
 import { producerTopicsMax, rememberedTopicsMax } from "../../packages/client/src/log/producer/idle-topics.ts";
@@ -157,6 +159,7 @@ ${header}
 | Topic pattern | ${count(group.patternLengthMax)} characters | INVALID_REGULAR_EXPRESSION |
 | Session timeout | ${time(model.sessionTimeoutMsMin)} to ${time(model.sessionTimeoutMsMax)} | INVALID_SESSION_TIMEOUT |
 | Commit | ${count(model.commitOffsetsMax)} offsets, each with ${size(model.offsetMetadataBytesMax)} of metadata | Rejected |
+| Wait reports | ${count(waitsPerReportMax)} waits per client, each with ${count(waitErrorLengthMax)} characters of error; ${size(waitBytesPerUserMax)} per user and ${size(waitBytesMax)} per broker | Further waits are not shown |
 | Member metadata of a classic group | ${size(group.classicGroupBytesMax)} | GROUP_MAX_SIZE_REACHED |
 | Transaction | ${count(transaction.transactionPartitionCountMax)} partitions; ${count(group.pendingOffsetsMax)} pending offsets per group | POLICY_VIOLATION |
 | Open transactions per partition | ${count(openTransactionsMax)} | POLICY_VIOLATION |
@@ -218,7 +221,7 @@ Each is closed beyond these limits, with its protocol's error where there is one
 
 ${header}
 | Message with subject and headers, in a topic that a gateway created | ${size(publishing.busMessageBytesMax)} | MESSAGE_TOO_LARGE |
-| Unacknowledged messages per connection | ${size(publishing.publishWindowBytes)}; ${size(publishing.publishWindowUnderPressureBytes)} while the node has ${size(publishing.publishBacklogBytes)} for that topic | The connection is paused |
+| Unacknowledged messages per connection | ${size(publishing.publishWindowBytes)}; ${size(publishing.publishWindowUnderPressureBytes)} while the node has ${size(publishing.publishBacklogBytes)} for that topic, and the partition is over its equal part of that | The connection is paused |
 | Unacknowledged messages per node † | ${size(publishing.publishBytesMax)} | THROTTLING_QUOTA_EXCEEDED |
 | Time to ack a message | ${time(gateway.gatewayDeliveryMs)} | It fails, with the later ones for its partition |
 | Subscriptions of all protocols on a node † | ${size(gateway.subscriptionBytesMax)}, at 0.5 kB each, about as much per level, and 0.2 kB per character of a selector | An error for the subscription; ZeroMQ closes the connection |

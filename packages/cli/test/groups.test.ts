@@ -295,3 +295,34 @@ test("health and desc count a group's own dead letters in a shared topic, until 
   expect(await warnings()).toBeNull();
   expect((await cli("group desc notifier")).out).toContain("an unknown number of dead letters in refunds.dlq");
 });
+
+test("health lists a queue's dead letters until they are settled", async () => {
+  await createTopic("payments", 1);
+  const worker = client.work("payments", { group: "charger" }, (job) => job.reject());
+  const warnings = async () => (await cli("cluster health")).out.match(/queue \w+ has .* dead letters? in \S+/g);
+  await expect.poll(warnings, patience).toEqual([expect.stringMatching(/^queue charger has 1 dead letter in /)]);
+  worker.close();
+  await worker;
+  expect(await cli("queue discard charger --all --yes")).toMatchObject({ code: 0 });
+  expect(await warnings()).toBeNull();
+});
+
+test("desc and health show a stuck sink, which is skipped but not moved", async () => {
+  await createTopic("sales", 1);
+  await using consumer = client.consume("sales", { group: "totals", from: "earliest", positionsIn: "database" });
+  await consumer.ready();
+  const waits = client.reportWaits({ kind: "sink", name: "totals", topics: ["sales"] });
+  const record = { topic: "sales", partition: 0, offset: 0 };
+  const skip = () => consumer.commit({ ...record, offset: 1 }).then(() => waits.close());
+  waits.set("sales-0", { error: new Error("no column"), ...record, sinceMs: Date.now() - 180_000, skip });
+  const command = "group skip totals --topic sales --partition 0 --offset 0";
+  await expect
+    .poll(async () => (await cli("group desc totals")).out, patience)
+    .toMatch(new RegExp(`! waiting at sales-0 offset 0 for 3m.*: no column\n.*${command}`));
+  expect((await cli("cluster health")).out).toContain(
+    "sink totals has waited at sales-0 offset 0 for 3 min: no column",
+  );
+  expect((await cli("group seek totals --to end --dry-run")).err).toContain("rewindSink");
+  expect((await cli("group skip totals --topic sales")).err).toContain("give --topic, --partition and --offset");
+  expect(await cli(command)).toMatchObject({ code: 0, out: "sink totals has skipped sales-0 offset 0\n" });
+});

@@ -111,7 +111,8 @@ async function checkNoAlarm(product: Product): Promise<void> {
   if (product.world.trace.counts.has("cluster.broker-demoted")) product.report("a broker was demoted without a fault");
   await product.awaitHealthy(product.site);
   const health = await product.administer("reading the health", (admin) => admin.describeHealth());
-  const alarm = whyMisdiagnosed(health) ?? healthProblems(health)[0]?.what;
+  const stuck = health.findings?.find(({ clientError }) => clientError !== undefined);
+  const alarm = whyMisdiagnosed(health) ?? healthProblems(health)[0]?.what ?? stuck?.what;
   if (alarm !== undefined) product.report(`a false alarm: ${alarm}`);
 }
 

@@ -85,9 +85,10 @@ test("a record that is retried for a minute is named, but not one that has just 
     await cluster.pass(90_000);
     await write(0, 0, 2);
     await cluster.pass(50_000);
-    expect(await findingsOf(varve)).toEqual([]);
+    const reported = { kind: "group-waiting", clientError: "poison" };
+    expect(await findingsOf(varve)).toMatchObject([reported]);
     await cluster.pass(25_000);
-    expect(await findingsOf(varve)).toMatchObject([{ kind: "group-stalled", severity: "warning" }]);
+    expect(await findingsOf(varve)).toMatchObject([reported, { kind: "group-stalled", severity: "warning" }]);
     expect(await notesOf(varve)).toEqual([
       expect.stringMatching(/no progress at orders-0 offset 1 .*--partition 0 --to @2/),
     ]);

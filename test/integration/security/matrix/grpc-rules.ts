@@ -373,6 +373,16 @@ export const grpcRules: Rules<GrpcClient> = {
     call: ({ groups }, { group }) => groups.describeGroup(group, signal),
   },
   "Groups/DeleteGroup": { needs: ["delete group"], call: ({ groups }, { group }) => groups.deleteGroup(group, signal) },
+  // Waits that the caller may not report are dropped; see wait-reports.test.ts.
+  "Groups/ReportWaits": {
+    needs: "login",
+    call: ({ groups }) => groups.reportWaits({ reporterId: "r", waits: [] }, signal),
+  },
+  "Groups/SkipRecord": {
+    needs: ["read group", "read topic"],
+    call: ({ groups }, { group, topic }) =>
+      groups.skipRecord({ groupId: group, topic, partition: 0, offset: 0 }, signal),
+  },
 
   "Security/ListUsers": { needs: ["describe cluster"], call: ({ security }) => security.listUsers(signal) },
   "Security/AlterUsers": {

@@ -17,6 +17,8 @@ const rules: FieldRules = [
   [/\.redriveTargets$/, undefined],
   [/\.topicIds?$/, (names: Names) => names.handlesOf("topic", "topic").topicId],
   [/(\.names|CreatePartitions.name|resource.name|Records\/Subscribe.topics)$/, (names: Names) => names.of("topic")],
+  [/ReportWaits.waits.kind$/, "sink"],
+  [/ReportWaits.waits.name$/, (names: Names) => names.of("group")],
   [/Schedule.name$/, (names: Names) => names.of("schedule")],
   [/(LookUp|Compatibility).schema.references$/, undefined],
   [/references.subject$/, (names: Names) => names.of("schema", "reference")],

@@ -35,6 +35,27 @@ const groups: Script = async (context) => {
   await cli(`topic remove ${name} --yes`);
 };
 
+/** A stand-in for a sink is stuck on its first record, until the operator skips that. */
+const sinks: Script = async (context) => {
+  const { cli, varve, name } = context;
+  await fillTopic(context);
+  const waits = varve.reportWaits({ kind: "sink", name, topics: [name] });
+  try {
+    await using consumer = varve.consume(name, { group: name, from: "earliest", positionsIn: "database" });
+    await consumer.ready();
+    const record = { topic: name, partition: 0, offset: 0 };
+    const skip = () => consumer.commit({ ...record, offset: 1 }).then(() => waits.close());
+    waits.set("first", { error: new Error("no such column"), ...record, skip });
+    await context.insist(`group describe ${name}`, { prints: /offset 0 for .*: no such column/ });
+    await cli(`group seek ${name} --to end --dry-run`, { orFails: /rewindSink/, prints: /^$/ });
+    await cli(`group skip ${name} --topic ${name} --partition 0 --offset 0`);
+  } finally {
+    waits.close();
+  }
+  await cli(`group remove ${name} --yes`);
+  await cli(`topic remove ${name} --yes`);
+};
+
 const transactions: Script = async (context) => {
   const { cli, varve, name } = context;
   await fillTopic(context);
@@ -121,6 +142,7 @@ const mirrors: Script = async (context) => {
 export const dataScripts: Readonly<Record<string, Script>> = {
   topics,
   groups,
+  sinks,
   transactions,
   replays,
   backups,

@@ -24,12 +24,12 @@ export async function skipRecord(
   const isInPartition = (one: Partial<Pick<ClientWait, "topic" | "partition">>) =>
     one.topic === topic && one.partition === partition;
   const request = () =>
-    context.coordinators.call(groupId, `skipping ${place}`, (groups, within) => groups.skipRecord(record, within), {
-      signal,
-    });
-  const { waits: before = [] } = await describeGroup(context, groupId, signal);
-  if (!before.some((wait) => offersSkip(wait, record))) throw notOffered(record, before);
-  await request();
+    context.coordinators
+      .call(groupId, `skipping ${place}`, (groups, within) => groups.skipRecord(record, within), {
+        signal,
+      })
+      .then(() => true, falseIfNotOffered);
+  if (!(await request())) throw notOffered(record, (await describeGroup(context, groupId, signal)).waits ?? []);
   for (const endMs = clock.monotonicMs() + skipMsMax; ; ) {
     await sleep(clock, pollMs, signal);
     const { waits = [] } = await describeGroup(context, groupId, signal);
@@ -44,12 +44,13 @@ export async function skipRecord(
       throw new ClusterError("REQUEST_TIMED_OUT", `sink ${groupId} was asked to skip the record, and ${why}`);
     }
     // A failover or a lost response drops the request. The sink may also have moved on meanwhile.
-    if (stuck) await request().catch(ignoreNotOffered);
+    if (stuck) await request();
   }
 }
 
-function ignoreNotOffered(error: unknown): void {
+function falseIfNotOffered(error: unknown): false {
   if (!(error instanceof ClusterError && error.code === "INVALID_REQUEST")) throw error;
+  return false;
 }
 
 function notOffered(record: RecordToSkip, waits: readonly ClientWait[]): ClusterError {
