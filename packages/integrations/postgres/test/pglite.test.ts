@@ -2,5 +2,6 @@
 // The subjects share this file, because PGlite takes seconds to start.
 
 import "./pglite/outbox.ts";
+import "./pglite/relay.ts";
 import "./pglite/sink.ts";
 import "./pglite/once.ts";

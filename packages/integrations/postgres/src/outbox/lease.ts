@@ -3,6 +3,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Database } from "../database/database.ts";
+import { literal } from "./literal.ts";
 import type { OutboxTables } from "./tables.ts";
 
 /**
@@ -13,7 +14,7 @@ const leaseMs = 6_000;
 export const renewalMs = 2_000;
 
 export class Lease {
-  readonly #holder = randomUUID();
+  readonly #holder = literal(randomUUID());
   readonly #table: string;
 
   constructor({ state }: OutboxTables) {
@@ -25,9 +26,9 @@ export class Lease {
    * @returns whether this relay now holds the lease.
    */
   async claim(database: Database, signal: AbortSignal): Promise<boolean> {
-    const sql = `UPDATE ${this.#table} SET holder = $1, seen_at = now()
+    const sql = `UPDATE ${this.#table} SET holder = ${this.#holder}, seen_at = now()
       WHERE holder IS NULL OR seen_at NOT BETWEEN now() - interval '${leaseMs} ms' AND now() + interval '${leaseMs} ms' RETURNING 1`;
-    return (await database.query(sql, [this.#holder], signal)).length > 0;
+    return (await database.query(sql, [], signal)).length > 0;
   }
 
   /**
@@ -45,8 +46,8 @@ export class Lease {
   }
 
   #update(database: Database, assignment: string, problem: string | null | undefined, signal: AbortSignal | undefined) {
-    const sql = `UPDATE ${this.#table} SET ${assignment}, problem = CASE WHEN $2 THEN problem ELSE $3 END
-      WHERE holder = $1 RETURNING 1`;
-    return database.query(sql, [this.#holder, problem === undefined, problem?.replaceAll("\0", "") ?? null], signal);
+    const sql = `UPDATE ${this.#table} SET ${assignment}, problem = ${problem === undefined ? "problem" : literal(problem)}
+      WHERE holder = ${this.#holder} RETURNING 1`;
+    return database.query(sql, [], signal);
   }
 }

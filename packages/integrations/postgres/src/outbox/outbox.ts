@@ -5,6 +5,7 @@ import type { BackgroundOptions } from "../base/background.ts";
 import { checkNames, checkWhole, invalid } from "../base/options.ts";
 import { Database } from "../database/database.ts";
 import type { Pool } from "../database/pool.ts";
+import { LocalRelays } from "./local-relays.ts";
 import { startRelay } from "./relay.ts";
 import {
   discardTopic,
@@ -83,7 +84,7 @@ export function defineOutbox(options: OutboxOptions): Outbox {
   checkWhole(label, "recordBytesMax", recordBytesMax, 1, 8_000_000);
   checkWhole(label, "keepSentMs", keepSentMs, 0, 366 * 86_400_000);
   const tables = outboxTables(name, schema);
-  const settings = { name, label, tables, recordBytesMax, keepSentMs };
+  const settings = { name, label, tables, recordBytesMax, keepSentMs, local: new LocalRelays() };
   const release = (action: "retry" | "discard") => async (pool: Pool, ids: readonly string[] | "all") => {
     if (ids !== "all" && !Array.isArray(ids)) throw invalid(label, `${action} takes a list of row ids, or "all"`);
     return releaseFailed(new Database(label, pool), tables, action, ids);

@@ -5,6 +5,7 @@
 import { randomUUID } from "node:crypto";
 import type { Database } from "../database/database.ts";
 import { readVersionRow } from "../database/schema.ts";
+import { literal } from "./literal.ts";
 import type { Marker, RowReceipt, Stored } from "./markers.ts";
 import { type OutboxTables, rowColumns } from "./tables.ts";
 
@@ -29,12 +30,13 @@ export interface RelayState {
   readonly stopReason: string | null;
 }
 
+/** Each column is text, and bytes are in base64, since applications change how pg parses other types. */
 export interface PendingRow {
   readonly position: string;
   readonly id: string;
   readonly topic: string;
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
+  readonly key: string | null;
+  readonly value: string | null;
   readonly time: string | null;
   readonly attributes: string;
 }
@@ -104,23 +106,24 @@ export class RelayStore {
     const { pending, failed, state } = this.tables;
     const [test, names] = "only" in topics ? ["= ANY", [topics.only]] : ["<> ALL", topics.except];
     // Only the last row carries the revision, and whether it has reached the size limit.
-    const sql = `SELECT r.position::text, r.id::text, r.topic, r.key, r.value, r.record_time::text AS time, r.attributes,
+    const sql = `SELECT r.position::text, r.id::text, r.topic, encode(r.key, 'base64') AS key,
+        encode(r.value, 'base64') AS value, r.record_time::text AS time, r.attributes,
         CASE WHEN r.total >= ${batchBytes} THEN 'full' END AS size,
         CASE WHEN r.next IS NULL OR r.total >= ${batchBytes} THEN s.revision::text END AS revision
       FROM (SELECT revision FROM ${state} LIMIT 1) s LEFT JOIN (
         SELECT *, sum(bytes) OVER running AS total, lead(position) OVER running AS next FROM (
           SELECT *, coalesce(octet_length(key), 0) + coalesce(octet_length(value), 0) + octet_length(attributes) AS bytes
           FROM ${pending}
-          WHERE topic ${test} ($2::text[]) AND id NOT IN (SELECT unnest($3::text::uuid[]))
+          WHERE topic ${test} (ARRAY[${names.map(literal).join()}]::text[])
+            AND id NOT IN (SELECT unnest('${arrayOf(inFlight.map(({ id }) => id))}'::text::uuid[]))
             AND (key IS NULL OR (topic, key) NOT IN (SELECT topic, key FROM ${failed} WHERE key IS NOT NULL))
-          ORDER BY position LIMIT $1
+          ORDER BY position LIMIT ${countMax}
         ) oldest WINDOW running AS (ORDER BY position ROWS UNBOUNDED PRECEDING)
       ) r ON r.total - r.bytes < ${batchBytes} ORDER BY r.position`;
     const readable = [this.#revision, this.#proposed];
     this.#readable = readable;
-    const values = [countMax, names, arrayOf(inFlight.map(({ id }) => id))];
     type Row = PendingRow & { readonly size: "full" | null; readonly revision: string };
-    const rows = await this.database.query<Row>(sql, values, this.signal);
+    const rows = await this.database.query<Row>(sql, [], this.signal);
     const last = rows.at(-1);
     if (last === undefined || !readable.includes(last.revision)) throw new Error(superseded);
     return { rows: last.id === null ? [] : rows, isFull: rows.length === countMax || last.size === "full" };

@@ -7,10 +7,12 @@ import { Scope, sleep } from "../base/signals.ts";
 import { Database } from "../database/database.ts";
 import type { Pool } from "../database/pool.ts";
 import { Lease, renewalMs } from "./lease.ts";
+import type { LocalRelays } from "./local-relays.ts";
 import { Markers, markerTopicOf } from "./markers.ts";
 import { readState } from "./relay-store.ts";
 import { Sender } from "./sender.ts";
 import { dropSentRowsForever } from "./sent-rows.ts";
+import { reportStatusForever } from "./status.ts";
 import type { OutboxTables } from "./tables.ts";
 import { stopMessage, type Term, takeOver } from "./takeover.ts";
 
@@ -19,13 +21,14 @@ export interface RelaySettings {
   readonly label: string;
   readonly tables: OutboxTables;
   readonly keepSentMs: number;
+  readonly local: LocalRelays;
 }
 
 const statementTimeoutMs = 60_000;
 /** How long a closing relay waits to release its lease as the outbox's active relay. The lease otherwise expires. */
 const releaseTimeoutMs = 1_000;
 /** How often a standby relay checks whether the lease is free, and a stopped one whether `resume` was called. */
-const waitingPollMs = 500;
+const waitingPollMs = 1_000;
 
 export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, options: BackgroundOptions): GroupRun {
   const { name, label } = settings;
@@ -34,10 +37,12 @@ export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, op
   const attempt = (given: Attempt) => runTerm(settings, varve, pool, given);
   const waiter = { kind: "relay", name, topics: [markerTopicOf(name)] } as const;
   // The rows are safe in the database, so no failure is worth the application's process.
-  return runInBackground(
+  const run = runInBackground(
     { name: label, varve, waiter, attempt, isPoolEnded: () => database.isEnded, isFatal: () => false },
     options,
   );
+  settings.local.varve = varve;
+  return run;
 }
 
 /**
@@ -45,7 +50,7 @@ export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, op
  * releases the lease, so that an instance with working connections takes over.
  */
 async function runTerm(settings: RelaySettings, varve: Varve, pool: Pool, attempt: Attempt): Promise<void> {
-  const { name, label, tables, keepSentMs } = settings;
+  const { name, label, tables, keepSentMs, local } = settings;
   const database = new Database(label, pool, statementTimeoutMs, attempt);
   using scope = new Scope(attempt.closing);
   const { signal } = scope;
@@ -64,7 +69,7 @@ async function runTerm(settings: RelaySettings, varve: Varve, pool: Pool, attemp
   const serve = async () => {
     const store = await takeOver(term);
     await waitWhileStopped(term);
-    sender = new Sender(term, store);
+    sender = new Sender(term, store, local);
     await Promise.race([sender.run(), dropSentRowsForever(term, keepSentMs)]);
   };
   const keepLease = async () => {
@@ -73,7 +78,7 @@ async function runTerm(settings: RelaySettings, varve: Varve, pool: Pool, attemp
   };
   let problem: string | undefined;
   try {
-    await Promise.race([serve(), keepLease()]);
+    await Promise.race([serve(), keepLease(), reportStatusForever(term, attempt.waits)]);
   } catch (error) {
     if (!signal.aborted) problem = messageOf(error);
     throw error;

@@ -1,6 +1,7 @@
 // Turns pending rows into records, and their records' receipts into the entries of a marker.
 
 import type { ProducerRecord, TypedTransaction } from "@varve/client";
+import { onClientClock } from "./job-times.ts";
 import { type RowReceipt, rowIdHeader, storedAt } from "./markers.ts";
 import type { PendingRow } from "./relay-store.ts";
 import type { Attributes } from "./tables.ts";
@@ -11,12 +12,14 @@ export interface Outgoing {
   readonly isJob: boolean;
 }
 
-export function outgoingOf(rows: readonly PendingRow[]): Outgoing[] {
+/** @param clockOffsetMs how far the relay's client's clock is ahead of the process's. */
+export function outgoingOf(rows: readonly PendingRow[], clockOffsetMs: number): Outgoing[] {
   // Most rows of a batch have the same attributes.
   const parsed = new Map<string, ReturnType<typeof parse>>();
   return rows.map((row) => {
-    const { id, key, value, time, attributes } = row;
-    if (!parsed.has(attributes)) parsed.set(attributes, parse(attributes));
+    const { id, time, attributes } = row;
+    const [key, value] = [bytesOf(row.key), bytesOf(row.value)];
+    if (!parsed.has(attributes)) parsed.set(attributes, parse(attributes, clockOffsetMs));
     const { headers, partition, jobOptions, isJob = false } = parsed.get(attributes)!;
     const timestamp = time === null ? undefined : Number(time);
     return {
@@ -27,12 +30,16 @@ export function outgoingOf(rows: readonly PendingRow[]): Outgoing[] {
   });
 }
 
-function parse(text: string) {
+function bytesOf(base64: string | null): Buffer | null {
+  return base64 === null ? null : Buffer.from(base64, "base64");
+}
+
+function parse(text: string, clockOffsetMs: number) {
   const attributes = JSON.parse(text) as Attributes;
   // A row that forwards a consumed record has that record's row id among its headers.
   const own = attributes.headers.filter(([name]) => name !== rowIdHeader);
-  const headers = own.map(([name, value]) => [name, value === null ? null : Buffer.from(value, "base64")] as const);
-  return { ...attributes, headers };
+  const headers = own.map(([name, value]) => [name, bytesOf(value)] as const);
+  return { ...attributes, headers, jobOptions: onClientClock(attributes, clockOffsetMs) };
 }
 
 export async function sendPart(tx: TypedTransaction, topic: string, part: readonly Outgoing[]): Promise<RowReceipt[]> {

@@ -4,15 +4,14 @@
 
 import { ClusterError, DeliveryError, type ErrorCode, type TypedTransaction } from "@varve/client";
 import { messageOf } from "../base/options.ts";
-import { sleep } from "../base/signals.ts";
+import { clockOffsetMs } from "./job-times.ts";
+import type { LocalRelays } from "./local-relays.ts";
 import type { Marker, Stored } from "./markers.ts";
 import type { Page, PendingRow, RelayStore } from "./relay-store.ts";
 import { type Outgoing, outgoingOf, sendPart } from "./row-records.ts";
 import type { Term } from "./takeover.ts";
 
 export const batchRowsMax = 2_500;
-/** The bounds of an idle relay's poll interval, which is a tenth of the time since its last row. */
-const pollMs = { min: 2, max: 100 };
 const problemsMax = 5;
 const skipMs = { min: 1_000, max: 30_000 };
 
@@ -45,6 +44,7 @@ class TopicFailure extends Error {
 export class Sender {
   readonly #term: Term;
   readonly #store: RelayStore;
+  readonly #local: LocalRelays;
   /**
    * The topics that have rejected an outbox row, each with the size of its next batch. That size is halved until
    * the bad row is alone. These topics take turns with all others, so that many rejected rows delay only their own
@@ -68,7 +68,8 @@ export class Sender {
    */
   #ahead: Promise<Page> | undefined;
 
-  constructor(term: Term, store: RelayStore) {
+  constructor(term: Term, store: RelayStore, local: LocalRelays) {
+    this.#local = local;
     this.#term = term;
     this.#store = store;
     this.#batch = store.batch;
@@ -99,9 +100,7 @@ export class Sender {
       }
       for (const topic of this.#failing.keys()) if (!skipped.includes(topic)) this.#failing.delete(topic);
       // Rows that are held back make an empty poll slow, so the database gets as long to rest.
-      const nowMs = performance.now();
-      const idleMs = Math.min(pollMs.max, Math.max(pollMs.min, (nowMs - lastRowMs) / 10));
-      await sleep(Math.max(idleMs, nowMs - startMs), this.#term.signal);
+      await this.#local.waitForPoll(lastRowMs, performance.now() - startMs, this.#term.signal);
     }
   }
 
@@ -128,8 +127,8 @@ export class Sender {
   }
 
   async #sendBatch(rows: readonly PendingRow[]): Promise<void> {
-    const batch = outgoingOf(rows);
-    const { markers, signal } = this.#term;
+    const { varve, markers, signal } = this.#term;
+    const batch = outgoingOf(rows, clockOffsetMs(varve));
     const byTopic = Map.groupBy(batch, ({ row }) => row.topic);
     const startMs = performance.now();
     let failure: TopicFailure | undefined;

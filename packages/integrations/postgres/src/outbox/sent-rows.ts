@@ -73,7 +73,7 @@ async function endOffsets({ varve, signal }: Term, topic: string): Promise<numbe
  * @returns the number of rows that were dropped.
  */
 async function dropSentRows({ database, tables: { sent }, signal }: Term, keepSentMs: number): Promise<number> {
-  const firstKept = `SELECT batch FROM ${sent} WHERE sent_at > now() - $1 * interval '1 ms' ORDER BY batch LIMIT 1`;
+  const firstKept = `SELECT batch FROM ${sent} WHERE sent_at > now() - ${keepSentMs} * interval '1 ms' ORDER BY batch LIMIT 1`;
   const sql = `WITH old AS (
       SELECT batch, position, topic, partition FROM ${sent}
       WHERE batch < coalesce((${firstKept}), (SELECT max(batch) + 1 FROM ${sent})) AND attributes IS NOT NULL
@@ -86,5 +86,5 @@ async function dropSentRows({ database, tables: { sent }, signal }: Term, keepSe
       DELETE FROM ${sent} s USING last l WHERE s.batch <= (SELECT max(batch) FROM last)
         AND s.topic = l.topic AND s.partition = l.partition AND (s.batch, s.position) < (l.batch, l.position))
     SELECT count(*)::text AS json FROM old`;
-  return (await database.queryJson<number>(sql, [keepSentMs], signal))[0]!;
+  return (await database.queryJson<number>(sql, [], signal))[0]!;
 }

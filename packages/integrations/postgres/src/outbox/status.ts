@@ -1,9 +1,11 @@
-// What an operator sees of an outbox, and the remedies. None of it needs the cluster.
+// What an operator sees of an outbox, and the remedies. They need only the database.
 
+import type { WaitReporter } from "@varve/client";
+import { sleep } from "../base/signals.ts";
 import type { Database } from "../database/database.ts";
 import { readState } from "./relay-store.ts";
 import { type OutboxTables, rowColumns } from "./tables.ts";
-import { stopMessage } from "./takeover.ts";
+import { stopMessage, type Term } from "./takeover.ts";
 
 export interface OutboxStatus {
   /** The number of committed rows that wait to be sent, including those behind a failed row of their key. */
@@ -29,14 +31,21 @@ export interface FailedRow {
 /** A relay counts as absent after this long without renewing its lease. The active one does so every 2 s. */
 const silentAfterSeconds = 30;
 const failedRowsMax = 1_000;
+const reportIntervalMs = 5_000;
+/** A backlog without any error is reported once its oldest row has this age. */
+const behindAfterMs = 60_000;
 
-export async function readStatus(database: Database, tables: OutboxTables): Promise<OutboxStatus> {
-  const stopped = stopMessage(await readState(database, tables));
+export async function readStatus(
+  database: Database,
+  tables: OutboxTables,
+  signal?: AbortSignal,
+): Promise<OutboxStatus> {
+  const stopped = stopMessage(await readState(database, tables, signal));
   const sql = `SELECT json_build_object('backlog', p.count, 'oldestAgeMs', coalesce(round(p.age * 1000), 0),
       'failed', (SELECT count(*) FROM ${tables.failed}), 'problem', problem,
       'isSilent', coalesce(seen_at < now() - interval '${silentAfterSeconds} s', true))::text AS json
     FROM ${tables.state}, (SELECT count(*), extract(epoch FROM clock_timestamp() - min(created_at)) AS age FROM ${tables.pending}) p`;
-  const [row] = await database.queryJson<OutboxStatus & { isSilent: boolean }>(sql, []);
+  const [row] = await database.queryJson<OutboxStatus & { isSilent: boolean }>(sql, [], signal);
   const { backlog, oldestAgeMs, failed, problem, isSilent } = row!;
   const silence = isSilent
     ? "no relay is active: none is running, or none can use both the cluster and these tables"
@@ -44,6 +53,26 @@ export async function readStatus(database: Database, tables: OutboxTables): Prom
   const setAside = failed > 0 ? `${failed} rows are set aside; see outbox.failed(pool)` : undefined;
   const problems = [stopped ?? silence ?? problem, setAside].filter((one) => typeof one === "string");
   return { backlog, oldestAgeMs, failed, problem: problems.join("; ") || undefined };
+}
+
+/** Keeps telling the cluster why the outbox's rows wait, until this relay is no longer the active one. */
+export async function reportStatusForever(
+  { varve, database, tables, signal }: Term,
+  waits: WaitReporter,
+): Promise<never> {
+  const key = "status";
+  signal.addEventListener("abort", () => waits.clear(key));
+  let sinceMs = Number.POSITIVE_INFINITY;
+  for (;;) {
+    await sleep(reportIntervalMs, signal);
+    const { backlog, oldestAgeMs, problem } = await readStatus(database, tables, signal);
+    signal.throwIfAborted();
+    const error = problem ?? (oldestAgeMs > behindAfterMs ? "the relay is behind" : undefined);
+    // Rows that are set aside keep waiting while the backlog turns over.
+    sinceMs = error === undefined ? Number.POSITIVE_INFINITY : Math.min(sinceMs, varve.now() - oldestAgeMs);
+    if (error === undefined) waits.clear(key);
+    else waits.set(key, { error, backlog, sinceMs });
+  }
 }
 
 export async function readFailed(database: Database, { failed }: OutboxTables): Promise<FailedRow[]> {

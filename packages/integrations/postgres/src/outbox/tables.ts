@@ -30,7 +30,15 @@ export interface Attributes {
   readonly partition?: number | undefined;
   /** Set for a named job, whose queue the relay creates if it is missing. */
   readonly isJob?: true | undefined;
-  readonly jobOptions?: object | undefined;
+  readonly jobOptions?: JobTimes | undefined;
+  /** The times in `jobOptions` that derive from a duration, by the clock of the process that added the row. */
+  readonly processTimes?: readonly (keyof JobTimes)[] | undefined;
+}
+
+/** The times among a job's options, in Unix milliseconds. */
+export interface JobTimes {
+  readonly deliverAt?: number;
+  readonly expiresAt?: number;
 }
 
 export function outboxTables(name: string, schema: string | undefined): OutboxTables {

@@ -16,6 +16,8 @@ import {
 } from "@varve/client";
 import { checkNames, checkWhole, invalid } from "../base/options.ts";
 import { type Execute, executorOf, type Statement } from "../database/adapters.ts";
+import { clockOffsetMs, onClientClock, processTimesOf } from "./job-times.ts";
+import type { LocalRelays } from "./local-relays.ts";
 import type { Attributes, OutboxTables } from "./tables.ts";
 
 /** Adds records and jobs to one database transaction. Await each call before the transaction ends. */
@@ -42,6 +44,7 @@ export interface WriterSettings {
   readonly label: string;
   readonly tables: OutboxTables;
   readonly recordBytesMax: number;
+  readonly local: LocalRelays;
 }
 
 /** One row as the INSERT reads it. Bytes are in base64. */
@@ -73,18 +76,24 @@ export function withoutSizeLimit<T>(write: () => T): T {
  */
 export function writerOf(given: WriterSettings, db: object): OutboxWriter {
   const settings = isUnlimited.getStore() ? { ...given, recordBytesMax: Number.POSITIVE_INFINITY } : given;
-  const { label } = settings;
+  const { label, local } = settings;
   const execute = executorOf(label, db);
-  const insert = (rows: Promise<readonly NewRow[]>) => insertInOrder(db, execute, insertSql(settings.tables), rows);
+  const insert = (rows: Promise<readonly NewRow[]>) =>
+    insertInOrder(db, execute, insertSql(settings.tables), rows).then(() => local.noteAdded());
   const sent = async (topic: TopicRef, record: ProducerRecord, trace: Record<string, string>) => {
     checkNames(`${label}: a record`, record, ["key", "value", "headers", "timestamp", "partition"]);
     const value = typeof topic === "string" ? record.value : await topic.encode(record.value);
-    return rowOf(settings, topicName(topic), { ...record, value }, trace, undefined);
+    return rowOf(settings, topicName(topic), { ...record, value }, trace, {});
   };
   const added = async (queue: QueueDefinition, name: string, data: unknown, options: AddOptions | undefined) => {
     if (typeof queue?.encode !== "function") throw invalid(label, "add takes a queue from defineQueue");
     const trace = traceHeaders();
-    return [rowOf(settings, queue.name, await queue.encode(name, data, options), trace, true)];
+    const offsetMs = local.varve?.isClosed === false ? clockOffsetMs(local.varve) : undefined;
+    const job = await queue.encode(name, data, options);
+    const times = { jobOptions: job.jobOptions, processTimes: processTimesOf(options) };
+    // Without a relay in this process, the one that sends the row converts its times.
+    const converted = offsetMs === undefined ? times : { jobOptions: onClientClock(times, offsetMs) };
+    return [rowOf(settings, queue.name, job, trace, { isJob: true, ...converted })];
   };
   return {
     send(topic, records) {
@@ -122,9 +131,9 @@ function insertSql({ pending }: OutboxTables): Statement {
 function rowOf(
   { label, recordBytesMax }: WriterSettings,
   topic: string,
-  { key = null, value, headers = [], timestamp, partition, jobOptions }: ProducerRecord,
+  { key = null, value, headers = [], timestamp, partition }: ProducerRecord,
   trace: Record<string, string>,
-  isJob: true | undefined,
+  job: Omit<Attributes, "headers" | "partition">,
 ): NewRow {
   if (typeof topic !== "string" || !/^(?!__)[\w.-]{1,249}$/.test(topic))
     throw new ClusterError(
@@ -147,7 +156,7 @@ function rowOf(
   if (!pairs.some(([name]) => name === "traceparent")) pairs.push(...Object.entries(trace));
   for (const [name] of pairs) bytes += Buffer.byteLength(name);
   const encoded = pairs.map(([name, field]) => [name, encode("header", field)] as const);
-  const attributes: Attributes = { headers: encoded, partition, isJob, jobOptions };
+  const attributes: Attributes = { headers: encoded, partition, ...job };
   const fields = { key: encode("key", key), value: encode("value", value) };
   return { topic, ...fields, time: timestamp, attributes: JSON.stringify(attributes) };
 }
