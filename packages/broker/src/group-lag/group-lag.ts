@@ -25,7 +25,7 @@ export async function exportGroupLag(options: GroupLagOptions, signal: AbortSign
   const idle = new LagSurvey(options, cache, stalls);
   let series: readonly LagSeries[] = [];
   let findings: readonly GroupFindings[] = [];
-  const help = "Records between a group's committed offsets and the high watermarks of a topic.";
+  const help = "Offsets between a group's committed offsets and the high watermarks of a topic.";
   options.metrics.gauge({ name: "varve_group_lag", help, labels: ["group", "topic"] }, () => series);
   options.health.add(() => GroupFindings.merge(findings));
   for (;;) {

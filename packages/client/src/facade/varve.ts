@@ -474,7 +474,7 @@ export class Varve implements AsyncDisposable {
 
   /**
    * Returns a reporter through which a sink or a relay tells the cluster what it is stuck on, for `varve health` and
-   * the console. Group members, workers and pipelines report by themselves. See docs/observability.md.
+   * the console. Group members, workers and pipelines report by themselves. See docs/reference/waits.md.
    */
   reportWaits(waiter: Waiter): WaitReporter {
     return this.#context.waitReports.open(waiter);

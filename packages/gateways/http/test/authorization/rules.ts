@@ -76,14 +76,17 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/cluster/lag": { needs: [], reveals: "describe group", fixture: "group" },
 
   "GET /v1/groups": { needs: [], reveals: "describe group", fixture: "group" },
-  "GET /v1/groups/:group": { needs: ["describe group"], fixture: "group" },
+  "GET /v1/groups/:group": [
+    { needs: ["describe group"], fixture: "group" },
+    { needs: ["describe group"], reveals: "describe topic", fixture: "sink" },
+  ],
   "GET /v1/groups/:group/lag": { needs: ["describe group"], reveals: "describe topic", fixture: "group" },
   "GET /v1/groups/:group/history": { needs: ["describe group"] },
   "DELETE /v1/groups/:group": { needs: ["delete group"], fixture: "group" },
   "POST /v1/groups/:group/skip": {
     needs: ["read group", "read topic"],
-    fixture: "group",
-    body: ({ topic }) => ({ topic, partition: 0, offset: 0 }),
+    fixture: "sink",
+    body: ({ topic }) => ({ topic, partition: 0, offset: 1 }),
   },
   "POST /v1/groups/:group/seek": [
     { needs: ["read group", "read topic"], fixture: "group", body: ({ topic }) => ({ to: "end", topics: [topic] }) },

@@ -29,7 +29,7 @@ export type Target = Readonly<Record<Resource, string>> & {
 };
 
 /** What exists besides the topic. */
-export type Fixture = "group" | "queue" | "schema" | "transaction" | "user";
+export type Fixture = "group" | "queue" | "schema" | "sink" | "transaction" | "user";
 
 export function namesOf(id: string): Target {
   return {
@@ -65,7 +65,16 @@ export async function createTarget(
   const { topic, group, queue, transactionalId } = target;
   await varve.admin.createTopic({ name: topic, partitions: 1 });
   await varve.send(topic, Array(3).fill({ value: secret }));
-  if (fixture === "group") await varve.admin.groups.seek(group, { offset: 1 }, { topics: [topic] });
+  if (fixture === "group" || fixture === "sink")
+    await varve.admin.groups.seek(group, { offset: 1 }, { topics: [topic] });
+  if (fixture === "sink") {
+    const waits = varve.reportWaits({ kind: "sink", name: group, topics: [topic] });
+    const skip = () => varve.admin.groups.seek(group, { offset: 2 }).then(() => waits.close());
+    waits.set("stuck", { error: secret, topic, partition: 0, offset: 1, sinceMs: 0, skip });
+    await expect
+      .poll(async () => (await varve.admin.groups.describe(group)).waits, { timeout: 60_000 })
+      .toHaveLength(1);
+  }
   if (fixture === "schema") await varve.admin.schemas.register(`${topic}-value`, { text: '"string"' });
   if (fixture === "user") {
     await varve.admin.security.createUser(target.user, "first-password");
@@ -102,6 +111,7 @@ export function snapshot(
   const paths = {
     none: [`topics/${topic}/settings`, `topics/${newTopic}`],
     group: [`groups/${group}/lag`],
+    sink: [`groups/${group}/lag`],
     schema: [`schema-versions?subject=${topic}-value`],
     queue: ["jobs", "dead-letters", "settings"].map((part) => `queues/${queue}/${part}`),
     user: ["users", "acls", "quotas"].map((list) => `${list}?search=${user}`),
