@@ -88,6 +88,7 @@ function entryOf(row: string): Entry {
 export const grpc: Surface = {
   name: "grpc",
   rows: sessionMethods().map((path) => path.replace("/varve.v1.", "")),
+  rejections: { "Groups/SkipRecord": /no running sink/ },
   entryOf,
 };
 
