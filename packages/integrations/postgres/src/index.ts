@@ -1,7 +1,10 @@
 // Exactly once between PostgreSQL and Varve. See docs/postgres.md.
 
 export type { BackgroundOptions } from "./base/background.ts";
+export { createTables, isOutage, type TransactionOptions, transaction } from "./database/application-calls.ts";
 export type { Connection, ConnectionOf, Pool } from "./database/pool.ts";
+export { TransactionError } from "./database/sql-errors.ts";
+export type { TransactionOf } from "./database/transaction-of.ts";
 export { defineOutbox, type Outbox, type OutboxOptions } from "./outbox/outbox.ts";
 export type { FailedRow, OutboxStatus } from "./outbox/status.ts";
 export type { OutboxWriter } from "./outbox/writer.ts";

@@ -1,6 +1,6 @@
 // Checks of the options that applications pass.
 
-import { ClusterError, OutageError } from "@varve/client";
+import { ClusterError } from "@varve/client";
 
 export function invalid(call: string, problem: string): ClusterError {
   return new ClusterError("INVALID_CONFIG", `${call}: ${problem}`);
@@ -35,9 +35,15 @@ export function checkFunction(call: string, name: string, value: unknown): void 
   if (typeof value !== "function") throw invalid(call, `${name} must be a function`);
 }
 
-export function messageOf(error: unknown): string {
+/** A library may put a whole statement into its message, which must not push the server's error out of sight. */
+const wrapperLengthMax = 300;
+
+/** Returns an error's message, followed by those of its causes that it does not already contain. */
+export function messageOf(error: unknown, depth: number = 0): string {
   if (!(error instanceof Error)) return String(error);
-  if (error instanceof OutageError && error.cause !== undefined) return `${error.message}: ${messageOf(error.cause)}`;
   // Node reports a host with several addresses that all reject as an AggregateError without a message.
-  return error.message || (error instanceof AggregateError ? messageOf(error.errors[0]) : error.name);
+  const own = error.message || (error instanceof AggregateError ? messageOf(error.errors[0]) : error.name);
+  const cause = error.cause === undefined || depth === 5 ? "" : messageOf(error.cause, depth + 1);
+  if (own.includes(cause)) return own;
+  return `${own.length > wrapperLengthMax ? `${own.slice(0, wrapperLengthMax)}…` : own}: ${cause}`;
 }

@@ -1,107 +1,100 @@
-// Runs one statement in the application's own transaction. Each library is recognized by its shape, so none
-// is a dependency. Libraries convert parameters in different ways, so a statement has one, of type text.
+// Recognizes each library's objects by their shape, so that none is a dependency, and runs a statement on them.
 
-import { invalid } from "../base/options.ts";
+import { type Foreign, isPglite, isPgPool } from "./pool.ts";
 
-/** An SQL statement whose single parameter goes between its two parts. Neither part contains `?` or `$`. */
-export type Statement = readonly [before: string, after: string];
+export type LibraryName = "prisma7" | "prisma8" | "kysely" | "drizzle" | "knex" | "postgres" | "typeorm" | "driver";
 
-/**
- * Runs a statement in the application's transaction, and resolves with the number of rows that it returned. Prisma
- * gives the number that it changed.
- */
-export type Execute = (statement: Statement, parameter: string) => Promise<number>;
-
-// biome-ignore lint/suspicious/noExplicitAny: the object of a library whose types are not available
-type Foreign = any;
-
-interface Adapter {
-  /**
-   * The name of a method that identifies this database library's objects. The libraries of earlier adapters in the
-   * list lack it.
-   */
-  readonly method: string;
-  /**
-   * Whether `db` is a transaction. False for the library's pool or client, on which a statement would commit by
-   * itself.
-   */
-  isTransaction(db: Foreign): boolean;
-  run(db: Foreign, text: string, parameter: string): PromiseLike<Foreign>;
-  readonly placeholder?: string;
+/** A row of a statement that runs through any library. Libraries and applications parse other types differently. */
+export interface JsonRow {
+  readonly json: string;
 }
 
-const prisma: Adapter = {
-  method: "$executeRawUnsafe",
-  isTransaction: (db) => db.$connect === undefined,
-  run: (db, text, parameter) => db.$executeRawUnsafe(text, parameter),
-};
+export interface Adapter {
+  readonly name: LibraryName;
+  /** Whether `db` is a client or a transaction of this library. Those of earlier adapters in the list are not. */
+  matches(db: Foreign): boolean;
+  /** Whether `db` is the library's pool or client, which opens transactions. */
+  isClient(db: Foreign): boolean;
+  /** Whether `db` is a transaction, as far as the library knows. */
+  isTransaction(db: Foreign): boolean;
+  /** Runs SQL that has no `?`, and uses each of `$1`, `$2`, … once and in order. Its only column is `json`. */
+  run(db: Foreign, text: string, values: readonly string[]): PromiseLike<readonly JsonRow[]>;
+}
 
-const kysely: Adapter = {
-  method: "selectFrom",
-  isTransaction: (db) => db.isTransaction === true,
-  run(db, sql, parameter) {
-    const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
-    return db.executeQuery({ sql, parameters: [parameter], query, queryId: { queryId: "varve" } });
+const placeholder = /\$\d+/g;
+const has = (method: string) => (db: Foreign) => typeof db[method] === "function";
+const rowsOf = (result: Foreign): JsonRow[] => result.rows ?? result;
+
+const adapters: readonly Adapter[] = [
+  {
+    name: "prisma7",
+    matches: has("$queryRawUnsafe"),
+    isClient: has("$connect"),
+    isTransaction: (db) => db.$connect === undefined,
+    run: (db, text, values) => db.$queryRawUnsafe(text, ...values),
   },
-};
+  {
+    name: "prisma8",
+    matches: (db) => typeof db.raw?.sql === "function",
+    isClient: has("runtime"),
+    isTransaction: (db) => db.invalidated === false,
+    run(db, text, values) {
+      const parts = text.split(placeholder);
+      const statement = db.raw.sql(Object.assign(parts, { raw: parts }), ...values);
+      return db.query(statement.returnsRow({ json: "pg/text@1" }).build());
+    },
+  },
+  {
+    name: "kysely",
+    matches: has("selectFrom"),
+    isClient: (db) => db.isTransaction !== true,
+    isTransaction: (db) => db.isTransaction === true,
+    run(db, sql, parameters) {
+      const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
+      return db.executeQuery({ sql, parameters, query, queryId: { queryId: "varve" } }).then(rowsOf);
+    },
+  },
+  {
+    name: "drizzle",
+    matches: has("selectDistinctOn"),
+    isClient: (db) => !has("rollback")(db),
+    isTransaction: has("rollback"),
+    run: (db, sql, params) => db.execute({ getSQL: () => ({ toQuery: () => ({ sql, params }) }) }).then(rowsOf),
+  },
+  {
+    name: "knex",
+    matches: has("whereRaw"),
+    isClient: (db) => db.isTransaction !== true,
+    isTransaction: (db) => db.isTransaction === true,
+    run: (db, text, values) => db.raw(text.replace(placeholder, "?"), values).then(rowsOf),
+  },
+  {
+    name: "postgres",
+    matches: has("unsafe"),
+    isClient: has("reserve"),
+    isTransaction: has("savepoint"),
+    run: (db, text, values) => db.unsafe(text, values),
+  },
+  {
+    // A data source, an entity manager or a query runner.
+    name: "typeorm",
+    matches: (db) => has("getRepository")(db) || has("startTransaction")(db),
+    isClient: has("createQueryRunner"),
+    isTransaction: (db) => (db.queryRunner ?? db).isTransactionActive === true,
+    run: (db, text, values) => db.query(text, values),
+  },
+  {
+    // A pool or a client of pg, or PGlite or its transaction.
+    name: "driver",
+    matches: (db) => has("query")(db) && ("totalCount" in db || has("escapeLiteral")(db) || has("exec")(db)),
+    isClient: (db) => isPgPool(db) || isPglite(db),
+    isTransaction: (db) => !("totalCount" in db || "waitReady" in db) && db.getTransactionStatus?.() !== "I",
+    run: (db, text, values) => db.query(text, values).then(rowsOf),
+  },
+];
 
-const drizzle: Adapter = {
-  method: "selectDistinctOn",
-  isTransaction: (db) => typeof db.rollback === "function",
-  run: (db, sql, parameter) => db.execute({ getSQL: () => ({ toQuery: () => ({ sql, params: [parameter] }) }) }),
-};
+export const libraryNames = "pg, postgres, Prisma 7 or 8, Drizzle, Kysely, Knex, TypeORM or PGlite";
 
-const knex: Adapter = {
-  method: "whereRaw",
-  isTransaction: (db) => db.isTransaction === true,
-  run: (db, text, parameter) => db.raw(text, [parameter]),
-  placeholder: "?",
-};
-
-const postgres: Adapter = {
-  method: "unsafe",
-  isTransaction: (db) => typeof db.savepoint === "function",
-  run: (db, text, parameter) => db.unsafe(text, [parameter]),
-};
-
-/** The adapter for TypeORM's entity manager, which has a query runner only in a transaction. */
-const typeOrm: Adapter = {
-  method: "getRepository",
-  isTransaction: (db) => db.queryRunner?.isTransactionActive === true,
-  run: (db, text, parameter) => db.query(text, [parameter]),
-};
-
-/** The adapter for a client of pg, a transaction of PGlite, or a query runner of TypeORM. */
-const connection: Adapter = {
-  method: "query",
-  isTransaction: (db) =>
-    !("totalCount" in db || "waitReady" in db) &&
-    db.isTransactionActive !== false &&
-    db.getTransactionStatus?.() !== "I",
-  run: typeOrm.run,
-};
-
-const adapters = [prisma, kysely, drizzle, knex, postgres, typeOrm, connection];
-
-/**
- * Returns a function that runs statements in the application's transaction.
- * @throws {ClusterError} INVALID_CONFIG unless `db` is a transaction of a known library.
- */
-export function executorOf(call: string, db: Foreign): Execute {
-  const adapter = adapters.find(({ method }) => typeof db?.[method] === "function");
-  if (adapter === undefined)
-    throw invalid(call, "expected a transaction of pg, postgres, Prisma, Drizzle, Kysely, Knex, TypeORM or PGlite");
-  const check = () => {
-    if (!adapter.isTransaction(db))
-      throw invalid(
-        call,
-        "db is not in a transaction; pass the transaction's own object, and await the call before it ends",
-      );
-  };
-  check();
-  return async (statement, parameter) => {
-    check();
-    const result = await adapter.run(db, statement.join(adapter.placeholder ?? "$1"), parameter);
-    return typeof result === "number" ? result : (result.rows ?? result).length;
-  };
+export function adapterOf(db: unknown): Adapter | undefined {
+  return adapters.find((adapter) => adapter.matches(db ?? {}));
 }

@@ -1,141 +1,192 @@
-// Runs statements and transactions on the application's pool, within a time limit. No state stays in a
+// Runs statements and transactions on the application's client, within a time limit. No state stays in a
 // connection, so transaction pooling is safe.
 
-import { OutageError } from "@varve/client";
-import type { Attempt } from "../base/background.ts";
-import { invalid } from "../base/options.ts";
-import { abandonable, Scope } from "../base/signals.ts";
-import { type Connection, isPglite, isPgPool, type PgPool, type Pool, type PooledConnection } from "./pool.ts";
+import { Scope } from "../base/signals.ts";
+import type { JsonRow } from "./adapters.ts";
+import type { Driver, Session } from "./driver.ts";
+import { driverOf } from "./drivers.ts";
+import { Guard } from "./guard.ts";
+import { type Foreign, isPglite } from "./pool.ts";
+import { blameOf, mistakeIn, outage, RequestTimeout, sqlStateOf, TransactionEnded } from "./sql-errors.ts";
 
-/**
- * Builds the error for a database that could not be reached, or a connection that ended. A commit that fails this
- * way may have succeeded. If a handler lets this error pass, it does not count as a failed attempt.
- */
-export const outage = (cause: unknown): OutageError => new OutageError("waiting for the database", { cause });
+export type Isolation = "read committed" | "repeatable read" | "serializable";
 
-/** Thrown if a database request has exceeded its time limit, and its connection was closed. */
-export class RequestTimeout extends OutageError {}
+export interface TransactionSettings {
+  readonly signal?: AbortSignal | undefined;
+  /** By default the database's, since the handler's own SQL may rely on it. */
+  readonly isolation?: Isolation | undefined;
+  /** Runs Varve's own statements before the handler. */
+  readonly prepare?: ((session: Session) => Promise<void>) | undefined;
+  /** Whether the handler has several records, and can be given fewer. */
+  readonly isBatch?: boolean | undefined;
+}
+
+/** The relay or the sink on whose behalf requests run. */
+interface Owner {
+  /** Aborts when the application closes it. */
+  readonly closing: AbortSignal;
+  report(error: unknown): void;
+}
 
 /** After waiting this long for a database connection, a relay or a sink reports the wait. */
 const slowConnectMs = 5_000;
-/**
- * The message for a transaction in which a statement's error was caught. PostgreSQL then turns COMMIT into a
- * rollback without an error.
- */
+const slowConnect = "waiting for a connection: all of the pool's are in use, or the database does not respond";
 const swallowedError = "a statement failed and its error was caught, so the transaction was rolled back";
-const ignore = (): void => {};
+
+/**
+ * A cursor that ties a transaction to Varve. At a COMMIT the server runs the query of each open WITH HOLD cursor, and
+ * this one fails. So only Varve, which closes it first, can commit. The cursor exists in no other transaction.
+ */
+const seal = {
+  set: "DECLARE varve_seal CURSOR WITH HOLD FOR SELECT current_setting('only Varve may commit this transaction')",
+  check: "MOVE 0 IN varve_seal",
+  lift: "CLOSE varve_seal",
+};
+const noSuchCursor = "34000";
+const inFailedTransaction = "25P02";
+const inNestedTransaction = "25001";
 
 export class Database {
-  readonly #pool: Pool;
+  readonly #driver: Driver;
   readonly #timeoutMs: number | undefined;
-  readonly #attempt: Attempt | undefined;
+  /** The statements that make the server keep the time limit too. */
+  readonly #limits: readonly string[];
+  readonly #owner: Owner | undefined;
 
   /**
-   * Wraps the application's pool.
+   * Wraps the application's pool, or its ORM's client.
    * @param timeoutMs limits each statement or transaction, with the wait for its connection.
-   * @param attempt the running relay or sink. It is told of long waits for a connection, which end when it closes.
+   * @param owner is told of long waits for a connection, which end when it closes.
    * @throws {ClusterError} INVALID_CONFIG
    */
-  constructor(call: string, pool: Pool, timeoutMs?: number, attempt?: Attempt) {
-    if (!isPgPool(pool) && !isPglite(pool)) throw invalid(call, "expected a Pool of pg, or a PGlite");
-    this.#pool = pool;
+  constructor(call: string, client: object, timeoutMs?: number, owner?: Owner) {
+    this.#driver = driverOf(call, client);
     this.#timeoutMs = timeoutMs;
-    this.#attempt = attempt;
-    // A pool emits an error when an idle connection ends, and Node exits unless a listener exists.
-    if (attempt !== undefined && isPgPool(pool)) {
-      pool.off("error", ignore);
-      pool.on("error", ignore);
-    }
+    // PGlite has no timers, and no connection to leave behind.
+    const isServer = !isPglite((client as Foreign).$client ?? client);
+    this.#limits = timeoutMs !== undefined && isServer ? [limitsSql(timeoutMs)] : [];
+    this.#owner = owner;
   }
 
   get isEnded(): boolean {
-    return isPgPool(this.#pool) ? this.#pool.ending === true : this.#pool.closed;
+    return this.#driver.isEnded;
   }
 
-  /** Runs one statement in a transaction of its own. */
+  /** Runs one of Varve's own statements in a transaction of its own, at READ COMMITTED. */
   async query<Row>(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
-    const run = (connection: Connection) => connection.query<Row>(text, [...values]);
-    const pool = this.#pool;
-    signal?.throwIfAborted();
-    return (await (isPgPool(pool) ? this.#withConnection(pool, run, signal) : run(pool))).rows;
-  }
-
-  /**
-   * Runs a query whose one column, `json`, is text, and parses each row. Other column types are unreliable, since
-   * applications change how pg parses them.
-   */
-  async queryJson<Row>(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
-    return (await this.query<{ json: string }>(text, values, signal)).map(({ json }) => JSON.parse(json) as Row);
-  }
-
-  /**
-   * Runs `body` in a database transaction, and commits when it resolves.
-   * @throws {OutageError} or the error of `body` or of the commit.
-   */
-  transaction<T>(body: (connection: Connection) => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const pool = this.#pool;
-    if (isPgPool(pool)) return this.#withConnection(pool, (connection) => this.#transact(connection, body), signal);
-    return pool.transaction(async (tx) => {
-      const result = await body(tx);
-      await tx.query("SELECT 1").catch(() => Promise.reject(new Error(swallowedError)));
-      return result;
+    const driver = this.#driver;
+    const opening = [isolationSql("read committed"), ...this.#limits];
+    const rows = await this.#limit(signal, (limited, noteConnected) => {
+      const request = { opening, signal: limited, noteConnected };
+      if (values.length === 0 && driver.runAlone !== undefined) return driver.runAlone<Row>(request, text);
+      const plan = { ...request, closing: [], guard: new Guard(false), leavesSpare: false };
+      return driver.transact(plan, async ({ run }) => run<Row>(text, values));
     });
+    return [...rows];
   }
 
-  async #transact<T>(connection: Connection, body: (connection: Connection) => Promise<T>): Promise<T> {
-    // A process that freezes in a transaction would keep its row locks from its successor.
-    const limit = this.#timeoutMs && `; SET LOCAL idle_in_transaction_session_timeout = ${this.#timeoutMs}`;
-    try {
-      await connection.query(`BEGIN${limit ?? ""}`);
-      const result = await body(connection);
-      const { command } = (await connection.query("COMMIT")) as { readonly command?: string };
-      if (command === "ROLLBACK") throw new Error(swallowedError);
-      return result;
-    } catch (error) {
-      await connection.query("ROLLBACK").catch(() => Promise.reject(outage(error)));
-      throw error;
-    }
+  /** Runs a query whose one column, `json`, is text, and parses each row. */
+  async queryJson<Row>(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
+    return (await this.query<JsonRow>(text, values, signal)).map(({ json }) => JSON.parse(json) as Row);
   }
 
-  async #withConnection<T>(
-    pool: PgPool,
-    use: (connection: Connection) => Promise<T>,
-    signal: AbortSignal | undefined,
-  ): Promise<T> {
-    using scope = new Scope(signal);
-    const expire = () =>
-      scope.abort(new RequestTimeout(`a database request has not finished in ${this.#timeoutMs} ms`));
-    const timer = this.#timeoutMs === undefined ? undefined : setTimeout(expire, this.#timeoutMs);
-    try {
-      const connection = await this.#connect(pool, scope.signal);
-      connection.on("error", ignore);
-      let isSuspect = true;
+  /**
+   * Runs the application's handler in a transaction, and commits when it resolves.
+   * @throws {OutageError} if the connection has failed; {TransactionError}; or the error of the handler or the commit.
+   */
+  async transaction<T>(handler: (db: Foreign) => T, settings: TransactionSettings = {}): Promise<Awaited<T>> {
+    const { isolation, prepare, isBatch = false } = settings;
+    const opening = [...(isolation === undefined ? [] : [isolationSql(isolation)]), ...this.#limits, seal.set];
+    const guard = new Guard(isBatch);
+    /** What the transaction failed with, before a library could replace it with the error of its ROLLBACK. */
+    let failure: { readonly error: unknown } | undefined;
+    let hasBegun = false;
+    const body = async (session: Session): Promise<Awaited<T>> => {
+      hasBegun = true;
       try {
-        const result = await abandonable(use(connection), scope.signal);
-        isSuspect = false;
+        await prepare?.(session);
+        const result = await guard.admit(() => handler(session.handle));
+        const { mistake } = guard;
+        if (mistake !== undefined) throw mistake;
         return result;
-      } finally {
-        // An abandoned request may still be running on the connection, and a failover may have made it read-only.
-        if (!isSuspect) connection.off("error", ignore);
-        connection.release(isSuspect);
+      } catch (error) {
+        failure = { error: await explain(error, session, guard) };
+        throw failure.error;
       }
+    };
+    try {
+      return await this.#limit(settings.signal, (signal, noteConnected) => {
+        const leavesSpare = this.#timeoutMs !== undefined;
+        return this.#driver.transact(
+          { opening, closing: [seal.lift], guard, signal, noteConnected, leavesSpare },
+          body,
+        );
+      });
+    } catch (error) {
+      if (failure !== undefined) throw failure.error;
+      if (settings.signal?.aborted) throw settings.signal.reason;
+      const state = hasBegun ? sqlStateOf(error) : undefined;
+      if (state === inFailedTransaction) throw new Error(swallowedError);
+      if (state === noSuchCursor) throw new TransactionEnded();
+      throw state === undefined || state.startsWith("08") ? outage(error) : error;
     } finally {
-      clearTimeout(timer);
+      guard.end();
     }
   }
 
-  async #connect(pool: PgPool, signal: AbortSignal): Promise<PooledConnection> {
-    using scope = new Scope(signal, this.#attempt?.closing);
-    const slow = "waiting for a connection: all of the pool's are in use, or the database does not respond";
-    const timer = setTimeout(() => this.#attempt?.report(slow), slowConnectMs);
-    const connecting = pool.connect().catch((error: unknown) => Promise.reject(outage(error)));
+  /** Runs a request with a signal that aborts at the time limit, or if the owner closes before it is connected. */
+  async #limit<T>(
+    signal: AbortSignal | undefined,
+    request: (signal: AbortSignal, noteConnected: () => void) => Promise<T>,
+  ): Promise<T> {
+    signal?.throwIfAborted();
+    using scope = new Scope(signal);
+    const timeoutMs = this.#timeoutMs;
+    const expire = () => scope.abort(new RequestTimeout(`a database request has not finished in ${timeoutMs} ms`));
+    const timer = timeoutMs === undefined ? undefined : setTimeout(expire, timeoutMs);
+    const owner = this.#owner;
+    const stopWaiting = () => scope.abort(owner?.closing.reason);
+    const slowTimer = owner && setTimeout(() => owner.report(slowConnect), slowConnectMs);
+    const noteConnected = () => {
+      clearTimeout(slowTimer);
+      owner?.closing.removeEventListener("abort", stopWaiting);
+    };
+    owner?.closing.addEventListener("abort", stopWaiting);
     try {
-      return await abandonable(connecting, scope.signal);
-    } catch (error) {
-      connecting.then((late) => late.release(), ignore);
-      throw error;
+      owner?.closing.throwIfAborted();
+      return await request(scope.signal, noteConnected);
     } finally {
+      noteConnected();
       clearTimeout(timer);
     }
   }
+}
+
+const isolationSql = (isolation: Isolation): string => `SET TRANSACTION ISOLATION LEVEL ${isolation}`;
+
+/**
+ * Builds the statement that sets the server's own limits. A process that freezes in a transaction would keep its row
+ * locks from its successor, and a backend that waits for a lock would outlive its closed connection.
+ */
+function limitsSql(timeoutMs: number): string {
+  return `SELECT concat(set_config('idle_in_transaction_session_timeout', '${timeoutMs}', true),
+    CASE WHEN current_setting('statement_timeout')::interval NOT BETWEEN '1 ms' AND '${timeoutMs} ms'
+      THEN set_config('statement_timeout', '${timeoutMs}', true) END,
+    CASE WHEN current_setting('client_connection_check_interval', true) = '0' AND version() LIKE '%linux%'
+      THEN set_config('client_connection_check_interval', '${Math.min(timeoutMs, 1_000)}', true) END) AS json`;
+}
+
+/** Returns the error that best says why a handler has failed, after asking the server about its transaction. */
+async function explain(error: unknown, session: Session, guard: Guard): Promise<unknown> {
+  let state: string | undefined = inFailedTransaction;
+  try {
+    await session.run(seal.check, []);
+  } catch (problem) {
+    state = sqlStateOf(problem);
+  }
+  if (state === noSuchCursor) return new TransactionEnded();
+  if (state !== inFailedTransaction && state !== inNestedTransaction)
+    return blameOf(error) === "conflict" ? error : outage(error);
+  // Savepoints that overlap make the statements after them fail in ways that say nothing.
+  return (/^(3B|25P02)/.test(sqlStateOf(error) ?? "") ? guard.mistake : mistakeIn(error)) ?? error;
 }

@@ -1,5 +1,10 @@
 // The shapes of a `pg` pool and of PGlite, so that the package needs the types of neither.
 
+import { invalid } from "../base/options.ts";
+
+// biome-ignore lint/suspicious/noExplicitAny: the object of a library whose types are not available
+export type Foreign = any;
+
 /** A connection or a transaction on which statements run. */
 export interface Connection {
   // biome-ignore lint/suspicious/noExplicitAny: as in pg, a row has the type that the caller names
@@ -19,6 +24,7 @@ export interface PooledConnection extends Connection {
 export interface PgPool {
   readonly totalCount: number;
   readonly ending?: boolean;
+  readonly options?: { readonly max?: number | undefined };
   connect(): Promise<PooledConnection>;
   on(event: "error", listener: () => void): unknown;
   off(event: "error", listener: () => void): unknown;
@@ -44,4 +50,13 @@ export function isPgPool(value: unknown): value is PgPool {
 
 export function isPglite(value: unknown): value is Pglite {
   return typeof (value as Pglite | undefined)?.transaction === "function" && "waitReady" in (value as object);
+}
+
+/**
+ * Returns `pool`, for a call that cannot run through an ORM.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function checkPool(call: string, pool: Pool): Pool {
+  if (isPgPool(pool) || isPglite(pool)) return pool;
+  throw invalid(call, "expected a Pool of pg, or a PGlite");
 }

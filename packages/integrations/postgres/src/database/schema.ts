@@ -20,16 +20,24 @@ export function tableNamer(call: string, schema: string | undefined): (table: st
 }
 
 /**
- * Builds one SQL statement that runs `statements` unless `versionTable` exists. Instances that start together wait
- * for each other, and later runs lock no table.
+ * Builds one SQL statement that runs `statements` unless `versionTable` exists, in its schema, which it creates too.
+ * Instances that start together wait for each other, and later runs lock no table.
  */
 export function creationSql(versionTable: string, statements: string): string {
+  const [, schema] = /^(".+")\./.exec(versionTable) ?? [];
+  const createSchema = schema && `IF to_regnamespace('${schema}') IS NULL THEN CREATE SCHEMA ${schema}; END IF;\n`;
+  // Reading a catalog makes the session see the tables of the instance that held the lock. Under REPEATABLE READ it
+  // still does not see their row, so the unique index decides.
   return `DO $$ BEGIN
 PERFORM pg_advisory_xact_lock(${creationLock});
-IF to_regclass('${versionTable}') IS NULL THEN
+PERFORM FROM pg_catalog.pg_am;
+${createSchema ?? ""}IF to_regclass('${versionTable}') IS NULL THEN
 ${statements.trim()}
+CREATE UNIQUE INDEX ON ${versionTable} ((true));
+INSERT INTO ${versionTable} (version) VALUES (${tablesVersion});
+ELSIF NOT EXISTS (SELECT FROM ${versionTable}) THEN
+BEGIN INSERT INTO ${versionTable} (version) VALUES (${tablesVersion}); EXCEPTION WHEN unique_violation THEN END;
 END IF;
-INSERT INTO ${versionTable} (version) SELECT ${tablesVersion} WHERE NOT EXISTS (SELECT FROM ${versionTable});
 END $$;`;
 }
 
@@ -48,8 +56,10 @@ export async function readVersionRow<Row extends { readonly version: number }>(
     throw new Error(`the table ${table} does not exist; run ${sqlName} in a migration`, { cause });
   });
   const [row] = rows;
-  if (row === undefined || rows.length > 1)
-    throw new Error(`${table} must have one row, but has ${rows.length}; run ${sqlName} again to add a missing one`);
+  if (row === undefined || rows.length > 1) {
+    const remedy = row === undefined ? `run ${sqlName} again to add it` : "delete all but the one that was used last";
+    throw new Error(`${table} must have one row, but has ${rows.length}; ${remedy}`);
+  }
   if (Number(row.version) !== tablesVersion)
     throw new Error(`${table} has version ${row.version}, but this @varve/postgres needs ${tablesVersion}; upgrade it`);
   return row;

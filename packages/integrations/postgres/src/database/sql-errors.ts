@@ -1,44 +1,112 @@
-// Decides by its SQLSTATE what a database error says about the record that was being written.
+// Decides what a failed transaction says about the record that was being written.
 
-/**
- * The cause of a database error. `conflict` is a deadlock or a serialization failure, which a retry cures.
- * `timeout` is the server's `statement_timeout`: the statement was too large, or has waited for a lock. `outage`
- * covers the connection, a read-only standby, the login, resources, a lock's timeout, a shutdown, I/O, and SQL
- * that does not fit the schema or the grants. `record` is anything else, including an error that is not the
- * database's.
- */
-export type Blame = "conflict" | "timeout" | "outage" | "record";
+import { OutageError } from "@varve/client";
+import type { Foreign } from "./pool.ts";
 
-interface ServerError {
-  readonly code?: unknown;
-  readonly severity?: unknown;
-  readonly position?: unknown;
-  readonly internalPosition?: unknown;
-  readonly cause?: unknown;
+/** Thrown if a handler has misused its transaction. The message names the mistake. */
+export class TransactionError extends Error {
+  override readonly name = "TransactionError";
 }
 
-const outageStates = /^(08|25006|25P03|28|3D|3F|42501|42P10|53|55P03|57P|58|XX)/;
+/**
+ * A {@link TransactionError} for a handler whose SQL has ended the transaction. Its later statements may have
+ * committed by themselves, so a retry could apply them twice.
+ */
+export class TransactionEnded extends TransactionError {
+  constructor() {
+    super(
+      "the handler's SQL has ended its transaction; remove that COMMIT or ROLLBACK, or send it as a statement of its own",
+    );
+  }
+}
+
+/** Thrown if a database request has exceeded its time limit, and was abandoned. */
+export class RequestTimeout extends OutageError {}
+
+/**
+ * Builds the error for a database that could not be reached, or a connection that ended. A commit that fails this
+ * way may have succeeded. If a handler lets this error pass, it does not count as a failed attempt.
+ */
+export function outage(cause: unknown): OutageError {
+  return cause instanceof OutageError ? cause : new OutageError("waiting for the database", { cause });
+}
+
+/**
+ * The cause of a failed transaction.
+ * - `conflict`: a deadlock or a serialization failure, which a retry cures.
+ * - `timeout`: a time limit of the server or the client. The work was too large, or has waited for a lock.
+ * - `outage`: the connection, a read-only standby, the login, resources, a shutdown or I/O.
+ * - `program`: SQL that does not fit the schema or the grants, or a misused transaction.
+ * - `record`: anything else, including an error that is not the database's.
+ */
+export type Blame = "conflict" | "timeout" | "outage" | "program" | "record";
+
+/** The fields of PostgreSQL's own error that decide the {@link Blame}. */
+interface ServerError {
+  /** The SQLSTATE. */
+  readonly state: string;
+  readonly routine: unknown;
+  /** Whether the error points into the SQL text. A value can cause a syntax error too, as in a tsquery. */
+  readonly isInSql: boolean;
+}
+
+const causesMax = 6;
 
 export function blameOf(error: unknown): Blame {
-  const found = serverErrorOf(error);
-  const state = String(found?.code);
+  const { state = "", routine, isInSql } = serverErrorOf(error) ?? {};
   if (state.startsWith("40")) return "conflict";
-  if (state === "57014") return "timeout";
-  // A value can cause a syntax error too, as in a tsquery, but only an error in the SQL has a position.
-  const isInSql = state.startsWith("42") && (found?.position ?? found?.internalPosition) !== undefined;
-  return isInSql || outageStates.test(state) ? "outage" : "record";
+  if (/^(57014|25P03|25P04)/.test(state) || causesOf(error).some(isClientTimeout)) return "timeout";
+  // 08P01 is also a statement with too many parameters, and XX000 any error of an extension.
+  if (/^(08(?!P01)|25006|28|3D|53|55P03|57P|58|XX00[12])/.test(state) || error instanceof OutageError) return "outage";
+  // Row-level security rejects a row with the SQLSTATE of a missing grant.
+  if (state === "42501") return routine === "ExecWithCheckOptions" ? "record" : "program";
+  if (/^(25001|2D|3B|3F|42P10)/.test(state) || (state.startsWith("42") && isInSql)) return "program";
+  return mistakeIn(error) === undefined ? "record" : "program";
+}
+
+/** Finds a {@link TransactionError} in `error`, also if a library has wrapped it. */
+export function mistakeIn(error: unknown): TransactionError | undefined {
+  return causesOf(error).find((cause) => cause instanceof TransactionError);
+}
+
+/** Returns the SQLSTATE of PostgreSQL's own error in `error`, also if a library has wrapped it. */
+export function sqlStateOf(error: unknown): string | undefined {
+  return serverErrorOf(error)?.state;
 }
 
 export function isMissingTable(error: unknown): boolean {
-  return serverErrorOf(error)?.code === "42P01";
+  return sqlStateOf(error) === "42P01";
 }
 
-/** Finds PostgreSQL's own error in `error`, also if a library has wrapped it. */
+/** The `query_timeout` of pg has no code. */
+function isClientTimeout(error: Foreign): boolean {
+  return error instanceof RequestTimeout || error.message === "Query read timeout";
+}
+
 function serverErrorOf(error: unknown): ServerError | undefined {
-  let next = error as ServerError | undefined;
-  for (let depth = 0; depth < 4 && next instanceof Object; depth++) {
-    if (typeof next.code === "string" && next.severity !== undefined) return next;
-    next = next.cause as ServerError | undefined;
+  for (const cause of causesOf(error)) {
+    const { code, severity, routine, originalCode, originalMessage } = cause;
+    if (typeof code === "string" && severity !== undefined) {
+      const position = cause.position ?? cause.internalPosition ?? cause.internal_position;
+      return { state: code, routine, isInSql: position !== undefined };
+    }
+    // Prisma 8 rejects a statement beside a nested transaction by itself.
+    if (code === "RUNTIME.TRANSACTION_SUSPENDED") return { state: "25001", routine, isInSql: false };
+    // Prisma 7 keeps only the code and the message.
+    if (typeof originalCode === "string") {
+      const isPolicy = /row-level security/.test(originalMessage);
+      return { state: originalCode, routine: isPolicy && "ExecWithCheckOptions", isInSql: originalCode !== "42601" };
+    }
   }
   return undefined;
+}
+
+/** Lists `error` and the errors that it wraps, outermost first. */
+function causesOf(error: Foreign): Foreign[] {
+  const causes: Foreign[] = [];
+  for (let next = error; typeof next === "object" && next !== null && causes.length < causesMax; ) {
+    causes.push(next);
+    next = next.cause ?? next.driverError ?? next.meta?.driverAdapterError;
+  }
+  return causes;
 }

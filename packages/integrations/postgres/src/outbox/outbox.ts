@@ -4,7 +4,7 @@ import type { GroupRun, Varve } from "@varve/client";
 import type { BackgroundOptions } from "../base/background.ts";
 import { checkNames, checkWhole, invalid } from "../base/options.ts";
 import { Database } from "../database/database.ts";
-import type { Pool } from "../database/pool.ts";
+import { checkPool, type Pool } from "../database/pool.ts";
 import { LocalRelays } from "./local-relays.ts";
 import { startRelay } from "./relay.ts";
 import {
@@ -39,7 +39,8 @@ export interface Outbox {
   readonly sql: string;
   /**
    * Returns the writer for a transaction of pg, postgres, Prisma, Drizzle, Kysely, Knex, TypeORM or PGlite.
-   * @throws {ClusterError} INVALID_CONFIG if `db` is a pool, or a client outside a transaction.
+   * @throws {ClusterError} INVALID_CONFIG if `db` is a pool, or a client outside a transaction. So do the
+   * writer's methods, once the transaction has ended.
    */
   in(db: object): OutboxWriter;
   /**
@@ -85,21 +86,22 @@ export function defineOutbox(options: OutboxOptions): Outbox {
   checkWhole(label, "keepSentMs", keepSentMs, 0, 366 * 86_400_000);
   const tables = outboxTables(name, schema);
   const settings = { name, label, tables, recordBytesMax, keepSentMs, local: new LocalRelays() };
+  const databaseOf = (pool: Pool) => new Database(label, checkPool(label, pool));
   const release = (action: "retry" | "discard") => async (pool: Pool, ids: readonly string[] | "all") => {
     if (ids !== "all" && !Array.isArray(ids)) throw invalid(label, `${action} takes a list of row ids, or "all"`);
-    return releaseFailed(new Database(label, pool), tables, action, ids);
+    return releaseFailed(databaseOf(pool), tables, action, ids);
   };
   return {
     sql: outboxSql(tables),
     in: (db) => writerOf(settings, db),
-    relay: (varve, pool, relayOptions = {}) => startRelay(settings, varve, pool, relayOptions),
-    status: async (pool) => readStatus(new Database(label, pool), tables),
-    failed: async (pool) => readFailed(new Database(label, pool), tables),
+    relay: (varve, pool, relayOptions = {}) => startRelay(settings, varve, checkPool(label, pool), relayOptions),
+    status: async (pool) => readStatus(databaseOf(pool), tables),
+    failed: async (pool) => readFailed(databaseOf(pool), tables),
     retry: release("retry"),
     discard: async (pool, rows) =>
       typeof rows === "object" && "topic" in rows
-        ? discardTopic(new Database(label, pool), tables, rows.topic)
+        ? discardTopic(databaseOf(pool), tables, rows.topic)
         : release("discard")(pool, rows),
-    resume: async (pool) => resume(new Database(label, pool), tables),
+    resume: async (pool) => resume(databaseOf(pool), tables),
   };
 }

@@ -15,7 +15,7 @@ import {
   traceHeaders,
 } from "@varve/client";
 import { checkNames, checkWhole, invalid } from "../base/options.ts";
-import { type Execute, executorOf, type Statement } from "../database/adapters.ts";
+import { type Insert, joinTransaction } from "../database/joined.ts";
 import { clockOffsetMs, onClientClock, processTimesOf } from "./job-times.ts";
 import type { LocalRelays } from "./local-relays.ts";
 import type { Attributes, OutboxTables } from "./tables.ts";
@@ -77,7 +77,7 @@ export function withoutSizeLimit<T>(write: () => T): T {
 export function writerOf(given: WriterSettings, db: object): OutboxWriter {
   const settings = isUnlimited.getStore() ? { ...given, recordBytesMax: Number.POSITIVE_INFINITY } : given;
   const { label, local } = settings;
-  const execute = executorOf(label, db);
+  const execute = joinTransaction(label, db);
   const insert = (rows: Promise<readonly NewRow[]>) =>
     insertInOrder(db, execute, insertSql(settings.tables), rows).then(() => local.noteAdded());
   const sent = async (topic: TopicRef, record: ProducerRecord, trace: Record<string, string>) => {
@@ -106,8 +106,8 @@ export function writerOf(given: WriterSettings, db: object): OutboxWriter {
 
 async function insertInOrder(
   db: object,
-  execute: Execute,
-  statement: Statement,
+  execute: Insert,
+  statement: string,
   encoding: Promise<readonly NewRow[]>,
 ): Promise<void> {
   const previous = lastInserts.get(db);
@@ -120,12 +120,11 @@ async function insertInOrder(
   await inserted;
 }
 
-function insertSql({ pending }: OutboxTables): Statement {
-  return [
-    `INSERT INTO ${pending} (topic, key, value, record_time, attributes)
-     SELECT topic, decode(key, 'base64'), decode(value, 'base64'), time, attributes FROM json_to_recordset(`,
-    "::text::json) AS given(topic text, key text, value text, time bigint, attributes text)",
-  ];
+function insertSql({ pending }: OutboxTables): string {
+  return `added AS (INSERT INTO ${pending} (topic, key, value, record_time, attributes)
+    SELECT topic, decode(key, 'base64'), decode(value, 'base64'), time, attributes
+    FROM json_to_recordset($2::text::json) AS given(topic text, key text, value text, time bigint, attributes text)
+    WHERE EXISTS (SELECT FROM joined) RETURNING 1)`;
 }
 
 function rowOf(

@@ -1,16 +1,19 @@
-// Applies one fetched batch in transactions. When the handler fails, it halves the batch until the failing record
-// is alone. A failure that is no record's fault uses no attempt.
+// Applies one fetched batch in transactions. When one fails while the database responds, it halves the batch until
+// the failing record is alone. That record's partition then waits, while the others go on.
 
-import { type ConsumedBatch, type ConsumerRecord, HandlerError, InvalidRecordError, OutageError } from "@varve/client";
+import { type ConsumedBatch, type ConsumerRecord, InvalidRecordError, type Varve } from "@varve/client";
 import { messageOf } from "../base/options.ts";
 import { sleep } from "../base/signals.ts";
-import { type Database, RequestTimeout } from "../database/database.ts";
+import type { Database } from "../database/database.ts";
+import type { Session } from "../database/driver.ts";
 import type { Connection } from "../database/pool.ts";
-import { type Blame, blameOf } from "../database/sql-errors.ts";
+import { blameOf, TransactionEnded } from "../database/sql-errors.ts";
 import { withoutSizeLimit } from "../outbox/writer.ts";
+import { Backlog } from "./backlog.ts";
 import type { DeadLetterPacer } from "./dead-letter-pacer.ts";
 import type { SinkHandler, SinkSettings } from "./options.ts";
 import { nameOf, type Position, type Positions } from "./positions.ts";
+import type { Stall, Stalls } from "./stalls.ts";
 
 /** A sink's state for one of its assigned partitions. */
 export interface Cursor {
@@ -21,6 +24,7 @@ export interface Cursor {
 }
 
 export interface WriterContext {
+  readonly varve: Varve;
   readonly settings: SinkSettings;
   readonly handler: SinkHandler;
   readonly database: Database;
@@ -32,6 +36,7 @@ export interface WriterContext {
    * reset them.
    */
   readonly pacer: DeadLetterPacer;
+  readonly stalls: Stalls;
   /** Aborts the waits between attempts to apply records. A transaction in progress finishes. */
   readonly signal: AbortSignal;
   report(error: unknown): void;
@@ -39,17 +44,25 @@ export interface WriterContext {
 
 /** The waits before a record's second and third attempt. */
 const backoffsMs = [200, 400];
+/** The wait before any other retry of a record. */
+const retryMs = 1_000;
 const conflictsMax = 10;
 
-/**
- * Thrown to pause a partition whose next record fails during the backoff between dead letters. The partition must
- * be read again from the stored position.
- */
-export class Held extends Error {}
-/** Wraps an error of the application's function, or of the commit, at which deferred constraints are checked. */
-class Rejected extends Error {}
-/** Thrown if a transaction has exceeded `timeoutMs`, or a statement the server's `statement_timeout`. */
-class TooSlow extends Error {}
+/** Thrown to pause a partition whose next record has failed. It must be read again from the stored position. */
+export class Held extends Error {
+  readonly holdMs: number;
+
+  constructor(holdMs: number) {
+    super("the partition waits");
+    this.holdMs = holdMs;
+  }
+}
+
+/** A transaction that has failed after the database had begun it. */
+interface Failure {
+  readonly error: unknown;
+  readonly durationMs: number;
+}
 
 export class BatchWriter {
   readonly #context: WriterContext;
@@ -65,26 +78,32 @@ export class BatchWriter {
   }
 
   /**
-   * Applies the fetched batch to the database. After an error other than those below, the sink starts again.
-   * @throws {HandlerError} for a record that cannot be applied; {Held} if the partition must wait.
+   * Applies the fetched batch to the database. After any other error than `Held`, the sink starts again.
+   * @throws {Held} if the partition must wait.
    */
   async write(): Promise<void> {
-    const { settings } = this.#context;
+    const { settings, stalls } = this.#context;
     const records = this.#records;
     // Retention may pass transaction markers too, which must not look like skipped records.
-    if (records.length === 0) return this.#commit(0, () => {});
+    if (records.length === 0) return this.#pass(0);
     const topic = settings.topics.get(this.#batch.topic);
     let valid: object[] = [];
     for (const [at, record] of records.entries()) {
+      const stall = at === 0 ? stalls.at(record) : undefined;
+      if (stall?.isSkipped) {
+        await this.#skip(at, stall);
+        continue;
+      }
       try {
         valid.push(topic === undefined ? record : await topic.decode(record));
       } catch (error) {
         if (!(error instanceof InvalidRecordError)) throw error;
         if (valid.length > 0) await this.#apply(valid, at);
         valid = [];
-        await this.#giveUp(at, error);
+        await this.#onInvalid(at, error);
+        continue;
       }
-      if (valid.length === settings.batchSize || (valid.length > 0 && at === records.length - 1)) {
+      if (valid.length === settings.batchSize || at === records.length - 1 || stall !== undefined) {
         await this.#apply(valid, at + 1);
         valid = [];
       }
@@ -103,98 +122,142 @@ export class BatchWriter {
   }
 
   /**
-   * Tries to apply records in one transaction. A single failing record is retried, and then passed to
-   * `deadLetter`.
-   * @returns false if the records must be applied in smaller parts.
+   * Tries to apply records in one transaction.
+   * @returns false if they must be applied in smaller parts.
    */
   async #applyWhole(records: readonly object[], end: number): Promise<boolean> {
-    const { handler, settings, batchSize, pacer, signal, report } = this.#context;
-    const partition = nameOf(this.#batch);
-    for (let attempt = 0; ; attempt++) {
-      signal.throwIfAborted();
-      const startMs = performance.now();
-      try {
-        await this.#commit(end, (db) => handler([...records] as never, db));
-        pacer.noteApplied(partition);
-        if (2 * records.length > batchSize.current && performance.now() - startMs < settings.timeoutMs / 4)
-          batchSize.current = Math.min(settings.batchSize, 2 * batchSize.current);
-        return true;
-      } catch (error) {
-        if (error instanceof TooSlow && records.length > 1) {
-          batchSize.current = Math.ceil(records.length / 2);
-          report(`${error.message}; trying smaller batches. If this recurs, lower batchSize or raise the time limit`);
-          return false;
-        }
-        if (!(error instanceof Rejected)) throw error;
-        if (records.length > 1) return false;
-        this.#holdDuringBackoff(end - 1, error.cause);
-        if (attempt === backoffsMs.length) {
-          await this.#giveUp(end - 1, error.cause);
-          pacer.noteDeadLetter(partition, performance.now());
-          return true;
-        }
-        await sleep(backoffsMs[attempt]!, signal);
-      }
+    const { handler, settings, batchSize, pacer, stalls, report } = this.#context;
+    const startMs = performance.now();
+    const failure = await this.#commit(end, (db) => handler([...records] as never, db), records.length > 1);
+    if (failure === undefined) {
+      pacer.noteApplied(nameOf(this.#batch));
+      if (2 * records.length > batchSize.current && performance.now() - startMs < settings.timeoutMs / 4)
+        batchSize.current = Math.min(settings.batchSize, 2 * batchSize.current);
+      return true;
     }
+    if (records.length === 1) {
+      await this.#onFailed(end - 1, failure);
+      return true;
+    }
+    if (blameOf(failure.error) === "timeout") {
+      const first = this.#records[end - records.length]!;
+      batchSize.current = Math.ceil(records.length / 2);
+      stalls.note(first, failure.error);
+      const remedy = "trying smaller batches. If this recurs, lower batchSize or raise the time limit";
+      report(`in ${nameOf(first)} from offset ${first.offset}: ${messageOf(failure.error)}; ${remedy}`);
+    }
+    return false;
+  }
+
+  /** Passes a record that has failed by itself to `deadLetter`, if it has used its attempts. @throws {Held} otherwise. */
+  async #onFailed(at: number, { error, durationMs }: Failure): Promise<void> {
+    const { varve, settings, positions, pacer, stalls, signal } = this.#context;
+    const record = this.#records[at]!;
+    const partition = nameOf(record);
+    const stall = stalls.note(record, error);
+    // A slow failure leaves the other partitions half of the time.
+    const holdMs = Math.max(retryMs, durationMs);
+    if (blameOf(error) !== "record") throw this.#held(record, error, holdMs, "It is tried again until it succeeds");
+    const backoffMs = pacer.runningBackoffMs(partition, performance.now());
+    if (backoffMs !== undefined) {
+      const advice = `Its records fail in a row. Correct the table or the handler, or it goes to deadLetter within ${backoffMs / 1_000} s`;
+      throw this.#held(record, error, holdMs, advice);
+    }
+    stall.backlog ??= await Backlog.beside(record, varve, settings.topics.keys());
+    if (await stall.backlog.isShrinking(positions, signal)) throw new Held(backoffsMs[0]!);
+    if (stall.attempts < backoffsMs.length) throw new Held(backoffsMs[stall.attempts++]!);
+    if (settings.deadLetter === undefined) throw this.#held(record, error, holdMs, this.#skipAdvice(record));
+    await this.#giveUp(at, error);
+    pacer.noteDeadLetter(partition, performance.now());
+  }
+
+  /** Passes a record that fails its schema to `deadLetter`, once it is old enough. @throws {Held} until then. */
+  async #onInvalid(at: number, error: InvalidRecordError): Promise<void> {
+    const { settings, stalls } = this.#context;
+    const record = this.#records[at]!;
+    const ageMs = Date.now() - Math.min(record.timestamp, stalls.note(record, error).sinceMs);
+    if (settings.deadLetter !== undefined && ageMs >= settings.schemaWaitMs) return this.#giveUp(at, error);
+    throw this.#held(record, error, retryMs, `A newer instance may accept it. ${this.#skipAdvice(record)}`);
+  }
+
+  /** Passes a record to `deadLetter`. @throws {Held} if that fails. */
+  async #giveUp(at: number, cause: unknown): Promise<void> {
+    const record = this.#records[at]!;
+    const failure = await this.#deadLetter(at, cause);
+    if (failure === undefined) return;
+    const error = new Error(`deadLetter has failed: ${messageOf(failure.error)}`, { cause: failure.error });
+    this.#context.stalls.note(record, error);
+    throw this.#held(record, error, Math.max(retryMs, failure.durationMs), this.#skipAdvice(record));
+  }
+
+  /** Skips a record for an operator. It goes to `deadLetter`, if that takes it. */
+  async #skip(at: number, { error }: Stall): Promise<void> {
+    const { settings, report } = this.#context;
+    if (settings.deadLetter !== undefined && (await this.#deadLetter(at, error)) === undefined) return;
+    await this.#pass(at + 1);
+    report(`${nameOf(this.#batch)} offset ${this.#records[at]!.offset} was skipped, as an operator has asked`);
+  }
+
+  async #deadLetter(at: number, cause: unknown): Promise<Failure | undefined> {
+    const { settings, report } = this.#context;
+    const record = this.#records[at]!;
+    const write = (db: Connection) => withoutSizeLimit(() => settings.deadLetter!(record, cause, db));
+    const failure = await this.#commit(at + 1, write, false);
+    if (failure === undefined)
+      report(new Error(`${nameOf(record)} offset ${record.offset} went to deadLetter: ${messageOf(cause)}`, { cause }));
+    return failure;
+  }
+
+  /** Stores the position after the first `end` records, and writes nothing else. */
+  async #pass(end: number): Promise<void> {
+    const failure = await this.#commit(end, () => {}, false);
+    if (failure !== undefined) throw failure.error;
+  }
+
+  /** Tells the application that a partition waits at this record, and returns the error that pauses it. */
+  #held(record: ConsumerRecord, cause: unknown, holdMs: number, advice: string): Held {
+    const message = `${nameOf(record)} waits at offset ${record.offset}: ${messageOf(cause)}. ${advice}`;
+    this.#context.report(new Error(message, { cause }));
+    return new Held(holdMs);
+  }
+
+  #skipAdvice({ topic, partition, offset }: ConsumerRecord): string {
+    const command = `varve group skip ${this.#context.settings.id} --topic ${topic} --partition ${partition} --offset ${offset}`;
+    return `To go on without it, run ${command}`;
   }
 
   /**
-   * Pauses the partition if the failed record at index `at` must wait for the backoff between dead letters.
-   * @throws {Held} in that case.
+   * Commits what `write` does, with the position after the first `end` records.
+   * @throws if the database did not get as far as `write`, or the handler has ended the transaction.
    */
-  #holdDuringBackoff(at: number, cause: unknown): void {
-    const partition = nameOf(this.#batch);
-    const backoffMs = this.#context.pacer.runningBackoffMs(partition, performance.now());
-    if (backoffMs === undefined) return;
-    const problem = `${partition} waits at offset ${this.#records[at]!.offset}, since its records fail in a row`;
-    const remedy = `Correct the table or the handler, or the record goes to deadLetter within ${backoffMs / 1_000} s`;
-    throw new Held(`${problem}: ${messageOf(cause)}. ${remedy}`, { cause });
-  }
-
-  async #giveUp(at: number, cause: unknown): Promise<void> {
-    const { deadLetter } = this.#context.settings;
-    const record = this.#records[at]!;
-    if (deadLetter === undefined)
-      throw new HandlerError(record, "the record failed, and the sink has no deadLetter", cause);
-    const write = (db: Connection) => withoutSizeLimit(() => deadLetter(record, cause, db));
-    await this.#commit(at + 1, write).catch((error: unknown) => {
-      throw error instanceof Rejected ? new HandlerError(record, "the sink's deadLetter failed", error.cause) : error;
-    });
-    this.#context.report(
-      new Error(`${nameOf(record)} offset ${record.offset} went to deadLetter: ${messageOf(cause)}`, { cause }),
-    );
-  }
-
-  /** Commits what `write` does, with the position after the first `end` records. @throws {Rejected} */
-  async #commit(end: number, write: (db: Connection) => unknown): Promise<void> {
-    const { database, positions, signal } = this.#context;
+  async #commit(end: number, write: (db: Connection) => unknown, isBatch: boolean): Promise<Failure | undefined> {
+    const { database, positions, stalls, signal } = this.#context;
     const cursor = this.#cursor;
     const to = this.#positionAfter(end);
     for (let conflicts = 0; ; conflicts++) {
+      signal.throwIfAborted();
+      const startMs = performance.now();
       let hasMoved = false;
+      const prepare = async (session: Session) => {
+        await positions.move(session, cursor.stored, to);
+        hasMoved = true;
+      };
       cursor.isWriting = true;
       try {
-        await database.transaction(async (db) => {
-          await positions.move(db, cursor.stored, to);
-          hasMoved = true;
-          await write(db);
-        });
+        await database.transaction(write, { prepare, isBatch });
         cursor.stored = to;
-        return;
+        stalls.clear(nameOf(to));
+        return undefined;
       } catch (error) {
-        const blame = blameOf(error);
-        if (blame !== "conflict" || conflicts === conflictsMax) throw hasMoved ? this.#classify(error, blame) : error;
+        if (blameOf(error) !== "conflict" || conflicts === conflictsMax) {
+          if (!hasMoved || error instanceof TransactionEnded) throw error;
+          return { error, durationMs: performance.now() - startMs };
+        }
       } finally {
         cursor.isWriting = false;
       }
       await sleep(Math.random() * 2 ** conflicts, signal);
     }
-  }
-
-  #classify(cause: unknown, blame: Blame): Error {
-    if (blame === "record" && !(cause instanceof OutageError)) return new Rejected("", { cause });
-    const message = `in ${nameOf(this.#batch)} from offset ${this.#cursor.stored?.next ?? this.#batch.from}: ${messageOf(cause)}`;
-    return new (blame === "timeout" || cause instanceof RequestTimeout ? TooSlow : Error)(message, { cause });
   }
 
   #positionAfter(end: number): Position {

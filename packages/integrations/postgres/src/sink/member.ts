@@ -1,11 +1,11 @@
 // One membership of a sink in its consumer group. It starts each partition at the stored position, and ends as soon
 // as the database disagrees with it. The sink then rejoins its group, and reloads the positions.
 
-import { ClusterError, type ConsumedBatch, type GroupConsumer, type TopicPartition, type Varve } from "@varve/client";
+import { ClusterError, type ConsumedBatch, type GroupConsumer, type TopicPartition } from "@varve/client";
 import { abandonable, Scope, sleep } from "../base/signals.ts";
 import { BatchWriter, type Cursor, Held, type WriterContext } from "./batch-writer.ts";
 import { checkMembers, register } from "./membership.ts";
-import { findMismatch, SinkError } from "./position-checks.ts";
+import { findMismatch, findMissing, SinkError } from "./position-checks.ts";
 import { nameOf, type Position, PositionMoved } from "./positions.ts";
 import { checkVersion } from "./tables.ts";
 
@@ -16,8 +16,6 @@ import { checkVersion } from "./tables.ts";
 const watchMs = 2_000;
 const turnsPerMemberCheck = 5;
 const sessionTimeoutMs = 10_000;
-/** How often a partition is tried again after it was paused because its records fail. */
-const holdMs = 1_000;
 /**
  * How long leaving the group waits for the last offset commit. Those offsets only show the lag, so an outage of
  * the cluster is not waited out.
@@ -25,7 +23,6 @@ const holdMs = 1_000;
 const leaveMs = 3_000;
 
 export interface MemberContext extends WriterContext {
-  readonly varve: Varve;
   markReady(): void;
 }
 
@@ -34,8 +31,11 @@ export interface MemberContext extends WriterContext {
  * stored in the database has changed unexpectedly.
  */
 export async function runMember(context: MemberContext): Promise<void> {
-  const { database, settings, signal } = context;
+  const { varve, database, positions, settings, signal } = context;
   await checkVersion(database, settings.tables, signal);
+  const [missing] = await findMissing(varve, positions, settings, signal);
+  if (missing !== undefined) throw new SinkError(settings.id, missing, "missing");
+  await positions.anchor({ run: (text, values) => database.query(text, values, signal) });
   const clientId = await register(database, settings, signal);
   using scope = new Scope(signal);
   try {
@@ -60,12 +60,16 @@ class Member {
     this.#context = context;
     this.#scope = scope;
     const forget = (partitions: readonly TopicPartition[]) => {
-      for (const partition of partitions) this.#cursors.delete(nameOf(partition));
+      for (const name of partitions.map(nameOf)) {
+        this.#cursors.delete(name);
+        context.stalls.clear(name);
+      }
     };
     this.#consumer = varve.consume([...settings.topics.keys()], {
       group: settings.id,
       clientId,
       from: "earliest",
+      positionsIn: "database",
       onOutOfRange: "throw",
       sessionTimeoutMs,
       commitIntervalMs: 100,
@@ -96,6 +100,7 @@ class Member {
       }
     } finally {
       consumer.close();
+      for (const name of this.#cursors.keys()) this.#context.stalls.clear(name);
       using leaving = new Scope();
       await Promise.race([batches.return!(), sleep(leaveMs, leaving.signal)]).catch(() => {});
     }
@@ -128,13 +133,12 @@ class Member {
       await new BatchWriter(this.#context, cursor, batch).write();
     } catch (error) {
       if (!(error instanceof Held)) throw error;
-      this.#context.report(error);
-      await this.#hold({ topic: batch.topic, partition: batch.partition }, cursor);
+      await this.#hold({ topic: batch.topic, partition: batch.partition }, cursor, error.holdMs);
     }
   }
 
   /** Pauses a partition for `holdMs`, and then reads it again from its stored position. The others go on. */
-  async #hold(partition: TopicPartition, cursor: Cursor): Promise<void> {
+  async #hold(partition: TopicPartition, cursor: Cursor, holdMs: number): Promise<void> {
     const consumer = this.#consumer;
     consumer.pause(partition);
     await consumer.seek(partition, cursor.stored?.next ?? "earliest");

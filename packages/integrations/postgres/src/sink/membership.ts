@@ -28,9 +28,11 @@ export async function checkMembers(
 ): Promise<void> {
   const { members } = await varve.admin.groups.describe(id, { signal });
   const clientIds = [...new Set(members.map(({ settings }) => settings.clientId))];
-  const sql = `WITH forgotten AS (
-      DELETE FROM ${tables.members} WHERE sink = $1 AND client_id <> ALL ($2::text[]) AND created_at < now() - interval '1 hour')
-    SELECT FROM ${tables.members} WHERE sink = $1 AND client_id = ANY ($2::text[])`;
-  if ((await database.query(sql, [id, clientIds], signal)).length < clientIds.length)
+  const sql = `WITH known AS (SELECT sink, client_id, created_at, client_id IN (SELECT json_array_elements_text($1::text::json))
+        AS is_member FROM ${tables.members} WHERE sink = $2),
+      forgotten AS (DELETE FROM ${tables.members} WHERE (sink, client_id) IN
+        (SELECT sink, client_id FROM known WHERE NOT is_member AND created_at < now() - interval '1 hour'))
+    SELECT 'true' AS json FROM known WHERE is_member`;
+  if ((await database.query(sql, [JSON.stringify(clientIds), id], signal)).length < clientIds.length)
     throw new Error(`group ${id} has a member that is no sink of this database; give each database its own id`);
 }

@@ -3,15 +3,18 @@
 import { createHash } from "node:crypto";
 import { OutageError } from "@varve/client";
 import { checkFunction, checkNames, checkWhole, invalid, messageOf } from "../base/options.ts";
-import { executorOf, type Statement } from "../database/adapters.ts";
-import { Database, outage } from "../database/database.ts";
-import { type ConnectionOf, isPglite, isPgPool, type Pool } from "../database/pool.ts";
-import { blameOf, isMissingTable } from "../database/sql-errors.ts";
+import { Database } from "../database/database.ts";
+import { isClient } from "../database/drivers.ts";
+import { joinTransaction } from "../database/joined.ts";
+import { blameOf, isMissingTable, outage, TransactionError } from "../database/sql-errors.ts";
+import type { TransactionOf } from "../database/transaction-of.ts";
 import { sinkTables } from "./tables.ts";
 
 /** A job or a consumed record. */
 export interface Keyed {
   readonly idempotencyKey: string;
+  /** Ends the transaction that `once` has opened. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface OnceOptions {
@@ -24,6 +27,8 @@ export interface OnceOptions {
   readonly keepMs?: number | undefined;
   /** The schema of the tables from `sinkSql`. By default the connection's `search_path` decides. */
   readonly schema?: string | undefined;
+  /** The time limit of the transaction that `once` opens, with the wait for its connection. Default 30,000. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** One call of `once` in this many also deletes expired keys, at most twice this number. */
@@ -36,39 +41,46 @@ let calls = 0;
  * ```ts
  * await once(pool, job, (db) => db.query("UPDATE accounts SET balance = balance + $1", [job.data.amount]));
  * ```
- * @param db a pool, on which `once` opens a transaction; or a transaction, as `outbox.in` takes it, which the
- * caller must roll back if `once` rejects.
+ * @param db a pool or an ORM's client, on which `once` opens a transaction; or a transaction, as `outbox.in` takes
+ * it, which the caller must roll back if `once` rejects.
  * @returns whether `write` ran.
- * @throws {ClusterError} INVALID_CONFIG; {OutageError} with a pool, for a failure that the job is not to blame for; the errors of the database and of `write`.
+ * @throws {ClusterError} INVALID_CONFIG; {OutageError} with a client, for a failure that the job is not to blame for;
+ * {TransactionError}; the errors of the database and of `write`.
  */
 export async function once<Db extends object>(
   db: Db,
   job: Keyed,
-  write: (db: Db extends Pool ? ConnectionOf<Db> : Db) => unknown,
+  write: (db: [TransactionOf<Db>] extends [never] ? Db : TransactionOf<Db>) => unknown,
   options: OnceOptions = {},
 ): Promise<boolean> {
-  checkNames("once", options, ["scope", "keepMs", "schema"]);
+  checkNames("once", options, ["scope", "keepMs", "schema", "timeoutMs"]);
   checkFunction("once", "the third argument", write);
   if (typeof job?.idempotencyKey !== "string") throw invalid("once", "the second argument must be a job or a record");
-  const { scope = queueOf(job), keepMs = 30 * 86_400_000 } = options;
+  const { scope = queueOf(job), keepMs = 30 * 86_400_000, timeoutMs = 30_000 } = options;
   if (typeof scope !== "string" || !/^[^\p{Cc}\p{Cs}]{1,255}$/u.test(scope))
     throw invalid(
       "once",
       "pass a scope of 1 to 255 characters, such as the group's name, since other groups see the same key",
     );
   checkWhole("once", "keepMs", keepMs, 1, 36_600 * 86_400_000);
+  checkWhole("once", "timeoutMs", timeoutMs, 100, 86_400_000);
   const statement = insertSql(sinkTables("once", options.schema).keys, calls++ % callsPerCleanup === 0);
   // A key may come from a header, and so have any length and any characters.
   const key = createHash("sha256").update(job.idempotencyKey).digest("base64url");
   const parameter = JSON.stringify({ scope, key, keep_ms: keepMs });
   const run = async (tx: object) => {
-    if ((await executorOf("once", tx)(statement, parameter)) === 0) return false;
+    if ((await joinTransaction("once", tx)(statement, parameter)) === 0) return false;
     await write(tx as never);
     return true;
   };
-  if (!isPgPool(db) && !isPglite(db)) return run(db);
-  return new Database("once", db).transaction(run).catch((error: unknown) => {
-    if (error instanceof OutageError || blameOf(error) === "record") throw error;
+  if (!isClient(db)) {
+    if (options.timeoutMs !== undefined)
+      throw invalid("once", "timeoutMs needs a client; a transaction has its own limit");
+    return run(db);
+  }
+  const { signal } = job;
+  return new Database("once", db, timeoutMs).transaction(run, { signal }).catch((error: unknown) => {
+    if (signal?.aborted || error instanceof TransactionError || blameOf(error) === "record") throw error;
     if (!isMissingTable(error) || !messageOf(error).includes("varve_once")) throw outage(error);
     throw new OutageError("waiting for the tables of once; run sinkSql() in a migration", { cause: error });
   });
@@ -79,12 +91,11 @@ function queueOf(job: Keyed): string | undefined {
   return name === undefined ? undefined : raw?.topic;
 }
 
-function insertSql(keys: string, cleansUp: boolean): Statement {
+function insertSql(keys: string, cleansUp: boolean): string {
   const expired = `SELECT scope, key FROM ${keys} WHERE expires_at < now() ORDER BY expires_at LIMIT ${2 * callsPerCleanup}`;
-  const cleanup = `WITH cleaned AS (DELETE FROM ${keys} WHERE (scope, key) IN (${expired} FOR UPDATE SKIP LOCKED)) `;
-  return [
-    `${cleansUp ? cleanup : ""}INSERT INTO ${keys} (scope, key, expires_at)
-     SELECT scope, key, now() + keep_ms * interval '1 ms' FROM json_to_record(`,
-    "::text::json) AS given(scope text, key text, keep_ms bigint) ON CONFLICT DO NOTHING RETURNING 1",
-  ];
+  const cleanup = `cleaned AS (DELETE FROM ${keys} WHERE (scope, key) IN (${expired} FOR UPDATE SKIP LOCKED)), `;
+  return `${cleansUp ? cleanup : ""}added AS (INSERT INTO ${keys} (scope, key, expires_at)
+    SELECT scope, key, now() + keep_ms * interval '1 ms'
+    FROM json_to_record($2::text::json) AS given(scope text, key text, keep_ms bigint)
+    WHERE EXISTS (SELECT FROM joined) ON CONFLICT DO NOTHING RETURNING 1)`;
 }

@@ -20,9 +20,15 @@ export interface SinkOptions<T extends Topics = Topics, Db = Connection> extends
   /** The time limit of one transaction, and so how long a frozen member blocks its successor. Default 30,000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Called with a record that fails its topic's schema, or that the handler has failed three times in a batch of
-   * its own. What it writes through `db` commits with the record's offset. Without it, such a record ends the
-   * sink. While the handler fails record after record, their dead letters are from 1 s to 5 minutes apart.
+   * The age that a record must reach before it goes to `deadLetter` for failing its topic's schema. Until then its
+   * partition waits, since a newer instance may accept it. Default 300,000.
+   */
+  readonly schemaWaitMs?: number | undefined;
+  /**
+   * Called with a record that fails its topic's schema, that the handler has failed three times in a batch of its
+   * own, or that an operator skips. What it writes through `db` commits with the record's offset. Without it, such a
+   * record's partition waits. While the handler fails record after record, their dead letters are from 1 s to 5
+   * minutes apart.
    */
   readonly deadLetter?: ((record: ConsumerRecord, error: unknown, db: Db) => unknown) | undefined;
 }
@@ -45,6 +51,7 @@ export interface SinkSettings {
   readonly tables: SinkTables;
   readonly batchSize: number;
   readonly timeoutMs: number;
+  readonly schemaWaitMs: number;
   readonly deadLetter: SinkOptions["deadLetter"];
 }
 
@@ -54,6 +61,7 @@ export const sinkOptionNames: readonly string[] = [
   "schema",
   "batchSize",
   "timeoutMs",
+  "schemaWaitMs",
   "deadLetter",
   "signal",
   "onError",
@@ -65,7 +73,7 @@ export const sinkOptionNames: readonly string[] = [
  */
 export function sinkSettings(call: string, options: SinkOptions, names: readonly string[]): SinkSettings {
   checkNames(call, options, names);
-  const { id, schema, batchSize = 1_000, timeoutMs = 30_000, deadLetter } = options;
+  const { id, schema, batchSize = 1_000, timeoutMs = 30_000, schemaWaitMs = 300_000, deadLetter } = options;
   if (typeof id !== "string" || !/^[^\p{Cc}\p{Cs}]{1,200}$/u.test(id))
     throw invalid(call, "id must be 1 to 200 characters, without control characters");
   const label = `sink ${id}`;
@@ -75,6 +83,7 @@ export function sinkSettings(call: string, options: SinkOptions, names: readonly
     throw invalid(label, "topics must be a topic's name, a typed topic, or a list of these");
   checkWhole(label, "batchSize", batchSize, 1, 100_000);
   checkWhole(label, "timeoutMs", timeoutMs, 100, 240_000);
+  checkWhole(label, "schemaWaitMs", schemaWaitMs, 0, Number.MAX_SAFE_INTEGER);
   if (deadLetter !== undefined) checkFunction(label, "deadLetter", deadLetter);
-  return { id, label, topics, tables: sinkTables(label, schema), batchSize, timeoutMs, deadLetter };
+  return { id, label, topics, tables: sinkTables(label, schema), batchSize, timeoutMs, schemaWaitMs, deadLetter };
 }

@@ -2,15 +2,17 @@
 
 import type { Varve } from "@varve/client";
 import { findTopic, isLost, offsetAt } from "../base/log-entry.ts";
-import { nameOf, type Position } from "./positions.ts";
+import type { SinkSettings } from "./options.ts";
+import { nameOf, type Position, type Positions } from "./positions.ts";
 
 /**
  * Why a stored position does not fit its partition.
  * - `recreated`: the topic has another id.
  * - `diverged`: the log has lost records that the sink has applied.
  * - `expired`: retention has deleted records that the sink has not applied.
+ * - `missing`: the database has no positions of the sink, although its group has offsets.
  */
-export type Mismatch = "recreated" | "diverged" | "expired";
+export type Mismatch = "recreated" | "diverged" | "expired" | "missing";
 
 const explanations: Record<Mismatch, readonly [problem: string, resumption: string]> = {
   recreated: ["its topic has been created again, or restored by itself", "apply the new topic from its start"],
@@ -19,6 +21,11 @@ const explanations: Record<Mismatch, readonly [problem: string, resumption: stri
     "keep their effects, and apply what has replaced them",
   ],
   expired: ["retention has deleted records that were not applied", "go on without them"],
+  missing: [
+    "its group has come this far, but this database has no positions of it. They were deleted, as by a schema tool, " +
+      "or another database uses the same id",
+    "continue from the group's offsets, which may repeat its last batches",
+  ],
 };
 
 /** Thrown when a sink stops because going on would skip or repeat records. */
@@ -28,7 +35,7 @@ export class SinkError extends Error {
   readonly topic: string;
   readonly partition: number;
 
-  constructor(sinkId: string, position: Position, reason: Mismatch) {
+  constructor(sinkId: string, position: Pick<Position, "topic" | "partition" | "next">, reason: Mismatch) {
     const [problem, resumption] = explanations[reason];
     super(
       `sink ${sinkId} cannot continue at offset ${position.next} of ${nameOf(position)}: ${problem}. ` +
@@ -56,4 +63,22 @@ export async function findMismatch(
   if (next > 0 && (await isLost(varve, { ...position, offset: next - 1 }, leaderEpoch ?? undefined, signal)))
     return "diverged";
   return next < (await offsetAt(varve, position, "earliest", signal)) ? "expired" : undefined;
+}
+
+/**
+ * Returns the offsets that the sink's group has committed in its topics, if the database has no row of the sink.
+ * Starting at the earliest records would then apply them again. Otherwise the list is empty.
+ */
+export async function findMissing(
+  varve: Varve,
+  positions: Positions,
+  { id, topics }: SinkSettings,
+  signal: AbortSignal | undefined,
+): Promise<Pick<Position, "topic" | "partition" | "next">[]> {
+  // In this order, offsets that another instance commits meanwhile are never seen without its rows.
+  const offsets = await varve.admin.groups.offsets(id, { signal });
+  if (await positions.exist(signal)) return [];
+  return offsets
+    .filter(({ topic, offset }) => topics.has(topic) && offset > 0)
+    .map(({ topic, partition, offset }) => ({ topic, partition, next: offset }));
 }

@@ -2,7 +2,7 @@
 
 import type { TopicPartition } from "@varve/client";
 import type { Database } from "../database/database.ts";
-import type { Connection } from "../database/pool.ts";
+import type { Session } from "../database/driver.ts";
 import type { SinkTables } from "./tables.ts";
 
 export interface Position extends TopicPartition {
@@ -18,6 +18,10 @@ export class PositionMoved extends Error {}
 
 export const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`;
 
+/**
+ * Reads and writes one sink's positions. Beside them the sink has an *anchor*, a row with an empty topic, which tells
+ * a sink that has applied nothing from one whose rows are gone.
+ */
 export class Positions {
   readonly #database: Database;
   readonly #table: string;
@@ -32,38 +36,52 @@ export class Positions {
   /** Reads the sink's stored positions, keyed by `nameOf` of their partitions. */
   async read(signal?: AbortSignal): Promise<Map<string, Position>> {
     const sql = `SELECT json_build_object('topic', topic, 'partition', partition, 'topicId', topic_id, 'next', next_offset,
-      'leaderEpoch', leader_epoch)::text AS json FROM ${this.#table} WHERE sink = $1`;
+      'leaderEpoch', leader_epoch)::text AS json FROM ${this.#table} WHERE sink = $1 AND topic <> ''`;
     const rows = await this.#database.queryJson<Position>(sql, [this.#sinkId], signal);
     return new Map(rows.map((row) => [nameOf(row), row]));
   }
 
+  /** Whether the table has any row of the sink. */
+  async exist(signal?: AbortSignal): Promise<boolean> {
+    const sql = `SELECT 'true' AS json FROM ${this.#table} WHERE sink = $1 LIMIT 1`;
+    return (await this.#database.query(sql, [this.#sinkId], signal)).length > 0;
+  }
+
+  /** Adds the sink's anchor, unless it has one. */
+  async anchor({ run }: Pick<Session, "run">): Promise<void> {
+    const sql = `INSERT INTO ${this.#table} (sink, topic, partition, topic_id, next_offset) VALUES ($1, '', -1, '', 0)`;
+    await run(`${sql} ON CONFLICT DO NOTHING`, [this.#sinkId]);
+  }
+
   /**
-   * Replaces a sink's stored position in a partition, and locks it until the transaction ends. It must be the
-   * transaction's first statement.
+   * Replaces a sink's stored position in a partition, and locks it until the transaction ends. It must precede the
+   * handler's statements.
    * @param from undefined if the partition has no stored position.
    * @throws {PositionMoved} unless the stored position is `from`.
    */
-  async move(db: Connection, from: Position | undefined, to: Position): Promise<void> {
-    const values = [this.#sinkId, to.topic, to.partition, to.topicId, to.next, to.leaderEpoch];
-    const { rows } = await (from === undefined
-      ? db.query(
-          `INSERT INTO ${this.#table} (sink, topic, partition, topic_id, next_offset, leader_epoch)
-           VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING RETURNING 1`,
-          values,
-        )
-      : db.query(
-          `UPDATE ${this.#table} SET topic_id = $4, next_offset = $5, leader_epoch = $6
-           WHERE sink = $1 AND topic = $2 AND partition = $3 AND topic_id = $7 AND next_offset = $8
-             AND leader_epoch IS NOT DISTINCT FROM $9 RETURNING 1`,
-          [...values, from.topicId, from.next, from.leaderEpoch],
-        ));
+  async move({ run }: Session, from: Position | undefined, to: Position): Promise<void> {
+    const given = `json_to_record($1::text::json) AS given(sink text, topic text, partition integer, "topicId" text,
+      next bigint, "leaderEpoch" integer, stored json)`;
+    const sql =
+      from === undefined
+        ? `INSERT INTO ${this.#table} (sink, topic, partition, topic_id, next_offset, leader_epoch)
+           SELECT sink, topic, partition, "topicId", next, "leaderEpoch" FROM ${given}
+           WHERE EXISTS (SELECT FROM ${this.#table} p WHERE p.sink = given.sink AND p.topic = '') ON CONFLICT DO NOTHING`
+        : `UPDATE ${this.#table} p SET topic_id = "topicId", next_offset = next, leader_epoch = "leaderEpoch" FROM ${given}
+           WHERE (p.sink, p.topic, p.partition) = (given.sink, given.topic, given.partition)
+             AND (topic_id, next_offset, leader_epoch) IS NOT DISTINCT FROM
+               (given.stored->>'topicId', (given.stored->>'next')::bigint, (given.stored->>'leaderEpoch')::integer)`;
+    const rows = await run(`${sql} RETURNING 'true' AS json`, [
+      JSON.stringify({ ...to, sink: this.#sinkId, stored: from }),
+    ]);
     if (rows.length === 0) throw new PositionMoved(`the stored position in ${nameOf(to)} has changed`);
   }
 
   /** Deletes all of the sink's positions. Until the transaction ends, no sink commits a batch. */
-  async clear(db: Connection): Promise<void> {
+  async clear(session: Session): Promise<void> {
     // Row locks would miss a member that is inserting its first position.
-    await db.query(`LOCK TABLE ${this.#table} IN EXCLUSIVE MODE`);
-    await db.query(`DELETE FROM ${this.#table} WHERE sink = $1`, [this.#sinkId]);
+    await session.run(`LOCK TABLE ${this.#table} IN EXCLUSIVE MODE`, []);
+    await session.run(`DELETE FROM ${this.#table} WHERE sink = $1`, [this.#sinkId]);
+    await this.anchor(session);
   }
 }

@@ -4,9 +4,10 @@ import type { Varve } from "@varve/client";
 import { findFirst, findTopic, offsetAt, readEntry } from "../base/log-entry.ts";
 import { checkFunction } from "../base/options.ts";
 import { Database } from "../database/database.ts";
-import type { ConnectionOf, Pool } from "../database/pool.ts";
+import type { Session } from "../database/driver.ts";
+import type { TransactionOf } from "../database/transaction-of.ts";
 import { type SinkOptions, sinkOptionNames, sinkSettings } from "./options.ts";
-import { findMismatch } from "./position-checks.ts";
+import { findMismatch, findMissing } from "./position-checks.ts";
 import { nameOf, type Position, Positions } from "./positions.ts";
 import { checkVersion } from "./tables.ts";
 
@@ -27,15 +28,15 @@ export interface RewindOptions extends SinkName {
  * ```
  * @throws if a topic is missing or has lost its first records. Then nothing has changed.
  */
-export async function rewindSink<P extends Pool>(
+export async function rewindSink<Client extends object>(
   varve: Varve,
-  pool: P,
+  client: Client,
   options: RewindOptions,
-  reset: (db: ConnectionOf<P>) => unknown,
+  reset: (db: TransactionOf<Client>) => unknown,
 ): Promise<void> {
   const { id, label, topics, tables } = sinkSettings("rewindSink", options, [...sinkOptionNames, "allowPartial"]);
   checkFunction(label, "reset", reset);
-  const database = new Database(label, pool);
+  const database = new Database(label, client);
   await checkVersion(database, tables);
   for (const topic of topics.keys()) {
     const trimmed = (await varve.admin.listOffsets(topic, "earliest")).find(({ offset }) => offset! > 0);
@@ -45,35 +46,41 @@ export async function rewindSink<P extends Pool>(
           "records; pass allowPartial to rewind anyway",
       );
   }
-  await database.transaction(async (db) => {
-    await new Positions(database, tables, id).clear(db);
-    await reset(db as ConnectionOf<P>);
-  });
+  const prepare = (session: Session) => new Positions(database, tables, id).clear(session);
+  await database.transaction(reset, { prepare, isolation: "read committed" });
 }
 
 /**
  * Accepts what a `SinkError` has reported, and leaves the sink's tables as they are. Each position that does not
- * fit its partition moves to the first record that the sink has not seen. Start the sink again afterwards.
+ * fit its partition moves to the first record that the sink has not seen, and missing ones to the group's offsets.
+ * Start the sink again afterwards.
  * @returns the positions that have moved.
  */
 export async function resumeSink(
   varve: Varve,
-  pool: Pool,
+  client: object,
   options: SinkName,
 ): Promise<{ readonly topic: string; readonly partition: number; readonly from: number; readonly to: number }[]> {
-  const { id, label, topics, tables } = sinkSettings("resumeSink", options, sinkOptionNames);
-  const database = new Database(label, pool);
+  const settings = sinkSettings("resumeSink", options, sinkOptionNames);
+  const { id, label, topics, tables } = settings;
+  const database = new Database(label, client);
   await checkVersion(database, tables);
   const positions = new Positions(database, tables, id);
-  const moves: (readonly [Position, Position])[] = [];
+  const moves: (readonly [Position | undefined, Position])[] = [];
+  for (const offset of await findMissing(varve, positions, settings, undefined)) {
+    const topicId = (await findTopic(varve, offset.topic, undefined))?.topicId;
+    if (topicId !== undefined) moves.push([undefined, { ...offset, topicId, leaderEpoch: null }]);
+  }
   for (const from of (await positions.read()).values()) {
     const to = topics.has(from.topic) ? await nearestFit(varve, from) : undefined;
     if (to !== undefined) moves.push([from, to]);
   }
-  await database.transaction(async (db) => {
-    for (const [from, to] of moves) await positions.move(db, from, to);
-  });
-  return moves.map(([{ topic, partition, next }, to]) => ({ topic, partition, from: next, to: to.next }));
+  const prepare = async (session: Session) => {
+    await positions.anchor(session);
+    for (const [from, to] of moves) await positions.move(session, from, to);
+  };
+  await database.transaction(() => {}, { prepare, isolation: "read committed" });
+  return moves.map(([from, { topic, partition, next }]) => ({ topic, partition, from: from?.next ?? 0, to: next }));
 }
 
 /**

@@ -1,8 +1,10 @@
 // A sink's positions, and the failures of its handler.
 
-import { HandlerError } from "@varve/client";
-import { resumeSink, rewindSink, SinkError, sink } from "@varve/postgres";
+import { setTimeout } from "node:timers/promises";
+import { topic } from "@varve/client";
+import { resumeSink, rewindSink, SinkError, sink, sinkSql } from "@varve/postgres";
 import { describe, expect, test } from "vitest";
+import { z } from "zod";
 import { DeadLetterPacer } from "../../src/sink/dead-letter-pacer.ts";
 import { openShop, patiently, range, stop, timeout } from "../shop.ts";
 import { cluster, pool, read, varve } from "./services.ts";
@@ -21,7 +23,6 @@ describe("a sink", { timeout }, () => {
     expect(sizes).toEqual([10, 10, 5]);
     await stop(first);
 
-    await varve.admin.groups.seek(shop.sinkName.id, "earliest");
     await shop.produce([25]);
     shop.sink();
     await shop.untilCopied(range(0, 26));
@@ -34,7 +35,7 @@ describe("a sink", { timeout }, () => {
     await shop.produce(range(0, 8));
     await varve.send(shop.orders.name, { value: "no JSON" });
     await shop.produce([9]);
-    shop.sink({ deadLetter: ({ offset }, _, db) => shop.copy([{ value: { n: -offset } }], db) });
+    shop.sink({ schemaWaitMs: 0, deadLetter: ({ offset }, _, db) => shop.copy([{ value: { n: -offset } }], db) });
     await shop.untilCopied([0, 1, 2, 3, 4, -5, 6, 7, -8, 9]);
     expect(shop.errors).toEqual([
       expect.stringMatching(/offset 5 went to deadLetter/),
@@ -64,7 +65,7 @@ describe("a sink", { timeout }, () => {
     );
     const letters: number[] = [];
     shop.sink({ deadLetter: ({ offset }) => letters.push(offset) });
-    await shop.untilError(/-0 waits at offset \d, .* violates check constraint/);
+    await shop.untilError(/-0 waits at offset \d: .* violates check constraint/);
     await varve.send(shop.orders, { partition: 1, value: { n: -1 } });
     await shop.untilCopied([-1]);
     await shop.query(`ALTER TABLE ${shop.copies} DROP CONSTRAINT negative`);
@@ -95,7 +96,10 @@ describe("a sink", { timeout }, () => {
     await varve.send(shop.orders.name, { value: "x".repeat(1_040_000) });
     await shop.produce([1]);
     const headers = { error: "y".repeat(20_000) };
-    shop.sink({ deadLetter: ({ value }, _, db) => shop.outbox.in(db).send(letters, { value, headers }) });
+    shop.sink({
+      schemaWaitMs: 0,
+      deadLetter: ({ value }, _, db) => shop.outbox.in(db).send(letters, { value, headers }),
+    });
     await shop.untilCopied([1]);
     shop.relay();
     await shop.untilError(/is set aside/);
@@ -107,17 +111,75 @@ describe("a sink", { timeout }, () => {
     await expect(shop.order([2], "k".repeat(1_048_001))).rejects.toThrow("recordBytesMax");
   });
 
-  test("ends at a bad record without deadLetter, also if the handler has caught its statement's error", async () => {
+  test("waits at a bad record without deadLetter, also if the handler has caught its statement's error", async () => {
     const shop = await openShop(varve, pool);
-    await shop.query(`ALTER TABLE ${shop.copies} ADD CHECK (n <> 2)`);
+    await shop.query(`ALTER TABLE ${shop.copies} ADD CONSTRAINT two CHECK (n <> 2)`);
     await shop.produce(range(0, 4));
-    const error = await shop
-      .sink({}, (records, db) => shop.copy(records, db).catch(() => {}))
-      .catch((thrown) => thrown);
-    expect(error).toBeInstanceOf(HandlerError);
-    expect(error).toMatchObject({ offset: 2, message: expect.stringMatching(/its error was caught/) });
+    shop.sink({}, (records, db) => shop.copy(records, db).catch(() => {}));
+    await shop.untilError(/waits at offset 2: .*its error was caught.*varve group skip .* --offset 2/);
     expect(await shop.copied()).toEqual([0, 1]);
+    expect((await varve.admin.groups.describe(shop.sinkName.id)).members).toHaveLength(1);
+    await shop.query(`ALTER TABLE ${shop.copies} DROP CONSTRAINT two`);
+    await shop.untilCopied(range(0, 4));
   });
+
+  test("leaves a fresh record that fails its schema to a newer instance, and gives up on an old one", async () => {
+    const shop = await openShop(varve, pool);
+    await varve.send(shop.orders.name, { value: '{"n":"0"}', timestamp: Date.now() - 300_000 });
+    await varve.send(shop.orders.name, [{ value: '{"n":1}' }, { value: '{"n":"2"}' }, { value: '{"n":3}' }]);
+    const letters: number[] = [];
+    const deadLetter = ({ offset }) => letters.push(offset);
+    const older = shop.sink({ deadLetter });
+    await shop.untilError(/waits at offset 2: invalid record.*A newer instance may accept it/);
+    await stop(older);
+    shop.sink({ deadLetter, topics: topic(shop.orders.name, z.object({ n: z.coerce.number() })) });
+    await shop.untilCopied([1, 2, 3]);
+    expect(letters).toEqual([0]);
+  });
+
+  test("waits at a record that deadLetter fails too", async () => {
+    const shop = await openShop(varve, pool);
+    await varve.send(shop.orders.name, { value: "a\0b" });
+    shop.sink({ schemaWaitMs: 0, deadLetter: (record, _, db) => db.query("SELECT $1::text", [record.text()]) });
+    await shop.untilError(/waits at offset 0: deadLetter has failed: invalid byte sequence.*varve group skip/);
+  });
+
+  test("applies the backlog of other partitions before it gives up on a record", async () => {
+    const shop = await openShop(varve, pool, { partitions: 2 });
+    await shop.query(`ALTER TABLE ${shop.copies} ADD UNIQUE (n), ADD parent integer REFERENCES ${shop.copies} (n)`);
+    const key = "k".repeat(300_000);
+    await varve.send(shop.orders, { partition: 0, value: { n: 100 } });
+    for (const n of range(0, 24)) await varve.send(shop.orders, { partition: 1, key, value: { n } });
+    const letters: number[] = [];
+    shop.sink({ deadLetter: ({ offset }) => letters.push(offset) }, async (records, db) => {
+      for (const { value } of records) {
+        await db.query(`INSERT INTO ${shop.copies} (n, parent) VALUES ($1, $2)`, [
+          value.n,
+          value.n === 100 ? 23 : null,
+        ]);
+        await setTimeout(100);
+      }
+    });
+    await shop.untilCopied([...range(0, 24), 100]);
+    expect(letters).toEqual([]);
+  });
+
+  test.for(["DROP TABLE varve_sinks, varve_offsets, varve_members, varve_once", "TRUNCATE varve_offsets"])(
+    "stops after %s, and resumes at its group's offsets",
+    async (statement) => {
+      const shop = await openShop(varve, pool);
+      await shop.produce([0, 1, 2]);
+      const first = shop.sink();
+      await cluster.drained(shop.sinkName.id);
+      await shop.query(statement.replaceAll("varve_", `"${shop.schema}".varve_`));
+      await shop.query(sinkSql({ schema: shop.schema }));
+      await shop.produce([3]);
+      await expect(first).rejects.toMatchObject({ reason: "missing", message: expect.stringMatching(/no positions/) });
+      expect(await resumeSink(varve, pool, shop.sinkName)).toMatchObject([{ partition: 0, to: 3 }]);
+      shop.sink();
+      await shop.untilCopied([0, 1, 2, 3]);
+    },
+  );
 
   test("blames the record for a syntax error in its value", async () => {
     const shop = await openShop(varve, pool);

@@ -1,0 +1,161 @@
+// Chooses the driver for an application's client.
+
+import { invalid } from "../base/options.ts";
+import { abandonable } from "../base/signals.ts";
+import { type Adapter, adapterOf, libraryNames } from "./adapters.ts";
+import type { Driver } from "./driver.ts";
+import { watchTransactions } from "./drizzle-endings.ts";
+import type { Guard } from "./guard.ts";
+import { kyselyHandle, pgliteHandle, postgresHandle, prismaHandle } from "./handles.ts";
+import { type ConnectionSource, PgDriver } from "./pg-driver.ts";
+import { type Foreign, isPglite, isPgPool, type PgPool } from "./pool.ts";
+
+/** Varve's own time limit ends a transaction, so Prisma's must not. This is the longest that a timer takes. */
+const neverMs = 2 ** 31 - 1;
+const ignore = (): void => {};
+
+/** Whether `db` is a pool or an ORM's client, and so neither a transaction nor a single connection. */
+export function isClient(db: Foreign): boolean {
+  return adapterOf(db)?.isClient(db) === true;
+}
+
+/**
+ * Returns the driver for a pool or an ORM's client.
+ * @throws {ClusterError} INVALID_CONFIG for anything else, such as a transaction or a single connection.
+ */
+export function driverOf(call: string, client: Foreign): Driver {
+  const driver = isClient(client) ? driverFor(call, adapterOf(client)!, client) : undefined;
+  if (driver === undefined) throw invalid(call, `expected the pool or the client of ${libraryNames}`);
+  return driver;
+}
+
+function driverFor(call: string, adapter: Adapter, client: Foreign): Driver | undefined {
+  const own = (begin: Begin, handleOf: HandleOf) => libraryDriver(adapter, client, begin, handleOf);
+  switch (adapter.name) {
+    case "driver":
+      if (isPgPool(client)) return new PgDriver(poolSource(() => client));
+      return own((use) => client.transaction(use), pgliteHandle);
+    case "postgres":
+      return own((use) => client.begin(use), postgresHandle);
+    case "kysely":
+      return own((use) => client.transaction().execute(use), kyselyHandle);
+    case "prisma7":
+      return own((use) => client.$transaction(use, { maxWait: neverMs, timeout: neverMs }), prismaHandle);
+    case "prisma8":
+      // Prisma 8 rejects late statements by itself, and those beside a nested transaction.
+      return own(
+        (use) => client.transaction(use, { timeout: null }),
+        (tx) => tx,
+      );
+    case "drizzle":
+      return drizzleDriver(client, driverOf(`${call}: Drizzle's client`, client.session.client));
+    case "knex":
+      return client.client.driverName === "pg" ? new PgDriver(knexSource(client)) : undefined;
+    case "typeorm":
+      return client.options.type === "postgres" ? new PgDriver(typeOrmSource(client)) : undefined;
+  }
+}
+
+type Begin = <T>(use: (tx: Foreign) => Promise<T>) => Promise<T>;
+type HandleOf = (tx: Foreign, guard: Guard) => Foreign;
+
+/** Builds the driver of a library that keeps its connections to itself, and so begins and ends each transaction. */
+function libraryDriver(adapter: Adapter, client: Foreign, begin: Begin, handleOf: HandleOf): Driver {
+  return {
+    get isEnded() {
+      return isPglite(client) && client.closed;
+    },
+    transact({ opening, closing, guard, signal, noteConnected }, body) {
+      const use = async (tx: Foreign) => {
+        noteConnected();
+        const run = (text: string, values: readonly unknown[]): Foreign => {
+          signal.throwIfAborted();
+          return adapter.run(tx, text, values as string[]);
+        };
+        for (const text of opening) await run(text, []);
+        const result = await body({ handle: handleOf(tx, guard), run });
+        for (const text of closing) await run(text, []);
+        return result;
+      };
+      return abandonable(
+        begin((tx) => abandonable(use(tx), signal)),
+        signal,
+      );
+    },
+  };
+}
+
+/** Builds a driver whose handlers get a transaction of Drizzle, on the handle of the driver beneath it. */
+function drizzleDriver(db: Foreign, beneath: Driver): Driver {
+  watchTransactions(db.session);
+  return {
+    get isEnded() {
+      return beneath.isEnded;
+    },
+    transact: (plan, body) =>
+      beneath.transact(plan, ({ handle, run }) => {
+        // The session on pg sends BEGIN and COMMIT, which the guard drops. The others call one of these methods.
+        const enter = (use: (tx: Foreign) => unknown) => use(handle);
+        const client = "escapeLiteral" in handle ? handle : { begin: enter, transaction: enter };
+        const session = Object.assign(Object.create(Object.getPrototypeOf(db.session)), db.session, { client });
+        return session.transaction((tx: Foreign) => body({ handle: tx, run }));
+      }),
+  };
+}
+
+function poolSource(poolOf: () => PgPool): ConnectionSource {
+  return {
+    get pool() {
+      return poolOf();
+    },
+    get connectionsMax() {
+      return poolOf().options?.max ?? Number.POSITIVE_INFINITY;
+    },
+    get isEnded() {
+      return poolOf().ending === true;
+    },
+    async connect() {
+      const pool = poolOf();
+      // A pool emits an error when an idle connection ends, and Node exits unless a listener exists.
+      pool.off("error", ignore);
+      pool.on("error", ignore);
+      const client = await pool.connect();
+      return { client, release: (destroy) => client.release(destroy) };
+    },
+    bind: (handle, use) => use(handle),
+  };
+}
+
+function typeOrmSource(dataSource: Foreign): ConnectionSource {
+  const uninitialized = {
+    connect: () => Promise.reject(new Error("the DataSource is not initialized")),
+    on: ignore,
+    off: ignore,
+    totalCount: 0,
+  };
+  const { isolationLevel } = dataSource.options;
+  const bind: ConnectionSource["bind"] = (handle, use) =>
+    Object.assign(dataSource.createQueryRunner(), { databaseConnection: handle }).manager.transaction(use);
+  const source = poolSource(() => dataSource.driver.master ?? uninitialized);
+  return Object.assign(source, { bind, modes: isolationLevel && `ISOLATION LEVEL ${isolationLevel}` });
+}
+
+function knexSource(knex: Foreign): ConnectionSource {
+  const owner = knex.client;
+  return {
+    pool: owner,
+    connectionsMax: owner.pool?.max ?? Number.POSITIVE_INFINITY,
+    get isEnded() {
+      return owner.pool === undefined;
+    },
+    async connect() {
+      const client = await owner.acquireConnection();
+      const release = (destroy?: boolean) => {
+        if (destroy) Object.assign(client, { __knex__disposed: true }).end().catch(ignore);
+        owner.releaseConnection(client);
+      };
+      return { client, release };
+    },
+    bind: (connection, use) => knex.transaction(use, { connection }),
+  };
+}

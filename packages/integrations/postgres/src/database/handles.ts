@@ -1,0 +1,163 @@
+// The objects that handlers get in place of a bare connection. Each passes its statements through a guard.
+
+import type { Guard } from "./guard.ts";
+import type { Foreign } from "./pool.ts";
+import { TransactionEnded } from "./sql-errors.ts";
+
+const ignore = (): void => {};
+const noRows = () => ({ rows: [], rowCount: 0, fields: [] });
+
+/** Returns a view of `target` with some members replaced. The other methods still run on `target` itself. */
+function overlay(target: Foreign, members: Readonly<Record<string, unknown>>): Foreign {
+  return new Proxy(target, {
+    get(_, key) {
+      if (typeof key === "string" && Object.hasOwn(members, key)) return members[key];
+      const member = target[key];
+      return typeof member === "function" && key !== "constructor" ? member.bind(target) : member;
+    },
+  });
+}
+
+/** Guards a client of pg. The handle also passes for a pool of one connection, as a repository may expect. */
+export function pgHandle(client: Foreign, guard: Guard): Foreign {
+  // Statements wait here and not in pg's queue, so that none runs once an earlier one has ended the transaction.
+  let lastFailed = Promise.resolve(false);
+  const run = (config: Foreign, values: unknown) =>
+    guard.run(typeof config === "string" ? config : (config?.text ?? ""), (replacement) => {
+      const result = lastFailed.then(async (hasFailed) => {
+        // pg reports an error before it learns the transaction's status.
+        if (hasFailed) await client.query("");
+        if (client.getTransactionStatus?.() === "I") throw new TransactionEnded();
+        return replacement === undefined ? client.query(config, values) : client.query(replacement);
+      });
+      lastFailed = result.then(
+        () => false,
+        () => true,
+      );
+      return result;
+    });
+  const query = (config: Foreign, values?: Foreign, callback?: Foreign) => {
+    // A cursor or a COPY stream is its own result.
+    if (typeof config?.submit === "function") {
+      run(config, callback ?? values).catch((error: unknown) => config.handleError(error, client.connection));
+      return config;
+    }
+    const done = typeof values === "function" ? values : callback;
+    const result = run(config, done === values ? undefined : values).then((given) => given ?? noRows());
+    return done === undefined ? result : void result.then((given) => done(null, given), done);
+  };
+  const handle: Foreign = overlay(client, { query, connect: async () => handle, release: ignore, end: async () => {} });
+  return handle;
+}
+
+/** Guards a transaction of PGlite. */
+export function pgliteHandle(tx: Foreign, guard: Guard): Foreign {
+  const guarded =
+    (method: string) =>
+    async (text: string | readonly string[], ...rest: unknown[]) => {
+      const send = (replacement: string | undefined) =>
+        replacement === undefined ? tx[method](text, ...rest) : tx.exec(replacement).then(() => undefined);
+      return (await guard.run(String(text), send)) ?? (method === "exec" ? [] : noRows());
+    };
+  const query = guarded("query");
+  const transaction = async (body: (tx: unknown) => unknown) => {
+    await query("BEGIN");
+    try {
+      const result = await body(handle);
+      await query("COMMIT");
+      return result;
+    } catch (error) {
+      await query("ROLLBACK");
+      throw error;
+    }
+  };
+  const rollback = () => query("ROLLBACK");
+  const handle = overlay(tx, { query, exec: guarded("exec"), sql: guarded("sql"), transaction, rollback });
+  return handle;
+}
+
+/** Guards the `sql` of a transaction of postgres. Its queries are lazy, and pass their `handler` once they run. */
+export function postgresHandle(sql: Foreign, guard: Guard): Foreign {
+  const guarded = (query: Foreign) => {
+    const { handler } = query ?? {};
+    if (typeof handler !== "function") return query;
+    const send = (replacement: string | undefined) => {
+      if (replacement !== undefined)
+        Object.assign(query, { strings: [replacement], options: { ...query.options, prepare: false, simple: true } });
+      handler(query);
+      return new Promise((resolve, reject) => query.then(resolve, reject));
+    };
+    const run = () =>
+      guard.run(query.strings.join("$"), send).then((sent) => sent ?? query.resolve([]), query.reject.bind(query));
+    query.handler = Object.assign(run, handler);
+    return query;
+  };
+  const nested =
+    (method: Foreign) =>
+    (...args: Foreign[]) => {
+      const inner = (arg: Foreign) => (scoped: Foreign) => arg(postgresHandle(scoped, guard));
+      return guard.nest(() => method(...args.map((arg) => (typeof arg === "function" ? inner(arg) : arg))));
+    };
+  return new Proxy(sql, {
+    apply: (_, __, args) => guarded(sql(...args)),
+    get(_, key) {
+      const member = sql[key];
+      if (typeof member !== "function") return member;
+      if (key === "savepoint" || key === "begin") return nested(member);
+      return key === "unsafe" || key === "file" ? (...args: unknown[]) => guarded(member(...args)) : member;
+    },
+  });
+}
+
+/** Guards a transaction of Kysely, whose statements all pass its executor. */
+export function kyselyHandle(tx: Foreign, guard: Guard): Foreign {
+  // A plugin gives the handle an executor of its own.
+  const plugin = { transformQuery: ({ node }: Foreign) => node, transformResult: ({ result }: Foreign) => result };
+  const handle = tx.withPlugin(plugin);
+  const executor = handle.getExecutor();
+  const execute = executor.executeQuery.bind(executor);
+  executor.executeQuery = async (query: Foreign, ...rest: unknown[]) =>
+    (await guard.run(query.sql, (sql) => execute(sql === undefined ? query : { ...query, sql }, ...rest))) ?? noRows();
+  return handle;
+}
+
+/** Guards a transaction of Prisma 7. Its operations are lazy, and run once they are awaited. */
+export function prismaHandle(tx: Foreign, guard: Guard): Foreign {
+  const guarded = (method: string, owner: Foreign) => {
+    const member = owner[method];
+    if (typeof member !== "function") return member;
+    return (...args: Foreign[]) => {
+      const operation = member.apply(owner, args);
+      if (operation?.[Symbol.toStringTag] !== "PrismaPromise") return operation;
+      const text = method.includes("Raw") ? String(args[0]?.sql ?? args[0]) : "";
+      let result: Promise<unknown> | undefined;
+      const run = () => {
+        result ??= guard.run(text, (sql) => (sql === undefined ? operation : tx.$executeRawUnsafe(sql)));
+        return result;
+      };
+      return overlay(operation, {
+        // biome-ignore lint/suspicious/noThenProperty: the operation is a thenable
+        then: (resolve: Foreign, reject: Foreign) => run().then(resolve, reject),
+        catch: (reject: Foreign) => run().catch(reject),
+        finally: (settle: Foreign) => run().finally(settle),
+      });
+    };
+  };
+  const nested = (body: Foreign, ...rest: unknown[]) =>
+    guard.nest(() =>
+      tx.$transaction(
+        typeof body === "function" ? (inner: Foreign) => body(prismaHandle(inner, guard)) : body,
+        ...rest,
+      ),
+    );
+  return new Proxy(tx, {
+    get(_, key) {
+      if (typeof key !== "string" || key.startsWith("_")) return tx[key];
+      if (key === "$transaction") return nested;
+      if (typeof tx[key]?.findMany !== "function") return guarded(key, tx);
+      return new Proxy(tx[key], {
+        get: (model, name) => (typeof name === "string" ? guarded(name, model) : model[name]),
+      });
+    },
+  });
+}
