@@ -66,7 +66,7 @@ describe("a relay", { timeout }, () => {
 
     const reports = async () =>
       (await varve.admin.describeHealth()).findings
-        .filter(({ kind }) => kind === "client-waiting")
+        .filter(({ kind }) => kind === "relay-waiting")
         .map(({ what, clientError }) => `${what}: ${clientError}`);
     await expect
       .poll(reports, patiently)
