@@ -36,5 +36,5 @@ function messagesOf(thrown: unknown): string[] {
   } catch {
     // A getter or `toString` of the application's value has thrown.
   }
-  return messages.map((message) => message.replace(/\s+/g, " ").trim());
+  return [...new Set(messages.map((message) => message.replace(/\s+/g, " ").trim()))];
 }
