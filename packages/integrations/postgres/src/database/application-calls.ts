@@ -2,6 +2,8 @@
 
 import { checkFunction, checkNames, invalid } from "../base/options.ts";
 import { Database, type Isolation } from "./database.ts";
+import { nestedKey } from "./handles.ts";
+import type { Foreign } from "./pool.ts";
 import { blameOf, mistakeIn, sqlStateOf } from "./sql-errors.ts";
 import type { TransactionOf } from "./transaction-of.ts";
 
@@ -20,7 +22,7 @@ const probes = new WeakMap<object, Promise<boolean>>();
 
 /**
  * Runs `body` in a transaction, and commits when it resolves. Its handle rejects statements once `body` has ended, and
- * a nested transaction on it is a savepoint.
+ * a nested transaction on it is a savepoint. So is this call, if `client` is such a handle of pg or PGlite.
  *
  * ```ts
  * await transaction(pool, async (tx) => {
@@ -40,6 +42,12 @@ export async function transaction<Client extends object, T>(
   checkNames("transaction", options, ["isolation", "signal"]);
   if (!isolations.includes(options.isolation))
     throw invalid("transaction", `isolation must be one of ${isolations.slice(1).join(", ")}`);
+  const nested = (client as Foreign)?.[nestedKey];
+  if (nested !== undefined) {
+    if (options.isolation !== undefined || options.signal !== undefined)
+      throw invalid("transaction", "a nested transaction takes no options");
+    return nested(body);
+  }
   return await new Database("transaction", client).transaction(body, options);
 }
 

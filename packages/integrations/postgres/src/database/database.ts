@@ -17,8 +17,6 @@ export interface TransactionSettings {
   readonly isolation?: Isolation | undefined;
   /** Runs Varve's own statements before the handler. */
   readonly prepare?: ((session: Session) => Promise<void>) | undefined;
-  /** Whether the handler has several records, and can be given fewer. */
-  readonly isBatch?: boolean | undefined;
 }
 
 /** The relay or the sink on whose behalf requests run. */
@@ -79,7 +77,7 @@ export class Database {
     const rows = await this.#limit(signal, (limited, noteConnected) => {
       const request = { opening, signal: limited, noteConnected };
       if (values.length === 0 && driver.runAlone !== undefined) return driver.runAlone<Row>(request, text);
-      const plan = { ...request, closing: [], guard: new Guard(false), leavesSpare: false };
+      const plan = { ...request, closing: [], guard: new Guard(), leavesSpare: false };
       return driver.transact(plan, async ({ run }) => run<Row>(text, values));
     });
     return [...rows];
@@ -95,9 +93,9 @@ export class Database {
    * @throws {OutageError} if the connection has failed; {TransactionError}; or the error of the handler or the commit.
    */
   async transaction<T>(handler: (db: Foreign) => T, settings: TransactionSettings = {}): Promise<Awaited<T>> {
-    const { isolation, prepare, isBatch = false } = settings;
+    const { isolation, prepare } = settings;
     const opening = [...(isolation === undefined ? [] : [isolationSql(isolation)]), ...this.#limits, seal.set];
-    const guard = new Guard(isBatch);
+    const guard = new Guard();
     /** What the transaction failed with, before a library could replace it with the error of its ROLLBACK. */
     let failure: { readonly error: unknown } | undefined;
     let hasBegun = false;
@@ -128,7 +126,7 @@ export class Database {
       const state = hasBegun ? sqlStateOf(error) : undefined;
       if (state === inFailedTransaction) throw new Error(swallowedError);
       if (state === noSuchCursor) throw new TransactionEnded();
-      throw state === undefined || state.startsWith("08") ? outage(error) : error;
+      throw state === undefined || state.startsWith("08") ? outage(error) : (mistakeIn(error) ?? error);
     } finally {
       guard.end();
     }
@@ -188,5 +186,5 @@ async function explain(error: unknown, session: Session, guard: Guard): Promise<
   if (state !== inFailedTransaction && state !== inNestedTransaction)
     return blameOf(error) === "conflict" ? error : outage(error);
   // Savepoints that overlap make the statements after them fail in ways that say nothing.
-  return (/^(3B|25P02)/.test(sqlStateOf(error) ?? "") ? guard.mistake : mistakeIn(error)) ?? error;
+  return (/^(3B|25P02)/.test(sqlStateOf(error) ?? "") ? guard.mistake : undefined) ?? mistakeIn(error) ?? error;
 }

@@ -6,7 +6,7 @@ import { type Adapter, adapterOf, libraryNames } from "./adapters.ts";
 import type { Driver } from "./driver.ts";
 import { watchTransactions } from "./drizzle-endings.ts";
 import type { Guard } from "./guard.ts";
-import { kyselyHandle, pgliteHandle, postgresHandle, prismaHandle } from "./handles.ts";
+import { followNested, kyselyHandle, pgliteHandle, postgresHandle, prisma7Handle, prisma8Handle } from "./handles.ts";
 import { type ConnectionSource, PgDriver } from "./pg-driver.ts";
 import { type Foreign, isPglite, isPgPool, type PgPool } from "./pool.ts";
 
@@ -40,13 +40,9 @@ function driverFor(call: string, adapter: Adapter, client: Foreign): Driver | un
     case "kysely":
       return own((use) => client.transaction().execute(use), kyselyHandle);
     case "prisma7":
-      return own((use) => client.$transaction(use, { maxWait: neverMs, timeout: neverMs }), prismaHandle);
+      return own((use) => client.$transaction(use, { maxWait: neverMs, timeout: neverMs }), prisma7Handle);
     case "prisma8":
-      // Prisma 8 rejects late statements by itself, and those beside a nested transaction.
-      return own(
-        (use) => client.transaction(use, { timeout: null }),
-        (tx) => tx,
-      );
+      return own((use) => client.transaction(use, { timeout: null }), prisma8Handle);
     case "drizzle":
       return drizzleDriver(client, driverOf(`${call}: Drizzle's client`, client.session.client));
     case "knex":
@@ -98,7 +94,7 @@ function drizzleDriver(db: Foreign, beneath: Driver): Driver {
         const enter = (use: (tx: Foreign) => unknown) => use(handle);
         const client = "escapeLiteral" in handle ? handle : { begin: enter, transaction: enter };
         const session = Object.assign(Object.create(Object.getPrototypeOf(db.session)), db.session, { client });
-        return session.transaction((tx: Foreign) => body({ handle: tx, run }));
+        return session.transaction((tx: Foreign) => body({ handle: followNested(tx, plan.guard), run }));
       }),
   };
 }

@@ -1,43 +1,45 @@
 // Watches the statements that a handler sends through its transaction's handle.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { parseControl, Savepoints } from "./savepoints.ts";
+import type { Foreign } from "./pool.ts";
+import { type Branch, type Control, parseControl, Savepoints } from "./savepoints.ts";
 import { TransactionError } from "./sql-errors.ts";
 
 const lateStatement =
-  "a statement ran after its handler had ended, and was rejected; await every statement before the handler returns";
+  "a statement ran after its transaction's function had ended, and was rejected; await every statement in it";
 const sharedRollback =
-  "a nested transaction rolled back while other statements were running, which would undo them too; " +
-  "run nested transactions one after another, or let their errors end the handler";
+  "a nested transaction rolled back, but other code may have written meanwhile, which would be undone too; run " +
+  "nothing beside it, and if it waits for other work, open it with transaction(db, …) or your ORM's tx.transaction";
 const openNested = "the handler ended inside a nested transaction; await it, and end it with COMMIT or ROLLBACK";
+
+/** For each transaction, the innermost branch that the running code belongs to. */
+const branches = new AsyncLocalStorage<ReadonlyMap<Guard, Branch>>();
+
+export interface Nesting {
+  /** Whether the library sends the savepoint's statements past the handle. */
+  readonly isHidden: boolean;
+  /** Returns the handle for the object that the library passes to the nested function. */
+  handleOf(tx: Foreign): Foreign;
+}
 
 /** Lets statements into a transaction only while its handler runs, and remembers what must keep it from committing. */
 export class Guard {
   /** While `ending`, the handler has settled and the statements that it has sent are finishing. */
   #phase: "new" | "open" | "ending" | "ended" = "new";
   readonly #savepoints = new Savepoints();
-  readonly #isBatch: boolean;
   #mistake: TransactionError | undefined;
-  #running = 0;
-  #onIdle: (() => void) | undefined;
+  readonly #running = new Set<Promise<unknown>>();
   /** Whether the event loop has turned since the last statement finished. Only kept inside a savepoint. */
   #hasPaused = false;
   #pauseTimer: NodeJS.Immediate | undefined;
-  #libraryNestings = 0;
-
-  /**
-   * Creates the guard of one transaction.
-   * @param isBatch whether the handler has several records. Any pause then counts as an overlap of statements,
-   * since a doubt only costs a split of the batch.
-   */
-  constructor(isBatch: boolean) {
-    this.#isBatch = isBatch;
-  }
+  #branchesStarted = 0;
+  #branchesEnded = 0;
 
   /** The reason why the transaction must not commit, once the handler has settled. */
   get mistake(): TransactionError | undefined {
     if (this.#savepoints.isInDoubt) return new TransactionError(sharedRollback);
-    const isNestedOpen = this.#savepoints.isNestedOpen || this.#libraryNestings > 0;
+    const isNestedOpen = this.#savepoints.isNestedOpen || this.#branchesEnded < this.#branchesStarted;
     return this.#mistake ?? (isNestedOpen ? new TransactionError(openNested) : undefined);
   }
 
@@ -48,8 +50,8 @@ export class Guard {
       return await handler();
     } finally {
       if (this.#phase === "open") this.#phase = "ending";
-      if (this.#running > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
-      // One more turn shows whether a branch that was not awaited has more to send, as after `forEach(async …)`.
+      await Promise.allSettled(this.#running);
+      // One more turn shows whether code that was not awaited has more to send, as after `forEach(async …)`.
       await nextTurn();
       this.end();
     }
@@ -69,56 +71,78 @@ export class Guard {
   async run<T>(text: string, send: (replacement: string | undefined) => PromiseLike<T>): Promise<T | undefined> {
     const control = parseControl(text);
     if (control !== undefined && (this.#phase === "new" || this.#phase === "ended")) return undefined;
-    let replacement: string | undefined;
+    const replacement = this.#note(control);
+    clearImmediate(this.#pauseTimer);
+    this.#hasPaused = false;
+    const sending = Promise.resolve(send(replacement));
+    this.#running.add(sending);
     try {
-      if (this.#phase !== "open") throw new TransactionError(lateStatement);
-      const isSuspect = this.#isBatch || (control?.verb === "begin" && this.#savepoints.isNestedOpen);
-      const isOverlap = this.#running > 0 || (this.#hasPaused && isSuspect && this.#isSendingMore(control?.verb));
-      if (control !== undefined) replacement = this.#savepoints.apply(control, isOverlap);
-      else if (isOverlap) this.noteOverlap();
+      return await sending;
+    } finally {
+      this.#running.delete(sending);
+      if (this.#running.size === 0 && this.#savepoints.isAnyOpen)
+        this.#pauseTimer = setImmediate(() => (this.#hasPaused = true));
+    }
+  }
+
+  /** Wraps a library's method for a nested transaction, so that the statements of its function are known as its own. */
+  nested(method: (...args: Foreign[]) => Foreign, { isHidden, handleOf }: Nesting): typeof method {
+    return (...args) => {
+      if (!args.some((arg) => typeof arg === "function")) return method(...args);
+      const outer = branches.getStore();
+      const branch: Branch = { parent: outer?.get(this), hasSavepoint: false, outcome: undefined };
+      const name = `branch ${this.#branchesStarted++}`;
+      const noteHidden = (verb: "savepoint" | "release" | "rollback to") => isHidden && this.#note({ verb, name });
+      const watched = (body: Foreign) => async (tx: Foreign) => {
+        try {
+          const returned = body(handleOf(tx));
+          // postgres runs an array of queries that the function returns.
+          const result = await (isHidden && Array.isArray(returned) ? Promise.all(returned) : returned);
+          branch.outcome = "resolved";
+          return result;
+        } finally {
+          branch.outcome ??= "rejected";
+          // Prisma's rollback would overtake them.
+          await Promise.allSettled(this.#running);
+        }
+      };
+      return branches.run(new Map(outer).set(this, branch), async () => {
+        try {
+          noteHidden("savepoint");
+          const result = await method(...args.map((arg) => (typeof arg === "function" ? watched(arg) : arg)));
+          noteHidden("release");
+          return result;
+        } catch (error) {
+          if (this.#phase === "open") for (const verb of ["rollback to", "release"] as const) noteHidden(verb);
+          throw error;
+        } finally {
+          this.#branchesEnded += 1;
+        }
+      });
+    };
+  }
+
+  /** Admits a statement, and returns the SQL to send in its place, if any. @throws {TransactionError} */
+  #note(control: Control | undefined): string | undefined {
+    const branch = branches.getStore()?.get(this);
+    const outcome = control === undefined ? outcomeOf(branch) : undefined;
+    // What is left of a nested transaction that has failed must not run, but spoils nothing.
+    if (outcome === "rejected") throw new TransactionError(lateStatement);
+    try {
+      if (this.#phase !== "open" || outcome !== undefined) throw new TransactionError(lateStatement);
+      return this.#savepoints.note(control, {
+        branch,
+        isConcurrent: this.#running.size > 0,
+        hasPaused: this.#hasPaused,
+      });
     } catch (error) {
       this.#mistake ??= error as TransactionError;
       throw error;
     }
-    clearImmediate(this.#pauseTimer);
-    this.#hasPaused = false;
-    this.#running += 1;
-    try {
-      return await send(replacement);
-    } finally {
-      if (--this.#running === 0) this.#noteIdle();
-    }
   }
+}
 
-  /** Notes a statement that runs beside another, where `run` cannot see it. */
-  noteOverlap(): void {
-    this.#savepoints.noteOverlap();
-  }
-
-  /** Follows a nested transaction whose savepoint the library sets by itself. */
-  async nest<T>(run: () => PromiseLike<T>): Promise<T> {
-    const name = `library ${this.#libraryNestings++}`;
-    const note = (verb: "savepoint" | "release" | "rollback to") =>
-      this.#savepoints.apply({ verb, name }, this.#running > 0);
-    note("savepoint");
-    try {
-      return await run();
-    } catch (error) {
-      note("rollback to");
-      throw error;
-    } finally {
-      note("release");
-      this.#libraryNestings -= 1;
-    }
-  }
-
-  /** Whether a statement could be another branch's work. The end of a savepoint, after a pause, is not. */
-  #isSendingMore(verb: string | undefined): boolean {
-    return verb === undefined || verb === "begin" || verb === "savepoint";
-  }
-
-  #noteIdle(): void {
-    this.#onIdle?.();
-    if (this.#savepoints.isAnyOpen) this.#pauseTimer = setImmediate(() => (this.#hasPaused = true));
-  }
+/** Returns how the outermost branch around `branch` that has ended did so. */
+function outcomeOf(branch: Branch | undefined): Branch["outcome"] {
+  return branch && (outcomeOf(branch.parent) ?? branch.outcome);
 }

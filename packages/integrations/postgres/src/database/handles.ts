@@ -18,6 +18,30 @@ function overlay(target: Foreign, members: Readonly<Record<string, unknown>>): F
   });
 }
 
+/** The key of the method that runs a function in a savepoint, on a handle whose library has none. */
+export const nestedKey = "varve.transaction";
+
+/** Builds the method for a nested transaction on a handle of pg or PGlite. */
+function savepointMethod(query: (text: string) => Foreign, guard: Guard, handleOf: () => Foreign): Foreign {
+  const transact = async (body: () => unknown) => {
+    await query("BEGIN");
+    const result = await Promise.resolve(body()).catch(async (error: unknown) => {
+      await query("ROLLBACK");
+      throw error;
+    });
+    await query("COMMIT");
+    return result;
+  };
+  return guard.nested(transact, { isHidden: false, handleOf });
+}
+
+/** Has the guard follow the nested transactions of a library that runs on a guarded handle. */
+export function followNested(tx: Foreign, guard: Guard): Foreign {
+  const handleOf = (inner: Foreign) => (inner === tx ? tx : followNested(inner, guard));
+  const value = guard.nested(tx.transaction.bind(tx), { isHidden: false, handleOf });
+  return Object.defineProperty(tx, "transaction", { value, configurable: true, writable: true });
+}
+
 /** Guards a client of pg. The handle also passes for a pool of one connection, as a repository may expect. */
 export function pgHandle(client: Foreign, guard: Guard): Foreign {
   // Statements wait here and not in pg's queue, so that none runs once an earlier one has ended the transaction.
@@ -46,7 +70,12 @@ export function pgHandle(client: Foreign, guard: Guard): Foreign {
     const result = run(config, done === values ? undefined : values).then((given) => given ?? noRows());
     return done === undefined ? result : void result.then((given) => done(null, given), done);
   };
-  const handle: Foreign = overlay(client, { query, connect: async () => handle, release: ignore, end: async () => {} });
+  const asPool = { connect: async () => handle, release: ignore, end: async () => {} };
+  const handle: Foreign = overlay(client, {
+    ...asPool,
+    query,
+    [nestedKey]: savepointMethod(query, guard, () => handle),
+  });
   return handle;
 }
 
@@ -60,19 +89,8 @@ export function pgliteHandle(tx: Foreign, guard: Guard): Foreign {
       return (await guard.run(String(text), send)) ?? (method === "exec" ? [] : noRows());
     };
   const query = guarded("query");
-  const transaction = async (body: (tx: unknown) => unknown) => {
-    await query("BEGIN");
-    try {
-      const result = await body(handle);
-      await query("COMMIT");
-      return result;
-    } catch (error) {
-      await query("ROLLBACK");
-      throw error;
-    }
-  };
-  const rollback = () => query("ROLLBACK");
-  const handle = overlay(tx, { query, exec: guarded("exec"), sql: guarded("sql"), transaction, rollback });
+  const methods = { query, exec: guarded("exec"), sql: guarded("sql"), rollback: () => query("ROLLBACK") };
+  const handle: Foreign = overlay(tx, { ...methods, [nestedKey]: savepointMethod(query, guard, () => handle) });
   return handle;
 }
 
@@ -92,18 +110,13 @@ export function postgresHandle(sql: Foreign, guard: Guard): Foreign {
     query.handler = Object.assign(run, handler);
     return query;
   };
-  const nested =
-    (method: Foreign) =>
-    (...args: Foreign[]) => {
-      const inner = (arg: Foreign) => (scoped: Foreign) => arg(postgresHandle(scoped, guard));
-      return guard.nest(() => method(...args.map((arg) => (typeof arg === "function" ? inner(arg) : arg))));
-    };
+  const nesting = { isHidden: true, handleOf: (inner: Foreign) => postgresHandle(inner, guard) };
   return new Proxy(sql, {
     apply: (_, __, args) => guarded(sql(...args)),
     get(_, key) {
       const member = sql[key];
       if (typeof member !== "function") return member;
-      if (key === "savepoint" || key === "begin") return nested(member);
+      if (key === "savepoint" || key === "begin") return guard.nested(member, nesting);
       return key === "unsafe" || key === "file" ? (...args: unknown[]) => guarded(member(...args)) : member;
     },
   });
@@ -122,7 +135,7 @@ export function kyselyHandle(tx: Foreign, guard: Guard): Foreign {
 }
 
 /** Guards a transaction of Prisma 7. Its operations are lazy, and run once they are awaited. */
-export function prismaHandle(tx: Foreign, guard: Guard): Foreign {
+export function prisma7Handle(tx: Foreign, guard: Guard): Foreign {
   const guarded = (method: string, owner: Foreign) => {
     const member = owner[method];
     if (typeof member !== "function") return member;
@@ -143,21 +156,35 @@ export function prismaHandle(tx: Foreign, guard: Guard): Foreign {
       });
     };
   };
-  const nested = (body: Foreign, ...rest: unknown[]) =>
-    guard.nest(() =>
-      tx.$transaction(
-        typeof body === "function" ? (inner: Foreign) => body(prismaHandle(inner, guard)) : body,
-        ...rest,
-      ),
-    );
+  const nesting = { isHidden: true, handleOf: (inner: Foreign) => prisma7Handle(inner, guard) };
   return new Proxy(tx, {
     get(_, key) {
       if (typeof key !== "string" || key.startsWith("_")) return tx[key];
-      if (key === "$transaction") return nested;
+      if (key === "$transaction" && tx[key] !== undefined) return guard.nested(tx[key].bind(tx), nesting);
       if (typeof tx[key]?.findMany !== "function") return guarded(key, tx);
       return new Proxy(tx[key], {
         get: (model, name) => (typeof name === "string" ? guarded(name, model) : model[name]),
       });
     },
   });
+}
+
+/**
+ * Prepares a transaction of Prisma 8, which rejects late statements by itself, and those beside a nested transaction.
+ * But a nested one's rollback overtakes its statements that have only just started, so a round trip precedes it.
+ */
+export function prisma8Handle(tx: Foreign): Foreign {
+  const transaction = (body: Foreign, ...rest: unknown[]) =>
+    tx.transaction(
+      async (inner: Foreign) => {
+        try {
+          return await body(prisma8Handle(inner));
+        } catch (error) {
+          await inner.execute(inner.raw.sql`SELECT`.affectedCount().build()).catch(ignore);
+          throw error;
+        }
+      },
+      ...rest,
+    );
+  return Object.create(tx, { transaction: { value: transaction } });
 }

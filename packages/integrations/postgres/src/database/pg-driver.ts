@@ -2,7 +2,7 @@
 
 import { abandonable } from "../base/signals.ts";
 import type { Driver, RequestPlan, Session, TransactionPlan } from "./driver.ts";
-import { pgHandle } from "./handles.ts";
+import { followNested, pgHandle } from "./handles.ts";
 import type { Foreign, PooledConnection } from "./pool.ts";
 import { blameOf, outage } from "./sql-errors.ts";
 
@@ -44,8 +44,10 @@ export class PgDriver implements Driver {
   async transact<T>(plan: TransactionPlan, body: (session: Session) => Promise<T>): Promise<T> {
     const { opening, closing, guard, signal } = plan;
     using _turn = plan.leavesSpare ? await this.#takeTurn(signal) : undefined;
-    return await this.#withConnection(plan, (client, keep) =>
-      this.#source.bind(pgHandle(client, guard), async (handle) => {
+    return await this.#withConnection(plan, (client, keep) => {
+      const bare = pgHandle(client, guard);
+      return this.#source.bind(bare, async (tx) => {
+        const handle = tx === bare ? tx : followNested(tx, guard);
         const run = async (text: string, values: readonly unknown[]) => (await client.query(text, [...values])).rows;
         try {
           await client.query([`BEGIN ${this.#source.modes ?? ""}`, ...opening].join("; "));
@@ -58,8 +60,8 @@ export class PgDriver implements Driver {
           if (blameOf(error) !== "outage") keep();
           throw error;
         }
-      }),
-    );
+      });
+    });
   }
 
   /** Lends a connection to `use`. If that fails without calling `keep`, or is abandoned, the connection is closed. */

@@ -31,17 +31,41 @@ export function parseControl(text: string): Control | undefined {
   return { verb, name: named[2]! };
 }
 
+/** The run of a function that was given to a library's nested `transaction`, with all that it has started. */
+export interface Branch {
+  readonly parent: Branch | undefined;
+  /** Whether its savepoint has been set. */
+  hasSavepoint: boolean;
+  outcome: "resolved" | "rejected" | undefined;
+}
+
+/** Where a statement comes from. */
+export interface Origin {
+  readonly branch: Branch | undefined;
+  /** Whether another statement is still running. */
+  readonly isConcurrent: boolean;
+  /** Whether the event loop has turned since the last statement finished. */
+  readonly hasPaused: boolean;
+}
+
+interface Savepoint {
+  readonly name: string;
+  /** The branch that it was set for. Undefined if the handler's own SQL has set it. */
+  readonly owner: Branch | undefined;
+  /** Whether a statement since it was set may be from other code than its owner. */
+  isShared: boolean;
+  /** Whether it has been rolled back to. It then stays open, but is rarely used again. */
+  isSpent: boolean;
+}
+
 /**
- * The savepoints of one transaction. All branches of a handler share its connection, so a rollback to a savepoint
- * also undoes what other branches have written since. A statement does not say which branch it is from, so such a
- * rollback is trusted only if the statements since the savepoint ran one after another.
+ * The savepoints of one transaction. All of a handler's code shares one connection, so a rollback to a savepoint
+ * also undoes what concurrent code has written since. This class notices when that may have happened.
  */
 export class Savepoints {
-  /** The open savepoints, outermost first, each with the count of overlaps before it. */
-  readonly #open: { readonly name: string; readonly overlaps: number }[] = [];
-  /** How many statements may have come from another branch than the statement before them. */
-  #overlaps = 0;
-  /** Whether a rollback may have undone another branch's statement. */
+  /** Outermost first. */
+  readonly #open: Savepoint[] = [];
+  /** Whether a rollback may have undone a statement that was not its own. */
   isInDoubt = false;
 
   get isAnyOpen(): boolean {
@@ -53,49 +77,57 @@ export class Savepoints {
     return this.#find(nested) >= 0;
   }
 
-  noteOverlap(): void {
-    this.#overlaps += 1;
-  }
-
   /**
-   * Notes a control statement, and returns the SQL to send in its place, if any.
+   * Notes a statement, and returns the SQL to send in its place, if any.
    * @throws {TransactionError} for a COMMIT or a ROLLBACK without a BEGIN.
    */
-  apply(control: Control, isOverlap: boolean): string | undefined {
-    const name = "name" in control ? control.name : nested;
-    if (control.verb === "begin" || control.verb === "savepoint") this.#open.push({ name, overlaps: this.#overlaps });
-    if (isOverlap) this.noteOverlap();
-    const at = this.#find(name);
-    switch (control.verb) {
-      case "begin":
-        // The server rejects an isolation level that differs from the transaction's.
-        return `SAVEPOINT ${nested}${control.modes && `; SET TRANSACTION ${control.modes}`}`;
-      case "commit":
-      case "rollback":
-        if (at < 0) {
-          const problem = `the handler sent ${control.verb.toUpperCase()} outside a nested transaction`;
-          throw new TransactionError(`${problem}; return to commit, or throw to roll back`);
-        }
-        if (control.verb === "rollback") this.#rollBackTo(at);
-        this.#open.length = at;
-        return `${control.verb === "rollback" ? `ROLLBACK TO ${nested}; ` : ""}RELEASE ${nested}`;
-      case "release":
-        if (at >= 0) this.#open.length = at;
-        return undefined;
-      case "rollback to":
-        this.#rollBackTo(at);
-        return undefined;
-      default:
-        return undefined;
+  note(control: Control | undefined, origin: Origin): string | undefined {
+    const verb = control?.verb;
+    const name = control !== undefined && "name" in control ? control.name : nested;
+    const isOpening = verb === "begin" || verb === "savepoint";
+    // Without an owner, only a statement that directly follows the last is known to be from the same code.
+    const isUnrelated = origin.isConcurrent || (origin.hasPaused && (verb === undefined || isOpening));
+    for (const savepoint of this.#open)
+      savepoint.isShared ||= savepoint.owner === undefined ? isUnrelated : !isWithin(origin.branch, savepoint.owner);
+    if (isOpening) this.#push(name, origin);
+    const at = verb === undefined ? -1 : this.#find(name);
+    if (at < 0 && (verb === "commit" || verb === "rollback")) {
+      const problem = `the handler sent ${verb.toUpperCase()} outside a nested transaction`;
+      throw new TransactionError(`${problem}; return to commit, or throw to roll back`);
     }
+    if (verb === "rollback" || verb === "rollback to") this.#rollBackTo(at);
+    if (at >= 0 && (verb === "rollback" || verb === "commit" || verb === "release")) this.#open.length = at;
+    return control && replacementOf(control);
+  }
+
+  #push(name: string, { branch, isConcurrent, hasPaused }: Origin): void {
+    const owner = branch?.hasSavepoint === false ? branch : undefined;
+    if (owner !== undefined) owner.hasSavepoint = true;
+    // After a pause this may be a second nested transaction beside the first, whose rollback would then come here.
+    const isBeside = isConcurrent || (hasPaused && this.#open.some((other) => other.name === name && !other.isSpent));
+    this.#open.push({ name, owner, isShared: owner === undefined && isBeside, isSpent: false });
   }
 
   #rollBackTo(at: number): void {
-    this.isInDoubt ||= this.#open[at]?.overlaps !== this.#overlaps;
-    if (at >= 0) this.#open.length = at + 1;
+    const savepoint = this.#open[at];
+    this.isInDoubt ||= savepoint?.isShared !== false;
+    if (savepoint === undefined) return;
+    savepoint.isSpent = true;
+    this.#open.length = at + 1;
   }
 
   #find(name: string): number {
     return this.#open.findLastIndex((savepoint) => savepoint.name === name);
   }
+}
+
+function isWithin(branch: Branch | undefined, outer: Branch): boolean {
+  return branch !== undefined && (branch === outer || isWithin(branch.parent, outer));
+}
+
+function replacementOf(control: Control): string | undefined {
+  // The server rejects an isolation level that differs from the transaction's.
+  if (control.verb === "begin") return `SAVEPOINT ${nested}${control.modes && `; SET TRANSACTION ${control.modes}`}`;
+  if (control.verb === "rollback") return `ROLLBACK TO ${nested}; RELEASE ${nested}`;
+  return control.verb === "commit" ? `RELEASE ${nested}` : undefined;
 }

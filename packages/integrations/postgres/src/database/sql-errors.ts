@@ -1,6 +1,7 @@
 // Decides what a failed transaction says about the record that was being written.
 
 import { OutageError } from "@varve/client";
+import { messageOf } from "../base/options.ts";
 import type { Foreign } from "./pool.ts";
 
 /** Thrown if a handler has misused its transaction. The message names the mistake. */
@@ -60,13 +61,15 @@ export function blameOf(error: unknown): Blame {
   if (/^(08(?!P01)|25006|28|3D|53|55P03|57P|58|XX00[12])/.test(state) || error instanceof OutageError) return "outage";
   // Row-level security rejects a row with the SQLSTATE of a missing grant.
   if (state === "42501") return routine === "ExecWithCheckOptions" ? "record" : "program";
-  if (/^(25001|2D|3B|3F|42P10)/.test(state) || (state.startsWith("42") && isInSql)) return "program";
+  if (/^(3F|42P10)/.test(state) || (state.startsWith("42") && isInSql)) return "program";
   return mistakeIn(error) === undefined ? "record" : "program";
 }
 
-/** Finds a {@link TransactionError} in `error`, also if a library has wrapped it. */
+/** Returns the misuse of a transaction that `error` reports, also if a library has wrapped it or the server found it. */
 export function mistakeIn(error: unknown): TransactionError | undefined {
-  return causesOf(error).find((cause) => cause instanceof TransactionError);
+  const own = causesOf(error).find((cause) => cause instanceof TransactionError);
+  if (own !== undefined || !/^(25001|2D|3B)/.test(sqlStateOf(error) ?? "")) return own;
+  return new TransactionError(`a statement does not fit the handler's transaction: ${messageOf(error)}`);
 }
 
 /** Returns the SQLSTATE of PostgreSQL's own error in `error`, also if a library has wrapped it. */

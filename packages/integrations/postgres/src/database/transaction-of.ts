@@ -8,7 +8,7 @@ type Body<Tx> = (tx: Tx) => Any;
 
 /**
  * What a handler gets from a client: a handle in the shape of a `PoolClient` from a `Pool` of pg, and otherwise the
- * library's own transaction object.
+ * library's own transaction object. A transaction gives itself.
  */
 export type TransactionOf<Client> = Client extends Pool
   ? ConnectionOf<Client>
@@ -22,4 +22,4 @@ export type TransactionOf<Client> = Client extends Pool
           ? Tx
           : Client extends { transaction(body: Body<infer Tx>, options?: Any): Any }
             ? Tx
-            : never;
+            : Client;

@@ -128,7 +128,7 @@ export class BatchWriter {
   async #applyWhole(records: readonly object[], end: number): Promise<boolean> {
     const { handler, settings, batchSize, pacer, stalls, report } = this.#context;
     const startMs = performance.now();
-    const failure = await this.#commit(end, (db) => handler([...records] as never, db), records.length > 1);
+    const failure = await this.#commit(end, (db) => handler([...records] as never, db));
     if (failure === undefined) {
       pacer.noteApplied(nameOf(this.#batch));
       if (2 * records.length > batchSize.current && performance.now() - startMs < settings.timeoutMs / 4)
@@ -202,7 +202,7 @@ export class BatchWriter {
     const { settings, report } = this.#context;
     const record = this.#records[at]!;
     const write = (db: Connection) => withoutSizeLimit(() => settings.deadLetter!(record, cause, db));
-    const failure = await this.#commit(at + 1, write, false);
+    const failure = await this.#commit(at + 1, write);
     if (failure === undefined)
       report(new Error(`${nameOf(record)} offset ${record.offset} went to deadLetter: ${messageOf(cause)}`, { cause }));
     return failure;
@@ -210,7 +210,7 @@ export class BatchWriter {
 
   /** Stores the position after the first `end` records, and writes nothing else. */
   async #pass(end: number): Promise<void> {
-    const failure = await this.#commit(end, () => {}, false);
+    const failure = await this.#commit(end, () => {});
     if (failure !== undefined) throw failure.error;
   }
 
@@ -230,7 +230,7 @@ export class BatchWriter {
    * Commits what `write` does, with the position after the first `end` records.
    * @throws if the database did not get as far as `write`, or the handler has ended the transaction.
    */
-  async #commit(end: number, write: (db: Connection) => unknown, isBatch: boolean): Promise<Failure | undefined> {
+  async #commit(end: number, write: (db: Connection) => unknown): Promise<Failure | undefined> {
     const { database, positions, stalls, signal } = this.#context;
     const cursor = this.#cursor;
     const to = this.#positionAfter(end);
@@ -244,7 +244,7 @@ export class BatchWriter {
       };
       cursor.isWriting = true;
       try {
-        await database.transaction(write, { prepare, isBatch });
+        await database.transaction(write, { prepare });
         cursor.stored = to;
         stalls.clear(nameOf(to));
         return undefined;

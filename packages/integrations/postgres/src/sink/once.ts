@@ -50,7 +50,7 @@ let calls = 0;
 export async function once<Db extends object>(
   db: Db,
   job: Keyed,
-  write: (db: [TransactionOf<Db>] extends [never] ? Db : TransactionOf<Db>) => unknown,
+  write: (db: TransactionOf<Db>) => unknown,
   options: OnceOptions = {},
 ): Promise<boolean> {
   checkNames("once", options, ["scope", "keepMs", "schema", "timeoutMs"]);
