@@ -9,11 +9,21 @@ import { PGlite } from "@electric-sql/pglite";
 import pg from "pg";
 import { z } from "zod";
 import { createClient, defineQueue, topic } from "../packages/client/src/index.ts";
-import { type Connection, defineOutbox, once, sink, sinkSql } from "../packages/integrations/postgres/src/index.ts";
+import {
+  type Connection,
+  createTables,
+  defineOutbox,
+  once,
+  sink,
+  sinkSql,
+  transaction,
+} from "../packages/integrations/postgres/src/index.ts";
 import { startCluster } from "../packages/tools/testing/src/index.ts";
 
 const { DATABASE_URL, VARVE_BOOTSTRAP = "127.0.0.1:7070", PORT = "3000" } = process.env;
 const pool = DATABASE_URL === undefined ? new PGlite() : new pg.Pool({ connectionString: DATABASE_URL });
+// Without a listener, a lost idle connection would end the process.
+if (pool instanceof pg.Pool) pool.on("error", (error) => console.warn(error.message));
 const database: Connection = pool;
 await using cluster = DATABASE_URL === undefined ? await startCluster({ brokers: 1 }) : undefined;
 const varve = (await cluster?.connect()) ?? createClient(VARVE_BOOTSTRAP);
@@ -21,11 +31,12 @@ const varve = (await cluster?.connect()) ?? createClient(VARVE_BOOTSTRAP);
 const orderSchema = z.object({ customer: z.string().regex(/^\w{1,40}$/), amount: z.int32().positive() });
 const orders = topic("shop.orders", orderSchema);
 const mail = defineQueue("shop.mail", { jobs: { confirm: orderSchema } });
-const outbox = defineOutbox({ name: "shop" });
+const schema = "varve";
+const outbox = defineOutbox({ name: "shop", schema });
 
+await createTables(pool, outbox.sql);
+await createTables(pool, sinkSql({ schema }));
 for (const sql of [
-  outbox.sql,
-  sinkSql(),
   "CREATE TABLE IF NOT EXISTS orders (customer text, amount integer)",
   "CREATE TABLE IF NOT EXISTS totals (customer text PRIMARY KEY, amount bigint)",
   "CREATE TABLE IF NOT EXISTS confirmations (customer text, amount integer)",
@@ -43,31 +54,17 @@ const addToTotal =
   "INSERT INTO totals VALUES ($1, $2) ON CONFLICT (customer) DO UPDATE SET amount = totals.amount + $2";
 const runs = [
   outbox.relay(varve, pool),
-  sink(varve, pool, { id: "shop.totals", topics: orders }, async (records, db: Connection) => {
+  sink(varve, pool, { id: "shop.totals", topics: orders, schema }, async (records, db: Connection) => {
     for (const { value } of records) await db.query(addToTotal, [value.customer, value.amount]);
   }),
   varve.queue(mail).work({
     async confirm(job) {
       const values = [job.data.customer, job.data.amount];
-      await once(pool, job, (db: Connection) => db.query("INSERT INTO confirmations VALUES ($1, $2)", values));
+      const confirm = (db: Connection) => db.query("INSERT INTO confirmations VALUES ($1, $2)", values);
+      await once(pool, job, confirm, { schema });
     },
   }),
 ];
-
-/** An ORM has such a function of its own. */
-async function inTransaction(body: (db: Connection) => Promise<void>): Promise<void> {
-  if (pool instanceof PGlite) return pool.transaction(body);
-  const db = await pool.connect();
-  try {
-    await db.query("BEGIN");
-    await body(db);
-    await db.query("COMMIT");
-    db.release();
-  } catch (error) {
-    db.release(true);
-    throw error;
-  }
-}
 
 const report = `SELECT customer, amount::text AS total,
   (SELECT count(*)::integer FROM confirmations WHERE customer = totals.customer) AS confirmations FROM totals ORDER BY customer`;
@@ -79,7 +76,7 @@ const server = createServer(async (request, response) => {
     if (!(Number(request.headers["content-length"]) <= 1_000)) return respond(413, "an order has at most 1,000 bytes");
     const order = orderSchema.safeParse(await json(request).catch(() => undefined));
     if (!order.success) return respond(400, z.prettifyError(order.error));
-    await inTransaction((db) => placeOrder(db, order.data));
+    await transaction(pool, (db: Connection) => placeOrder(db, order.data));
     respond(201, order.data);
   } catch (error) {
     respond(503, String(error));

@@ -28,6 +28,7 @@ export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Ou
     "page.ts": {
       lines: ['[{"customer":"ada","amount":40}]', "{ backlog: 0, oldestAgeMs: 0, failed: 0, problem: undefined }"],
     },
+    "outbox.test.ts": { lines: ["1"] },
   },
   "docs/groups.md": {
     "page.ts": {

@@ -3,9 +3,13 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, test } from "vitest";
+import { hasPostgres, PostgresServer } from "../support/processes/postgres.ts";
 import { runProgram, startExampleNode, withPortsOf } from "./example-node.ts";
 import { expectedOutputs } from "./expected-outputs.ts";
 import { createDirectory, entryPointsOf, needsNode, runnableFilesOf, writeFiles } from "./programs.ts";
+
+/** An example that has this expression gets a PostgreSQL server of its own. */
+const databaseUrl = "process.env.DATABASE_URL";
 
 /** Whether the page's examples use only features that have a guide of their own. */
 export function isSecondaryPage(page: string): boolean {
@@ -24,11 +28,15 @@ function testPage(page: string, directory: string): void {
   const sources = Object.entries(files);
   if (sources.length === 0) return;
 
-  test(page, async ({ expect, signal }) => {
-    const source = Object.values(files).join("");
+  const source = Object.values(files).join("");
+  const needsPostgres = source.includes(databaseUrl);
+
+  test.skipIf(needsPostgres && !hasPostgres)(page, async ({ expect, signal }) => {
+    await using database = needsPostgres ? await PostgresServer.start() : undefined;
     await using node = needsNode(source) ? await startExampleNode(source) : undefined;
-    const rewritten = node && Object.fromEntries(sources.map(([name, text]) => [name, withPortsOf(node, text)]));
-    writeFiles(join(directory, page), rewritten ?? files);
+    const rewrite = (text: string) =>
+      (node ? withPortsOf(node, text) : text).replaceAll(databaseUrl, JSON.stringify(database?.url));
+    writeFiles(join(directory, page), Object.fromEntries(sources.map(([name, text]) => [name, rewrite(text)])));
 
     const expected = expectedOutputs[page] ?? {};
     const entryPoints = entryPointsOf(files);
