@@ -29,6 +29,7 @@ catalog:
   "@nats-io/transport-node": 3.5.0
   "@nestjs/common": 12.7.2
   "@nestjs/core": 12.7.0
+  "@nestjs/testing": 12.7.3
   "@node-rs/crc32": 1.10.8
   "@opentelemetry/api": 1.10.0
   "@opentelemetry/sdk-trace-node": 2.12.2

@@ -28,7 +28,12 @@ const packages: Readonly<Record<string, PackageSource>> = {
   "@varve/client": { directory: "packages/client", kind: "library", shares: [], subpaths: ["state"] },
   "@varve/testing": { directory: "packages/tools/testing", kind: "library", shares: ["@varve/client"] },
   "@varve/replay": { directory: "packages/replay", kind: "library", shares: ["@varve/client"] },
-  "@varve/nestjs": { directory: "packages/integrations/nestjs", kind: "library", shares: ["@varve/client"] },
+  "@varve/nestjs": {
+    directory: "packages/integrations/nestjs",
+    kind: "library",
+    shares: ["@varve/client", "@varve/postgres"],
+    subpaths: ["postgres"],
+  },
   "@varve/postgres": { directory: "packages/integrations/postgres", kind: "library", shares: ["@varve/client"] },
   "@varve/socket.io-adapter": {
     directory: "packages/integrations/socket.io-adapter",
@@ -52,10 +57,13 @@ const entryFields = {
   command: { bin: { varve: "dist/varve.cjs" }, exports: { "./package.json": "./package.json" } },
 };
 
-const subpathFields = {
-  exports: { ...entryFields.library.exports, "./state": exportOf("state"), "./tooling": exportOf("tooling") },
-  typesVersions: { "*": { state: ["./dist/state.d.cts"], tooling: ["./dist/tooling.d.cts"] } },
-};
+const subpathFields = (names: readonly string[]) => ({
+  exports: {
+    ...entryFields.library.exports,
+    ...Object.fromEntries(names.map((name) => [`./${name}`, exportOf(name)])),
+  },
+  typesVersions: { "*": Object.fromEntries(names.map((name) => [name, [`./dist/${name}.d.cts`]])) },
+});
 
 /** Declares `Symbol.asyncDispose` and its kin for a project with an older `target` and without Node's types. */
 const libReference = '/// <reference lib="esnext.disposable" />\n';
@@ -81,7 +89,8 @@ function dependenciesOf(chunks: readonly OutputChunk[]): Record<string, string> 
   return Object.fromEntries(Object.entries(readManifest(".").dependencies).filter(([name]) => loaded.has(name)));
 }
 
-function manifestOf(name: string, { directory, kind, shares }: PackageSource, chunks: readonly OutputChunk[]): object {
+function manifestOf(name: string, source: PackageSource, chunks: readonly OutputChunk[]): object {
+  const { directory, kind, shares, subpaths } = source;
   const { version, description, license, engines, peerDependencies, peerDependenciesMeta } = readManifest(directory);
   const peers = { ...peerDependencies, ...Object.fromEntries(shares.map((peer) => [peer, version])) };
   return {
@@ -95,7 +104,7 @@ function manifestOf(name: string, { directory, kind, shares }: PackageSource, ch
     engines,
     type: "commonjs",
     ...entryFields[kind],
-    ...(name === "@varve/client" && subpathFields),
+    ...(subpaths && subpathFields(name === "@varve/client" ? [...subpaths, "tooling"] : subpaths)),
     sideEffects: kind === "command",
     files: ["dist", "proto"],
     dependencies: Object.fromEntries(Object.entries(dependenciesOf(chunks)).filter(([name]) => !(name in peers))),

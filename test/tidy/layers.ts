@@ -156,7 +156,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     mayImport: ["client"],
   },
   postgres: { directory: "integrations/postgres", job: "an outbox and a sink for PostgreSQL", mayImport: ["client"] },
-  nestjs: { directory: "integrations/nestjs", job: "a module for NestJS", mayImport: ["client"] },
+  nestjs: { directory: "integrations/nestjs", job: "a module for NestJS", mayImport: ["client", "postgres"] },
   "rest-api": { directory: "gateways/rest-api", job: "the REST API's schemas and their types", mayImport: ["model"] },
   console: {
     directory: "gateways/console",
@@ -336,6 +336,8 @@ function entryViolation(path: string, target: Reference, reference: Import): str
     case "state":
     case "tooling":
       return target.name === "client" ? undefined : `only client has a /${target.entry} entry`;
+    case "postgres":
+      return target.name === "nestjs" ? undefined : "only nestjs has a /postgres entry";
     case "contract":
       return partOf(path) === "test" ? undefined : "a contract suite is for tests: import it from a test only";
     case "node": {
@@ -387,6 +389,7 @@ export const manifestsGoDown: Rule = (tree) =>
     }
     const entries = [".", "./contract", "./package.json", ...(packagesWithNodeEntry.includes(from) ? ["./node"] : [])];
     if (from === "cli") entries.push("./load");
+    if (from === "nestjs") entries.push("./postgres");
     if (from === "client") entries.push("./state", "./tooling");
     for (const entry of Object.keys(manifest.exports ?? {})) {
       if (!entries.includes(entry))

@@ -24,9 +24,11 @@ for await (const record of varve.consume("copy", { from: "earliest", until: "end
 const useIntegrations = `
 import assert from "node:assert/strict";
 import { VarveModule } from "@varve/nestjs";
+import { OnSink } from "@varve/nestjs/postgres";
 import { defineOutbox } from "@varve/postgres";
 
 assert.equal(VarveModule.forRoot({ bootstrap: "127.0.0.1:7070" }).module, VarveModule);
+assert.equal(typeof OnSink("orders", { id: "totals" }), "function");
 assert.match(defineOutbox({ name: "shop" }).sql, /CREATE TABLE/);
 `;
 

@@ -6,8 +6,10 @@ import { once } from "node:events";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
+import pg from "pg";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { patiently, startSite } from "../../support/backup/site.ts";
+import { examplesOf } from "../../support/examples.ts";
 import { hasPostgres, PostgresServer } from "../../support/processes/postgres.ts";
 import { freeAddresses } from "../../support/processes/versioned-node.ts";
 import { Project, pack } from "../published/project.ts";
@@ -46,11 +48,14 @@ test.for(["esm", "cjs"])("the NestJS guide works in `nest new --type %s`", { tim
   await tools.run("node_modules/.bin/nest", "new", type, "--type", type, "--package-manager", "npm", ...flags);
   const project = projectAt(`tools/${type}`);
   await project.install("--ignore-scripts", zod, ...tarballs("client", "nestjs", "testing"));
-  writePage(project, "nestjs", "src/", (text) => (type === "cjs" ? text.replaceAll('.js";', '";') : text));
-  const main = readFileSync(project.path("src/main.ts"), "utf8");
+  const adapt = (text: string) => (type === "cjs" ? text.replaceAll('.js";', '";') : text);
+  writePage(project, "nestjs", "src/", adapt);
+  // The first part of the guide must work without @varve/postgres.
+  rmSync(project.path("src/shop"), { recursive: true });
+  const listen = 'app.enableShutdownHooks();\nawait app.listen(process.env.PORT ?? 0, "127.0.0.1");';
   project.write(
     "src/main.ts",
-    main.replace(/await app\.listen\(.*/, 'app.enableShutdownHooks();\nawait app.listen(0, "127.0.0.1");'),
+    readFileSync(project.path("src/main.ts"), "utf8").replace(/await app\.listen\(.*/, listen),
   );
   await project.run("npm", "test", "--", "mail.service");
   await project.run("npm", "run", "build");
@@ -64,7 +69,62 @@ test.for(["esm", "cjs"])("the NestJS guide works in `nest new --type %s`", { tim
   await once(child, "exit");
   expect(await site.varve.queue("mail").counts()).toMatchObject({ accepted: 1 });
   expect(await site.admin.groups.lag("confirmations")).toMatchObject({ lag: 0 });
+
+  await project.install("--ignore-scripts", "pg@8.23.1", "@types/pg@8", "drizzle-orm@0.45.4", ...tarballs("postgres"));
+  writePage(project, "nestjs", "src/", adapt);
+  const main = readFileSync(project.path("src/main.ts"), "utf8");
+  project.write(
+    "src/main.ts",
+    main.replaceAll("AppModule", "ShopModule").replace("./app.module", "./shop/shop.module"),
+  );
+  await project.run("npm", "run", "build");
+  if (hasPostgres) await checkShop(project, site.address);
 });
+
+test("the NestJS guide sets up a pool, topics, a relay and sinks in at most 25 lines", () => {
+  const module = examplesOf("docs/nestjs.md").find((text) => text.startsWith("// shop/shop.module.ts"))!;
+  const lines = module.split("\n").filter((line) => line !== "" && !line.startsWith("//"));
+  expect([...lines, "app.enableShutdownHooks();"].length).toBeLessThanOrEqual(25);
+});
+
+/** Runs the guide's shop through a database that is down at its start, a crash within a request, and a SIGTERM. */
+async function checkShop(project: Project, bootstrap: string): Promise<void> {
+  await using server = await PostgresServer.start();
+  const pool = new pg.Pool({ connectionString: server.url }).on("error", () => {});
+  onTestFinished(() => pool.end());
+  const rows = async (sql: string) => (await pool.query(sql)).rows;
+  await pool.query(`CREATE TABLE orders (customer text); CREATE TABLE ledger (amount int);
+    CREATE TABLE counts AS SELECT 0 AS orders`);
+  await server.kill();
+
+  const [address] = await freeAddresses(1);
+  const variables = { VARVE_BOOTSTRAP: bootstrap, DATABASE_URL: server.url, PORT: address!.split(":")[1]! };
+  const { child, until } = start(project, ["dist/main.js"], variables);
+  const order = async (amount: number) => {
+    const [headers, body] = [{ "content-type": "application/json" }, JSON.stringify({ customer: "ada", amount })];
+    return (await fetch(`http://${address}/orders`, { method: "POST", headers, body })).status;
+  };
+  await until("cannot create Varve's tables yet");
+  await until("successfully started");
+  await server.restart();
+  await expect.poll(() => order(40), patiently).toBe(201);
+
+  const locker = (await pool.connect()).on("error", () => {});
+  await locker.query("BEGIN; LOCK orders");
+  const interrupted = order(1);
+  await expect.poll(() => rows("SELECT FROM pg_locks WHERE NOT granted"), patiently).toHaveLength(1);
+  await server.kill();
+  locker.release(true);
+  expect(await interrupted).toBe(500);
+  await server.restart();
+  await expect.poll(() => order(2), patiently).toBe(201);
+  const applied = "SELECT orders, (SELECT sum(amount)::int FROM ledger) AS amount FROM counts";
+  await expect.poll(() => rows(applied), patiently).toEqual([{ orders: 2, amount: 42 }]);
+
+  child.kill("SIGTERM");
+  expect(await once(child, "exit")).toEqual([null, "SIGTERM"]);
+  expect(await rows("SELECT holder FROM varve.varve_shop_relay")).toEqual([{ holder: null }]);
+}
 
 test("the Next.js recipe builds without a broker, and adds a job", { timeout }, async () => {
   const project = projectAt("next");

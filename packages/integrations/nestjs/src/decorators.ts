@@ -20,15 +20,21 @@ export type Subscription =
       readonly kind: "record";
       readonly topics: TopicRef | readonly TopicRef[] | RegExp;
       readonly options: OnRecordOptions;
+    }
+  | {
+      readonly kind: "sink";
+      readonly topics: TopicRef | readonly TopicRef[];
+      readonly options: { readonly id: string };
     };
 
 export type MarkedMethod = Subscription & { readonly method: string | symbol };
 
 /**
- * The methods marked with `@OnJob` or `@OnRecord`, by the prototype that declares them. The function itself cannot
+ * The methods marked as handlers, by the prototype that declares them. The function itself cannot
  * be the key, since other decorators may replace it.
  */
-const markedMethods = new WeakMap<object, MarkedMethod[]>();
+const markedMethods = new Map<object, MarkedMethod[]>();
+const listeners = new Set<(prototype: object) => void>();
 
 /**
  * Makes a method the handler of a queue's jobs of one name. One worker serves all handlers of the queue, so
@@ -49,11 +55,24 @@ export function OnRecord(topics: TopicRef | readonly TopicRef[] | RegExp, option
   return marking({ kind: "record", topics, options });
 }
 
-function marking(subscription: Subscription): MethodDecorator {
+/** Returns the decorator that marks a method as the handler of a subscription. */
+export function marking(subscription: Subscription): MethodDecorator {
   return (prototype, method) => {
     if (typeof prototype === "function") throw invalid(`the handler ${String(method)} must not be static`);
+    if (!markedMethods.has(prototype)) for (const listener of listeners) listener(prototype);
     markedMethods.set(prototype, [...(markedMethods.get(prototype) ?? []), { ...subscription, method }]);
   };
+}
+
+/** Returns the prototypes of all loaded classes that declare handlers. */
+export function markedPrototypes(): Iterable<object> {
+  return markedMethods.keys();
+}
+
+/** Calls `listener` for each class with handlers that is loaded, until the returned function is called. */
+export function onMarked(listener: (prototype: object) => void): () => void {
+  listeners.add(listener);
+  return () => void listeners.delete(listener);
 }
 
 /** Returns the handler methods of an object or prototype, including those that it inherits and has not marked again. */

@@ -2,20 +2,26 @@
 
 import { ContextIdFactory, type ModuleRef, type ModulesContainer } from "@nestjs/core";
 import type { RecordHandler, Varve } from "@varve/client";
+import type { VarveDatabase } from "./database.ts";
 import { type MarkedMethod, markedMethodsOf } from "./decorators.ts";
+import { rejectEnhancers } from "./handler-checks.ts";
 import { invalid } from "./options.ts";
+import { waitingForTopics } from "./retries.ts";
 import type { Run, Shutdown } from "./shutdown.ts";
 
-/** A queue worker or a consumer group member that the NestJS module has yet to start. */
+/** A queue worker, a consumer group member or a sink that the NestJS module has yet to start. */
 export interface WorkerPlan {
-  /** The queue's name, or the group's. */
+  /** The queue's name, the group's, or the sink's id. */
   readonly name: string;
+  /** The instances or prototypes that have its handlers. */
+  readonly sources: readonly object[];
   start(varve: Varve, overrides: object | undefined): Run;
 }
 
 type Handler = MarkedMethod & {
   /** The handler's name as `Class.method`, for error messages. */
   readonly label: string;
+  readonly source: object;
   call(item: object, ...rest: unknown[]): unknown;
 };
 
@@ -24,10 +30,15 @@ type Wrapper = ReturnType<NestModule["getProviderByKey"]>;
 type Methods = Record<string | symbol, (...args: unknown[]) => unknown>;
 
 /**
- * Finds the application's handler methods, and groups them into one worker per queue or consumer group.
- * @throws {ClusterError} INVALID_CONFIG if two handlers conflict.
+ * Finds the application's handler methods, and groups them into one worker per queue, consumer group or sink.
+ * @throws {ClusterError} INVALID_CONFIG if two handlers conflict, one has an enhancer, or a sink has no database.
  */
-export function planWorkers(modules: ModulesContainer, moduleRef: ModuleRef, shutdown: Shutdown): WorkerPlan[] {
+export function planWorkers(
+  modules: ModulesContainer,
+  moduleRef: ModuleRef,
+  shutdown: Shutdown,
+  database: VarveDatabase | undefined,
+): WorkerPlan[] {
   const wrappers = [...modules.values()].flatMap((module) => [
     ...module.providers.values(),
     ...module.controllers.values(),
@@ -35,40 +46,57 @@ export function planWorkers(modules: ModulesContainer, moduleRef: ModuleRef, shu
   const handlers = wrappers
     .filter(({ isAlias }) => !isAlias)
     .flatMap((wrapper) => handlersOf(wrapper as Wrapper, moduleRef))
-    .map((handler): Handler => ({ ...handler, call: (...args) => shutdown.track(() => handler.call(...args)) }));
-  const byName = Map.groupBy(handlers, (handler) =>
-    handler.kind === "job" ? handler.queue.name : handler.options.group,
-  );
-  return [...byName].map(([name, together]) => planOf(name, together));
+    .map((handler) => supervised(handler, shutdown, database));
+  return [...Map.groupBy(handlers, workerNameOf)].map(([name, together]) => planOf(name, together, database));
+}
+
+function workerNameOf(handler: Handler): string {
+  if (handler.kind === "job") return handler.queue.name;
+  return handler.kind === "sink" ? handler.options.id : handler.options.group;
+}
+
+/** Makes the shutdown wait for the handler's calls, and a job or record wait out an outage, as a sink does itself. */
+function supervised(handler: Handler, shutdown: Shutdown, database: VarveDatabase | undefined): Handler {
+  const tracked: Handler["call"] = (...args) => shutdown.track(() => handler.call(...args));
+  if (database === undefined || handler.kind === "sink") return { ...handler, call: tracked };
+  const classify = async (error: unknown) => Promise.reject(await database.classify(error));
+  return { ...handler, call: (...args) => (tracked(...args) as Promise<unknown>).catch(classify) };
 }
 
 function handlersOf(wrapper: Wrapper, moduleRef: ModuleRef): Handler[] {
   const isShared = wrapper.isDependencyTreeStatic() && !wrapper.isTransient;
-  const source: unknown = isShared ? wrapper.instance : wrapper.metatype?.prototype;
-  if (typeof source !== "object") return [];
+  // Only its token can tell the class of a scoped factory's instances.
+  const type = (wrapper.inject ? wrapper.token : wrapper.metatype) as { prototype?: object } | null;
+  const source: unknown = isShared ? wrapper.instance : type?.prototype;
+  if (typeof source !== "object" || source === null) return [];
   const instanceFor = async (item: object): Promise<Methods> => {
     const contextId = ContextIdFactory.create();
     moduleRef.registerRequestByContextId(item, contextId);
     return moduleRef.resolve(wrapper.token, contextId, { strict: false });
   };
-  return markedMethodsOf(source).map((marked) => ({
-    ...marked,
-    label: `${String(wrapper.name)}.${String(marked.method)}`,
-    call: isShared
+  return markedMethodsOf(source).map((marked) => {
+    const label = `${String(wrapper.name)}.${String(marked.method)}`;
+    // The enhancers of a controller's class are meant for its routes.
+    const isController = wrapper.host?.controllers.has(wrapper.token);
+    rejectEnhancers(label, [(source as Methods)[marked.method], isController ? undefined : source.constructor]);
+    const call: Handler["call"] = isShared
       ? (...args) => (source as Methods)[marked.method]!(...args)
-      : async (...args) => (await instanceFor(args[0]))[marked.method]!(...args),
-  }));
+      : async (...args) => (await instanceFor(args[0]))[marked.method]!(...args);
+    return { ...marked, label, source, call };
+  });
 }
 
-function planOf(name: string, handlers: readonly Handler[]): WorkerPlan {
+function planOf(name: string, handlers: readonly Handler[], database: VarveDatabase | undefined): WorkerPlan {
   const [first] = handlers as [Handler];
+  if (first.kind === "sink" && database === undefined)
+    throw invalid(`the sink ${first.label} needs the option database, from postgres({ pool })`);
   const byJob = new Map<string, Handler>();
   const options: Record<string, unknown> = {};
   for (const handler of handlers) {
     const rival = handler.kind === "job" && first.kind === "job" ? byJob.get(handler.name) : first;
     if (rival !== undefined && rival !== handler)
       throw invalid(
-        `${rival.label} and ${handler.label} would compete as ${name}; a job name or a group has one handler`,
+        `${rival.label} and ${handler.label} would compete as ${name}; a job name, a group or a sink has one handler`,
       );
     if (handler.kind === "job" && first.kind === "job") {
       if (handler.queue !== first.queue)
@@ -83,10 +111,14 @@ function planOf(name: string, handlers: readonly Handler[]): WorkerPlan {
   }
   const start: WorkerPlan["start"] = (varve, overrides) => {
     const merged = { ...options, ...overrides };
+    if (first.kind === "sink")
+      return database!.startSink(varve, { ...merged, id: name, topics: first.topics }, first.call);
     if (first.kind === "record")
-      return varve.run(first.topics as string, { ...merged, group: name }, first.call as RecordHandler);
+      return waitingForTopics(name, () =>
+        varve.run(first.topics as string, { ...merged, group: name }, first.call as RecordHandler),
+      );
     const calls = Object.fromEntries([...byJob].map(([job, { call }]) => [job, call]));
     return varve.queue(first.queue).work(calls, merged);
   };
-  return { name, start };
+  return { name, sources: handlers.map(({ source }) => source), start };
 }

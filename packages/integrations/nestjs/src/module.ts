@@ -1,12 +1,15 @@
-// `VarveModule`: provides the client to the whole application, and closes it last.
+// `VarveModule`: provides the client to the whole application, sets up its topics and tables first, and closes
+// the client and the database last.
 
 import { type DynamicModule, type FactoryProvider, Logger, Module, type ModuleMetadata } from "@nestjs/common";
-import { ModulesContainer } from "@nestjs/core";
+import { ModuleRef, ModulesContainer } from "@nestjs/core";
 import { type ClientLogger, createClient, Varve } from "@varve/client";
 import { VarveHealth } from "./health.ts";
 import { checkOptions, optionsToken, type VarveModuleOptions } from "./options.ts";
 import { VarveQueuesModule } from "./queues.ts";
+import { setUp } from "./setup.ts";
 import { Shutdown } from "./shutdown.ts";
+import { WorkerFailures } from "./worker-failures.ts";
 import { placeModule, VarveWorkersModule } from "./workers.ts";
 
 export interface VarveModuleAsyncOptions
@@ -36,11 +39,20 @@ export class VarveModule {
       providers: [
         { provide: optionsToken, inject, useFactory },
         { provide: Varve, inject: [optionsToken], useFactory: clientOf },
-        { provide: VarveHealth, inject: [Varve], useFactory: (varve: Varve) => new VarveHealth(varve) },
+        { provide: WorkerFailures, inject: [ModuleRef], useFactory: (ref: ModuleRef) => new WorkerFailures(ref) },
+        {
+          provide: VarveHealth,
+          inject: [Varve, WorkerFailures],
+          useFactory: (varve: Varve, failures: WorkerFailures) => new VarveHealth(varve, failures),
+        },
         { provide: Shutdown, inject: [Varve], useFactory: (varve: Varve) => new Shutdown(varve) },
-        { provide: Symbol("the closing of Varve"), inject: [Shutdown, ModulesContainer], useFactory: closerOf },
+        {
+          provide: Symbol("the lifecycle of Varve"),
+          inject: [Varve, optionsToken, Shutdown, ModulesContainer],
+          useFactory: lifecycleOf,
+        },
       ],
-      exports: [optionsToken, Varve, VarveHealth, Shutdown, VarveQueuesModule],
+      exports: [optionsToken, Varve, VarveHealth, Shutdown, WorkerFailures, VarveQueuesModule],
     };
   }
 }
@@ -58,7 +70,14 @@ function clientOf(options: VarveModuleOptions): Varve {
   return createClient(options.bootstrap, { logger, ...options.client });
 }
 
-function closerOf(shutdown: Shutdown, modules: ModulesContainer): { onApplicationShutdown(): Promise<void> } {
+function lifecycleOf(varve: Varve, options: VarveModuleOptions, shutdown: Shutdown, modules: ModulesContainer) {
   placeModule(modules, VarveModule, Number.POSITIVE_INFINITY);
-  return { onApplicationShutdown: () => shutdown.closeClient() };
+  const closing = new AbortController();
+  return {
+    onModuleInit: () => setUp(varve, options, closing.signal),
+    onApplicationShutdown() {
+      closing.abort();
+      return shutdown.closeClient().finally(() => options.database?.close());
+    },
+  };
 }

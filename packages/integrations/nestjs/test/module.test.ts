@@ -1,43 +1,22 @@
-// The module in real Nest applications. Node runs no decorator syntax, so the tests call the decorators.
+// The module in real Nest applications.
 
-import { Global, Inject, Injectable, Logger, Module, Scope } from "@nestjs/common";
-import { NestFactory, REQUEST } from "@nestjs/core";
+import { Global, Inject, Logger, Scope, UseFilters, UseGuards, UseInterceptors, UsePipes } from "@nestjs/common";
+import { LazyModuleLoader, NestFactory, REQUEST } from "@nestjs/core";
 import { ClusterError, defineQueue, topic, Varve } from "@varve/client";
 import { InjectQueue, OnJob, OnRecord, VarveHealth, VarveModule } from "@varve/nestjs";
 import { startCluster } from "@varve/testing";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { Shutdown } from "../src/shutdown.ts";
+import { logged, moduleOf, patiently, provider, startApplication } from "./application.ts";
 
 const cluster = await startCluster({ brokers: 1, ports: true });
 const varve = await cluster.connect();
 afterAll(() => cluster[Symbol.asyncDispose]());
-const patiently = { timeout: 60_000 };
 const jobs = { confirm: z.object({ to: z.string() }), remind: z.object({ to: z.string() }) };
 
-/** Applies the decorators of methods and constructor parameters, and then `Injectable`. */
-function provider(type, methods = {}, parameters = [], options = {}) {
-  for (const [name, decorator] of Object.entries(methods)) decorator(type.prototype, name);
-  for (const [index, decorator] of parameters.entries()) decorator(type, undefined, index);
-  Injectable(options)(type);
-  return type;
-}
-
-function moduleOf(metadata) {
-  class TestModule {}
-  Module(metadata)(TestModule);
-  return TestModule;
-}
-
-async function start(providers, options = {}, imports = []) {
-  const root = moduleOf({
-    imports: [VarveModule.forRoot({ bootstrap: cluster.bootstrap, ...options }), ...imports],
-    providers,
-  });
-  const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
-  onTestFinished(() => app.close());
-  return app;
-}
+const start = (providers, options = {}, imports = []) =>
+  startApplication(providers, { bootstrap: cluster.bootstrap, ...options }, imports);
 
 test("a record's handler adds a job through an injected queue, and the job's handler runs it", async () => {
   const orders = topic("orders", z.object({ to: z.string() }));
@@ -163,6 +142,76 @@ test("a request-scoped provider is created for each job, which is its request", 
   await expect.poll(() => seen, patiently).toEqual(["ada", "grace"]);
 });
 
+test("a request-scoped factory's handlers run if its token is their class", async () => {
+  const queue = defineQueue("factory", { jobs });
+  const seen = [];
+  class Made {
+    confirm({ data }) {
+      seen.push(data.to);
+    }
+  }
+  provider(Made, { confirm: OnJob(queue, "confirm") });
+  await start([{ provide: Made, useFactory: () => new Made(), scope: Scope.REQUEST }]);
+  await varve.queue(queue).add("confirm", { to: "ada" });
+  await expect.poll(() => seen, patiently).toEqual(["ada"]);
+});
+
+test("each class whose handlers get no worker is reported, also one of a lazy module", async () => {
+  const warnings = logged("warn");
+  const [Served, Hidden, Lazy] = [class Served {}, class Hidden {}, class Lazy {}];
+  const mark = (type) => provider(type, { confirm: OnJob(defineQueue(type.name, { jobs }), "confirm") });
+  class Heir extends mark(Served) {}
+  mark(Hidden);
+  const hidden = { provide: "hidden", useFactory: () => new Hidden(), scope: Scope.REQUEST };
+  const app = await start([Heir, hidden], { workers: false });
+  await app.get(LazyModuleLoader).load(() => moduleOf({ providers: [mark(Lazy)] }));
+  const reported = warnings().flatMap((text) => /handlers of (Served|Hidden|Lazy) do not run/.exec(text)?.[1] ?? []);
+  expect(reported).toEqual(["Hidden", "Lazy"]);
+});
+
+test("declared topics are created once a broker responds, and their handlers then run", async () => {
+  await using late = await startCluster({ brokers: 1, ports: true });
+  late.kill(1);
+  const events = topic("events", z.string());
+  const seen = [];
+  class Reader {
+    read({ value }) {
+      seen.push(value);
+    }
+  }
+  provider(Reader, { read: OnRecord(events, { group: "readers", from: "earliest" }) });
+  const warnings = logged("warn");
+  const topics = [{ name: events, partitions: 2 }, "plain", topic("typed", z.string())];
+  const app = await start([Reader], { bootstrap: late.bootstrap, topics, client: { requestTimeoutMs: 1_000 } });
+  await expect.poll(warnings, patiently).toContainEqual(expect.stringContaining("cannot create topic events yet"));
+  await late.restart(1);
+  const client = await late.connect();
+  const partitions = async () => (await client.admin.listTopics()).map((each) => [each.name, each.partitionCount]);
+  const any = expect.any(Number);
+  await expect
+    .poll(async () => Object.fromEntries(await partitions()), patiently)
+    .toMatchObject({ events: 2, plain: any, typed: any });
+  await client.send(events, { value: "first" });
+  await expect.poll(() => seen, patiently).toEqual(["first"]);
+  await app.close();
+}, 60_000);
+
+test("a handler waits for a missing topic, and says so", async () => {
+  const warnings = logged("warn");
+  const seen = [];
+  class Early {
+    read(record) {
+      seen.push(record.text());
+    }
+  }
+  provider(Early, { read: OnRecord("later", { group: "early", from: "earliest" }) });
+  await start([Early], { client: { unknownTopicMs: 0 } });
+  await expect.poll(warnings, patiently).toContainEqual(expect.stringMatching(/^group early waits for a topic.*later/));
+  await varve.admin.createTopic({ name: "later" });
+  await varve.send("later", { value: "first" });
+  await expect.poll(() => seen, patiently).toEqual(["first"]);
+});
+
 test("an application starts and stops while no broker responds, and its health says so", async () => {
   const queue = defineQueue("absent", { jobs });
   class Idle {
@@ -243,6 +292,9 @@ test.for([
     error: "no handler has the queue or group conflict;",
   },
   { options: { workers: "false" }, error: "workers must be true, false" },
+  { options: { topics: "orders" }, error: "topics must be a list" },
+  { options: { topics: [undefined] }, error: "topics must be a list of names" },
+  { options: { database: {} }, error: "database must come from postgres" },
   { options: { worker: false }, error: "there is no option worker" },
 ])("the bootstrap fails with $error", async ({ options, error, ...methods }) => {
   class Two {
@@ -251,3 +303,23 @@ test.for([
   }
   await expect(start([provider(Two, methods)], options)).rejects.toThrow(error);
 });
+
+const enhancer = { canActivate() {}, intercept() {}, transform() {}, catch() {} };
+test.for([UseGuards, UseInterceptors, UsePipes, UseFilters].map((use) => ({ use, name: use.name })))(
+  "@$name fails the bootstrap on a handler or its provider, but not on its controller",
+  async ({ use, name }) => {
+    const marked = () =>
+      provider(
+        class Enhanced {
+          confirm() {}
+        },
+        { confirm: OnJob(conflicts, "confirm") },
+      );
+    const [onMethod, onClass] = [marked(), marked()];
+    use(enhancer)(onMethod.prototype, "confirm", Object.getOwnPropertyDescriptor(onMethod.prototype, "confirm"));
+    use(enhancer)(onClass);
+    for (const type of [onMethod, onClass])
+      await expect(start([type])).rejects.toThrow(`@${name} has no effect on the handler Enhanced.confirm`);
+    await start([], { workers: false }, [moduleOf({ controllers: [onClass] })]);
+  },
+);

@@ -1,0 +1,19 @@
+// What the module needs from a database. postgres/ implements it, so that only an application that imports that
+// entry loads @varve/postgres.
+
+import type { Varve } from "@varve/client";
+import type { Run } from "./shutdown.ts";
+
+/** The module's `database` option, from `postgres` of `@varve/nestjs/postgres`. Only the module calls its methods. */
+export interface VarveDatabase {
+  /** Creates Varve's tables unless they exist. */
+  createTables(): Promise<void>;
+  /** Starts the relay, if there is an outbox. */
+  startRelay(varve: Varve): Run | undefined;
+  /** Starts a sink with the options of `sink`. */
+  startSink(varve: Varve, options: object, handler: (records: object, tx: unknown) => unknown): Run;
+  /** Returns a handler's error, or an `OutageError` if the database is at fault. */
+  classify(error: unknown): Promise<unknown>;
+  /** Ends the pools. */
+  close(): Promise<void>;
+}

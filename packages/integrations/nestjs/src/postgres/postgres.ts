@@ -1,0 +1,68 @@
+// `postgres`, which builds the module's `database` option.
+
+import type { EventEmitter } from "node:events";
+import { Logger } from "@nestjs/common";
+import { OutageError } from "@varve/client";
+import { createTables, isOutage, type Outbox, type Pool, sink, sinkSql } from "@varve/postgres";
+import type { VarveDatabase } from "../database.ts";
+import { invalid } from "../options.ts";
+import { messageOf } from "../retries.ts";
+
+export interface PostgresOptions {
+  /** A `Pool` of pg, or a `PGlite`. The module ends it last, when the application shuts down. */
+  readonly pool: Pool;
+  /** The ORM whose transactions the sinks get, such as a Drizzle database. Defaults to `pool`. */
+  readonly client?: object | undefined;
+  /** The schema of the tables of sinks and `once`. By default the connection's `search_path` decides. */
+  readonly schema?: string | undefined;
+  /** An outbox from `defineOutbox`. Every instance runs its relay, whatever `workers` says. */
+  readonly outbox?: Outbox | undefined;
+  /** The relay's own pool, so that busy handlers cannot starve it. The module ends it too. Defaults to `pool`. */
+  readonly relayPool?: Pool | undefined;
+}
+
+/** The parts of a pg `Pool` and of a `PGlite` that the module manages. */
+type ManagedPool =
+  | (EventEmitter & { readonly ending: boolean; end(): Promise<void> })
+  | { readonly closed: boolean; close(): Promise<void> };
+
+/**
+ * Connects the module to PostgreSQL. The module then creates Varve's tables, runs the relay and the sinks, and lets
+ * every handler wait out an outage of the database without using attempts.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function postgres(options: PostgresOptions): VarveDatabase {
+  const { pool, client = pool, schema, outbox, relayPool = pool, ...unknown } = options;
+  for (const name of Object.keys(unknown))
+    throw invalid(`postgres has no option ${name}; its options are pool, client, schema, outbox and relayPool`);
+  const pools = [...new Set([pool, relayPool])].map(manage);
+  const statements = [sinkSql({ schema }), ...(outbox === undefined ? [] : [outbox.sql])];
+  const onError = ({ message }: Error) => new Logger("Varve").warn(message);
+  return {
+    async createTables() {
+      for (const sql of statements) await createTables(pool, sql);
+    },
+    startRelay: (varve) => outbox?.relay(varve, relayPool, { onError }),
+    startSink: (varve, given, handler) => sink(varve, client, { onError, ...given, schema } as never, handler),
+    async classify(error) {
+      if (error instanceof OutageError || !(await isOutage(client, error))) return error;
+      return new OutageError("waiting for the database", { cause: error });
+    },
+    async close() {
+      await Promise.all(pools.map((each) => ("end" in each ? each.ending || each.end() : each.closed || each.close())));
+    },
+  };
+}
+
+/** pg emits a lost connection as an `error` event, which ends the process unless it has a listener. */
+function manage(given: Pool): ManagedPool {
+  if (typeof given !== "object" || given === null || !("totalCount" in given || "waitReady" in given))
+    throw invalid("pool and relayPool must each be a Pool of pg or a PGlite; pass an ORM as client");
+  const pool = given as unknown as ManagedPool;
+  if (!("end" in pool)) return pool;
+  pool.on("error", (error) => new Logger("Varve").warn(`lost an idle database connection: ${messageOf(error)}`));
+  // A connection that is checked out emits the event itself. Its next statement fails, which reports the error.
+  const ignore = () => {};
+  pool.on("acquire", (connection: EventEmitter) => connection.off("error", ignore).on("error", ignore));
+  return pool;
+}

@@ -1,0 +1,44 @@
+// Ends the application when a worker fails for good. An unhandled rejection would not do, since an error tracker's
+// listener keeps the process alive.
+
+import { Logger } from "@nestjs/common";
+import { HttpAdapterHost, type ModuleRef, NestApplicationContext, type NestContainer } from "@nestjs/core";
+import { messageOf } from "./retries.ts";
+
+/** How long a failed application may take to close, before its process exits regardless. */
+const closeMs = 30_000;
+
+/** Runs the application's shutdown hooks. Nest gives a provider no way to reach the application itself. */
+class ClosingContext extends NestApplicationContext {
+  protected override async dispose(): Promise<void> {
+    await this.get(HttpAdapterHost).httpAdapter?.close();
+  }
+}
+
+export class WorkerFailures {
+  /** Describes the first worker that has failed for good. */
+  first: string | undefined;
+  readonly #container: NestContainer;
+
+  constructor(moduleRef: ModuleRef) {
+    this.#container = (moduleRef as unknown as { container: NestContainer }).container;
+  }
+
+  /**
+   * Closes the application, and exits with code 1.
+   * @throws `error` instead within Nest's testing module, whose process belongs to the test runner.
+   */
+  async report(name: string, error: unknown): Promise<void> {
+    const isFirst = this.first === undefined;
+    this.first ??= `${name} has failed: ${messageOf(error)}`;
+    if ([...this.#container.getModules().values()].some((module) => module.name === "RootTestModule")) throw error;
+    const log = new Logger("Varve");
+    log.error(error);
+    if (!isFirst) return;
+    log.error(`closing the application, because ${this.first}`);
+    const timer = setTimeout(() => process.exit(1), closeMs);
+    await new ClosingContext(this.#container).close().catch((hookError: unknown) => log.error(hookError));
+    clearTimeout(timer);
+    process.exit(1);
+  }
+}
