@@ -126,7 +126,7 @@ export class Database {
       const state = hasBegun ? sqlStateOf(error) : undefined;
       if (state === inFailedTransaction) throw new Error(swallowedError);
       if (state === noSuchCursor) throw new TransactionEnded();
-      throw state === undefined || state.startsWith("08") ? outage(error) : (mistakeIn(error) ?? error);
+      throw mistakeIn(error) ?? (state === undefined || state.startsWith("08") ? outage(error) : error);
     } finally {
       guard.end();
     }

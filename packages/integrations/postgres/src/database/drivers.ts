@@ -71,6 +71,9 @@ function libraryDriver(adapter: Adapter, client: Foreign, begin: Begin, handleOf
         for (const text of opening) await run(text, []);
         const result = await body({ handle: handleOf(tx, guard), run });
         for (const text of closing) await run(text, []);
+        // A statement that the guard could not wait for has finished now, and its successor has been rejected.
+        const { mistake } = guard;
+        if (mistake !== undefined) throw mistake;
         return result;
       };
       return abandonable(

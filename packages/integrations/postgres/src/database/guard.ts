@@ -85,6 +85,19 @@ export class Guard {
     }
   }
 
+  /**
+   * Checks that the running code may still send statements.
+   * @throws {TransactionError}
+   */
+  check(): void {
+    const outcome = outcomeOf(branches.getStore()?.get(this));
+    if (this.#phase === "open" && outcome === undefined) return;
+    const error = new TransactionError(lateStatement);
+    // What is left of a nested transaction that has failed must not run, but spoils nothing.
+    if (outcome !== "rejected") this.#mistake ??= error;
+    throw error;
+  }
+
   /** Wraps a library's method for a nested transaction, so that the statements of its function are known as its own. */
   nested(method: (...args: Foreign[]) => Foreign, { isHidden, handleOf }: Nesting): typeof method {
     return (...args) => {
@@ -124,12 +137,10 @@ export class Guard {
 
   /** Admits a statement, and returns the SQL to send in its place, if any. @throws {TransactionError} */
   #note(control: Control | undefined): string | undefined {
+    // A library ends a savepoint after its function has settled.
+    if (control === undefined || this.#phase !== "open") this.check();
     const branch = branches.getStore()?.get(this);
-    const outcome = control === undefined ? outcomeOf(branch) : undefined;
-    // What is left of a nested transaction that has failed must not run, but spoils nothing.
-    if (outcome === "rejected") throw new TransactionError(lateStatement);
     try {
-      if (this.#phase !== "open" || outcome !== undefined) throw new TransactionError(lateStatement);
       return this.#savepoints.note(control, {
         branch,
         isConcurrent: this.#running.size > 0,

@@ -124,9 +124,12 @@ export function postgresHandle(sql: Foreign, guard: Guard): Foreign {
 
 /** Guards a transaction of Kysely, whose statements all pass its executor. */
 export function kyselyHandle(tx: Foreign, guard: Guard): Foreign {
-  // A plugin gives the handle an executor of its own.
-  const plugin = { transformQuery: ({ node }: Foreign) => node, transformResult: ({ result }: Foreign) => result };
-  const handle = tx.withPlugin(plugin);
+  // A plugin gives the handle an executor of its own. Objects that derive from it, as by `withSchema`, keep only the plugin.
+  const transformQuery = ({ node }: Foreign) => {
+    if (node.kind !== "RawNode") guard.check();
+    return node;
+  };
+  const handle = tx.withPlugin({ transformQuery, transformResult: ({ result }: Foreign) => result });
   const executor = handle.getExecutor();
   const execute = executor.executeQuery.bind(executor);
   executor.executeQuery = async (query: Foreign, ...rest: unknown[]) =>
@@ -169,22 +172,34 @@ export function prisma7Handle(tx: Foreign, guard: Guard): Foreign {
   });
 }
 
-/**
- * Prepares a transaction of Prisma 8, which rejects late statements by itself, and those beside a nested transaction.
- * But a nested one's rollback overtakes its statements that have only just started, so a round trip precedes it.
- */
-export function prisma8Handle(tx: Foreign): Foreign {
+/** Guards a transaction of Prisma 8, which by itself rejects statements beside a nested transaction, or after one. */
+export function prisma8Handle(tx: Foreign, guard: Guard): Foreign {
+  // Raw SQL and the ORM both start at the context that `tx` inherits from. Varve keeps using `tx` itself.
+  const context = Object.getPrototypeOf(tx);
+  const { query, execute } = context;
+  Object.assign(tx, { query });
+  const checked =
+    (method: Foreign) =>
+    (...args: unknown[]) => {
+      guard.check();
+      return method(...args);
+    };
+  Object.assign(context, { query: checked(query), execute: checked(execute) });
+  for (const key of Object.getOwnPropertySymbols(context))
+    if (context[key].startActivity)
+      context[key] = { ...context[key], startActivity: checked(context[key].startActivity) };
   const transaction = (body: Foreign, ...rest: unknown[]) =>
     tx.transaction(
       async (inner: Foreign) => {
         try {
-          return await body(prisma8Handle(inner));
+          return await body(prisma8Handle(inner, guard));
         } catch (error) {
-          await inner.execute(inner.raw.sql`SELECT`.affectedCount().build()).catch(ignore);
+          // Without a round trip, the rollback would overtake statements that have only just started.
+          await inner.query(inner.raw.sql`SELECT`.returnsRow({ json: "pg/text@1" }).build()).then(ignore, ignore);
           throw error;
         }
       },
       ...rest,
     );
-  return Object.create(tx, { transaction: { value: transaction } });
+  return Object.create(tx, { query: { value: context.query }, transaction: { value: transaction } });
 }

@@ -89,7 +89,7 @@ function isClientTimeout(error: Foreign): boolean {
 function serverErrorOf(error: unknown): ServerError | undefined {
   for (const cause of causesOf(error)) {
     const { code, severity, routine, originalCode, originalMessage } = cause;
-    if (typeof code === "string" && severity !== undefined) {
+    if (typeof code === "string" && code.length === 5 && severity !== undefined) {
       const position = cause.position ?? cause.internalPosition ?? cause.internal_position;
       return { state: code, routine, isInSql: position !== undefined };
     }
