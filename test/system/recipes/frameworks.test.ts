@@ -87,7 +87,7 @@ test("the NestJS guide sets up a pool, topics, a relay and sinks in at most 25 l
   expect([...lines, "app.enableShutdownHooks();"].length).toBeLessThanOrEqual(25);
 });
 
-/** Runs the guide's shop through a database that is down at its start, a crash within a request, and a SIGTERM. */
+/** Runs the guide's shop with a database that is down at its start, within a request, and at its shutdown. */
 async function checkShop(project: Project, bootstrap: string): Promise<void> {
   await using server = await PostgresServer.start();
   const pool = new pg.Pool({ connectionString: server.url }).on("error", () => {});
@@ -124,6 +124,15 @@ async function checkShop(project: Project, bootstrap: string): Promise<void> {
   child.kill("SIGTERM");
   expect(await once(child, "exit")).toEqual([null, "SIGTERM"]);
   expect(await rows("SELECT holder FROM varve.varve_shop_relay")).toEqual([{ holder: null }]);
+
+  const stranded = start(project, ["dist/main.js"], variables);
+  await stranded.until("successfully started");
+  await expect
+    .poll(() => rows("SELECT FROM varve.varve_shop_relay WHERE holder IS NOT NULL"), patiently)
+    .toHaveLength(1);
+  await server.kill();
+  stranded.child.kill("SIGTERM");
+  expect(await once(stranded.child, "exit")).toEqual([null, "SIGTERM"]);
 }
 
 test("the Next.js recipe builds without a broker, and adds a job", { timeout }, async () => {
