@@ -22,8 +22,7 @@ export interface ProducerOptions {
   readonly stopOnError?: boolean | undefined;
   /**
    * Whether a send fails if the broker's sequence check reveals that the partition has lost acknowledged records.
-   * Otherwise the producer continues in a new epoch. By default it fails once the partition has acknowledged a
-   * record with acks "all".
+   * Otherwise the producer continues in a new epoch. Default true once any record was acked with "all".
    * @internal
    */
   readonly reportLoss?: boolean | undefined;
