@@ -5,3 +5,4 @@ import "./pglite/outbox.ts";
 import "./pglite/relay.ts";
 import "./pglite/sink.ts";
 import "./pglite/once.ts";
+import "./pglite/transactions.ts";

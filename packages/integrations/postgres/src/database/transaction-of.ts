@@ -10,7 +10,10 @@ type Body<Tx> = (tx: Tx) => Any;
  * What a handler gets from a client: a handle in the shape of a `PoolClient` from a `Pool` of pg, and otherwise the
  * library's own transaction object. A transaction gives itself.
  */
-export type TransactionOf<Client> = Client extends Pool
+export type TransactionOf<Client> = unknown extends Opened<Client> ? Client : Opened<Client>;
+
+/** The argument of the function that a client runs in a transaction, or `unknown`. */
+type Opened<Client> = Client extends Pool
   ? ConnectionOf<Client>
   : Client extends { readonly manager: infer Manager; createQueryRunner: Any }
     ? Manager
@@ -22,4 +25,4 @@ export type TransactionOf<Client> = Client extends Pool
           ? Tx
           : Client extends { transaction(body: Body<infer Tx>, options?: Any): Any }
             ? Tx
-            : Client;
+            : unknown;

@@ -7,7 +7,7 @@ import { sleep } from "../base/signals.ts";
 import type { Database } from "../database/database.ts";
 import type { Session } from "../database/driver.ts";
 import type { Connection } from "../database/pool.ts";
-import { blameOf, TransactionEnded } from "../database/sql-errors.ts";
+import { blameOf, TransactionEnded, TransactionError } from "../database/sql-errors.ts";
 import { withoutSizeLimit } from "../outbox/writer.ts";
 import { Backlog } from "./backlog.ts";
 import type { DeadLetterPacer } from "./dead-letter-pacer.ts";
@@ -139,6 +139,8 @@ export class BatchWriter {
       await this.#onFailed(end - 1, failure);
       return true;
     }
+    // The halves may succeed, and the sink would then be slow without a word.
+    if (failure.error instanceof TransactionError) report(`${failure.error.message}. Trying smaller batches`);
     if (blameOf(failure.error) === "timeout") {
       const first = this.#records[end - records.length]!;
       batchSize.current = Math.ceil(records.length / 2);
