@@ -65,22 +65,13 @@ export function resourceOfWaiter({ kind, name }: Pick<ClientWait, "kind" | "name
 
 /** Whether a sink offers to skip exactly this record. */
 export function offersSkip(wait: ClientWait, { groupId, topic, partition, offset }: RecordToSkip): boolean {
-  return (
-    wait.canSkip &&
-    wait.kind !== "relay" &&
-    wait.name === groupId &&
-    wait.topic === topic &&
-    wait.partition === partition &&
-    wait.offset === offset
-  );
+  const isSame = wait.topic === topic && wait.partition === partition && wait.offset === offset;
+  return isSame && wait.canSkip && wait.kind !== "relay" && wait.name === groupId;
 }
 
 /** Names the record of a wait, as in "orders-0 offset 17". Empty if the wait has no topic. */
-export function placeOfWait({
-  topic = "",
-  partition,
-  offset,
-}: Pick<ClientWait, "topic" | "partition" | "offset">): string {
+export function placeOfWait(wait: Pick<ClientWait, "topic" | "partition" | "offset">): string {
+  const { topic = "", partition, offset } = wait;
   if (topic === "" || partition === undefined) return topic;
   return `${topic}-${partition}${offset === undefined ? "" : ` offset ${offset}`}`;
 }

@@ -19,45 +19,27 @@ const subjects: Readonly<Record<WaiterKind, string>> = {
 
 /** @param health must serve only this broker's clients, since every broker has the same waits. */
 export function monitorWaits(registry: WaitRegistry, health: Pick<HealthSources, "add">, metrics: Metrics): void {
+  const keyOf = ({ kind, name, topic }: ClientWait) => JSON.stringify([kind, name, topic]);
   /** Groups the waits by who waits and on which topic. Each group has its oldest wait first. */
-  const grouped = (isSelected?: (wait: ClientWait) => boolean) => {
-    const groups = Map.groupBy(registry.list(isSelected), ({ kind, name, topic }) =>
-      JSON.stringify([kind, name, topic]),
-    );
-    return [...groups.values()].slice(0, gaugeSeriesMax);
-  };
+  const grouped = () => [...Map.groupBy(registry.list(), keyOf).values()].slice(0, gaugeSeriesMax);
   health.add(function* () {
-    for (const waits of grouped())
-      if (waits[0]!.waitedMs >= findingAfterMs) yield findingOf(waits[0]!, waits.length - 1);
+    for (const [oldest, ...others] of grouped())
+      if (oldest!.waitedMs >= findingAfterMs) yield findingOf(oldest!, others.length);
   });
-  metrics.gauge(
-    {
-      name: "varve_client_wait_seconds",
-      help: "How long a client reports to be stuck. Every broker has the same series.",
-      labels: ["kind", "name", "topic"],
-    },
-    () =>
-      grouped().map(([oldest]) => {
-        const { kind, name, topic = "", waitedMs } = oldest!;
-        return { labels: { kind, name, topic }, value: waitedMs / 1_000 };
-      }),
+  const help = "How long a client reports to be stuck. Every broker has the same series.";
+  metrics.gauge({ name: "varve_client_wait_seconds", help, labels: ["kind", "name", "topic"] }, () =>
+    grouped().map(([oldest]) => {
+      const { kind, name, topic = "", waitedMs } = oldest!;
+      return { labels: { kind, name, topic }, value: waitedMs / 1_000 };
+    }),
   );
-  metrics.gauge(
-    {
-      name: "varve_outbox_backlog_rows",
-      help: "Rows that wait in an outbox, while its relay is stuck.",
-      labels: ["name"],
-    },
-    () =>
-      [
-        ...Map.groupBy(
-          registry.list(({ backlog }) => backlog !== undefined),
-          ({ name }) => name,
-        ),
-      ]
-        .slice(0, gaugeSeriesMax)
-        .map(([name, waits]) => ({ labels: { name }, value: Math.max(...waits.map(({ backlog }) => backlog!)) })),
-  );
+  const backlogHelp = "Rows that wait in an outbox, while its relay is stuck.";
+  metrics.gauge({ name: "varve_outbox_backlog_rows", help: backlogHelp, labels: ["name"] }, () => {
+    const largest = new Map<string, number>();
+    for (const { name, backlog } of registry.list())
+      if (backlog !== undefined) largest.set(name, Math.max(backlog, largest.get(name) ?? 0));
+    return [...largest].slice(0, gaugeSeriesMax).map(([name, value]) => ({ labels: { name }, value }));
+  });
 }
 
 function findingOf(wait: ClientWait, otherCount: number): LocalFinding {

@@ -129,14 +129,8 @@ function sanitize(wait: ClientWait): ClientWait {
   const topic = wait.topic === undefined ? undefined : nameOf(wait.topic);
   const topics = topic === undefined ? wait.topics.map(nameOf) : [topic];
   const waitedMs = Math.min(wait.waitedMs, Number.MAX_SAFE_INTEGER - waitExpiryMs);
-  return {
-    ...wait,
-    name: nameOf(wait.name),
-    topic,
-    topics,
-    waitedMs,
-    lastError: printable(wait.lastError, waitErrorLengthMax),
-  };
+  const lastError = printable(wait.lastError, waitErrorLengthMax);
+  return { ...wait, name: nameOf(wait.name), topic, topics, waitedMs, lastError };
 }
 
 /** Replaces what could steer a terminal. The result is a copy, since a slice would keep its whole source alive. */

@@ -17,7 +17,6 @@ export interface GroupLetters {
   readonly isExact: boolean;
 }
 
-type CountedLetters = GroupLetters & { readonly groupId: string };
 type Group = Pick<GroupSummary, "groupId" | "deadLetterTopic">;
 
 /**
@@ -31,13 +30,13 @@ const findingsMax = 20;
 
 /** Counts a consumer group's dead letters. Undefined if the group has named no dead-letter topic. */
 export async function lettersOf(varve: Varve, group: Group, signal: AbortSignal): Promise<GroupLetters | undefined> {
-  const { groupId, deadLetterTopic: topic } = group;
+  const { deadLetterTopic: topic } = group;
   if (topic === undefined) return undefined;
-  const found = await inTime(varve, signal, (within) => count(varve, groupId, topic, within));
+  const found = await inTime(varve, signal, (within) => countInGroup(varve, group, within));
   return found ?? { topic, count: null, isExact: false };
 }
 
-/** A warning for each group or queue with dead letters, the most first. Those that cannot be counted in time are left out. */
+/** A warning for each group or queue with dead letters that can be counted in time, the most first. */
 export async function deadLetterFindings(
   varve: Varve,
   { featureLevel = 0, leaderless, view }: ClusterHealth,
@@ -46,22 +45,23 @@ export async function deadLetterFindings(
   // A partition without a leader could hold up each check for the whole time limit.
   if (view === undefined || view.isCutOff || leaderless.count > 0) return [];
   const { groups, queues } = varve.admin;
-  const [ofGroups, ofQueues] = await Promise.all([
-    countEach(
-      varve,
-      signal,
-      async (within) => (featureLevel < featureLevels.groupDeadLetters ? [] : groups.list({ signal: within })),
-      async ({ groupId, deadLetterTopic: topic }: Group, within) =>
-        topic === undefined ? undefined : count(varve, groupId, topic, within),
-    ),
-    countEach(
-      varve,
-      signal,
-      (within) => queues.list({ signal: within }),
-      ({ groupId }, within) => countInQueue(varve, groupId, within),
-    ),
-  ]);
-  const findingOf = (noun: "group" | "queue", { groupId, ...letters }: CountedLetters): HealthFinding => ({
+  const found: (GroupLetters & { readonly noun: "group" | "queue"; readonly groupId: string })[] = [];
+  const countAll = (noun: "group" | "queue") =>
+    inTime(varve, signal, async (within) => {
+      const owners = (await (noun === "group" ? groups : queues).list({ signal: within })).values();
+      const countRest = async () => {
+        for (const owner of owners) {
+          const letters = await (noun === "group" ? countInGroup : countInQueue)(varve, owner, within).catch((error) =>
+            asUnknown(error, within),
+          );
+          if (letters?.count) found.push({ noun, groupId: owner.groupId, ...letters });
+        }
+      };
+      await Promise.all(Array.from({ length: concurrentCounts }, countRest));
+    });
+  await Promise.all([featureLevel >= featureLevels.groupDeadLetters && countAll("group"), countAll("queue")]);
+  found.sort((one, other) => other.count! - one.count! || (one.groupId < other.groupId ? -1 : 1));
+  return found.slice(0, findingsMax).map(({ noun, groupId, ...letters }) => ({
     kind: `${noun}-dead-letters`,
     severity: "warning",
     what: `${noun} ${groupId} has ${lettersText(letters)}`,
@@ -71,30 +71,7 @@ export async function deadLetterFindings(
       { type: "group", name: groupId },
       { type: "topic", name: letters.topic },
     ],
-  });
-  return [...ofGroups.map((one) => findingOf("group", one)), ...ofQueues.map((one) => findingOf("queue", one))];
-}
-
-/** Counts the dead letters of the listed groups or queues, and returns those that have the most. */
-async function countEach<Owner extends { readonly groupId: string }>(
-  varve: Varve,
-  signal: AbortSignal,
-  list: (signal: AbortSignal) => Promise<readonly Owner[]>,
-  countOne: (owner: Owner, signal: AbortSignal) => Promise<GroupLetters | undefined>,
-): Promise<readonly CountedLetters[]> {
-  const found: CountedLetters[] = [];
-  await inTime(varve, signal, async (within) => {
-    const owners = (await list(within)).values();
-    const countRest = async () => {
-      for (const owner of owners) {
-        const letters = await countOne(owner, within);
-        if (letters?.count) found.push({ groupId: owner.groupId, ...letters });
-      }
-    };
-    await Promise.all(Array.from({ length: concurrentCounts }, countRest));
-  });
-  found.sort((one, other) => other.count! - one.count! || (one.groupId < other.groupId ? -1 : 1));
-  return found.slice(0, findingsMax);
+  }));
 }
 
 export function lettersText({ topic, count, isExact }: GroupLetters): string {
@@ -107,34 +84,22 @@ export function lettersAdvice(groupId: string, { topic }: GroupLetters): string 
   return `${errors} shows why; \`varve queue redrive\` sends them back, and \`varve queue discard\` settles them`;
 }
 
-/**
- * Counts a group's outstanding dead letters in a topic. Undefined if the topic is gone, or the caller may not read
- * the group's progress in it.
- */
-async function count(
-  { admin }: Varve,
-  groupId: string,
-  topic: string,
-  signal: AbortSignal,
-): Promise<GroupLetters | undefined> {
-  try {
-    return { topic, ...(await admin.queues.countDeadLetters(groupId, { deadLetterTopic: topic, signal })) };
-  } catch (error) {
-    if (signal.aborted || !(error instanceof ClusterError)) throw error;
-    return undefined;
-  }
+/** Counts a group's outstanding dead letters. Undefined if it has no dead-letter topic. */
+async function countInGroup({ admin }: Varve, group: Group, signal: AbortSignal): Promise<GroupLetters | undefined> {
+  const { groupId, deadLetterTopic: topic } = group;
+  if (topic === undefined) return undefined;
+  return { topic, ...(await admin.queues.countDeadLetters(groupId, { deadLetterTopic: topic, signal })) };
 }
 
-/** Counts a queue's outstanding dead letters. Undefined if it has no dead-letter topic, or cannot be described. */
-async function countInQueue({ admin }: Varve, groupId: string, signal: AbortSignal): Promise<GroupLetters | undefined> {
-  try {
-    const { config, counts } = await admin.queues.describe(groupId, { signal });
-    const topic = config["errors.deadletterqueue.topic.name"];
-    return topic ? { topic, count: counts.deadLetters ?? null, isExact: counts.isDeadLettersExact } : undefined;
-  } catch (error) {
-    if (signal.aborted || !(error instanceof ClusterError)) throw error;
-    return undefined;
-  }
+async function countInQueue({ admin }: Varve, queue: Group, signal: AbortSignal): Promise<GroupLetters | undefined> {
+  const { config, counts } = await admin.queues.describe(queue.groupId, { signal });
+  const topic = config["errors.deadletterqueue.topic.name"];
+  return topic ? { topic, count: counts.deadLetters ?? null, isExact: counts.isDeadLettersExact } : undefined;
+}
+
+/** A count is unknown if the topic is gone, or the caller may not read the progress in it. */
+function asUnknown(error: unknown, signal: AbortSignal): undefined {
+  if (signal.aborted || !(error instanceof ClusterError)) throw error;
 }
 
 /** Runs `work` with the time limit `countingMsMax`. Returns undefined on a timeout or a `ClusterError`. */

@@ -21,18 +21,8 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   });
   const { groupId, state, groupEpoch, assignor, classicProtocolType, members, pipeline, waits } = group;
   if (flags.format === "json") {
-    output.json({
-      groupId,
-      state,
-      groupEpoch,
-      assignor,
-      classicProtocolType,
-      members,
-      offsets,
-      pipeline,
-      deadLetters,
-      waits,
-    });
+    const summary = { groupId, state, groupEpoch, assignor, classicProtocolType };
+    output.json({ ...summary, members, offsets, pipeline, deadLetters, waits });
     return 0;
   }
   const protocol = classicProtocolType === undefined ? "" : `, classic ${classicProtocolType} protocol`;

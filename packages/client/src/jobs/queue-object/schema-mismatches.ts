@@ -49,15 +49,10 @@ export class SchemaMismatches {
     const ageMs = Math.min(nowMs - this.#firstSeenMs, clock.wallMs() - job.timestamp);
     // The jitter keeps the job from meeting the same worker each time.
     const delayMs = Math.min(delayMsMax, Math.max(delayMsMin, Math.ceil(ageMs / 8))) + entropy.bytes(1)[0]!;
-    const waitsFor = new Error("this worker's schema rejects a value, so the job waits for a newer worker", {
-      cause: error,
-    });
+    const reason = { message: "the job waits for a newer worker, since this one's schema rejects it", cause: error };
+    const wait = { error: reason, ...placeOf(job), sinceMs: clock.wallMs() - ageMs };
     this.#waits ??= this.#context.waitReports.open({ kind: "queue", name: job.topic, topics: [job.topic] });
-    this.#waits.set(
-      "schema",
-      { error: waitsFor, ...placeOf(job), sinceMs: clock.wallMs() - ageMs },
-      delayMs + postponedLapseMs,
-    );
+    this.#waits.set("schema", wait, delayMs + postponedLapseMs);
     return Job.lockOf(job).acknowledge({ kind: "postpone", delayMs, isUnstarted });
   }
 }

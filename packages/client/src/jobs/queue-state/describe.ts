@@ -75,14 +75,8 @@ export function toQueueState(groupId: string, queue: QueueDescription): QueueSta
   partitions.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
   const { members, deletedTopics, waits } = queue;
   const config = Object.fromEntries(queue.config);
-  return {
-    groupId,
-    config,
-    members,
-    partitions,
-    ...(deletedTopics.length > 0 && { deletedTopics }),
-    ...(waits && { waits }),
-  };
+  const state = { groupId, config, members, partitions, ...(waits && { waits }) };
+  return deletedTopics.length > 0 ? { ...state, deletedTopics } : state;
 }
 
 /**

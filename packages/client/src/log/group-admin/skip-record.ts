@@ -3,6 +3,7 @@
 import { type ClientWait, offersSkip, placeOfWait, type RecordToSkip } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
+import type { CoordinatorCall } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeGroup, fetchOffsets } from "./queries.ts";
 
@@ -23,12 +24,9 @@ export async function skipRecord(
   const place = placeOfWait(record);
   const isInPartition = (one: Partial<Pick<ClientWait, "topic" | "partition">>) =>
     one.topic === topic && one.partition === partition;
+  const call: CoordinatorCall<void> = (groups, within) => groups.skipRecord(record, within);
   const request = () =>
-    context.coordinators
-      .call(groupId, `skipping ${place}`, (groups, within) => groups.skipRecord(record, within), {
-        signal,
-      })
-      .then(() => true, falseIfNotOffered);
+    context.coordinators.call(groupId, `skipping ${place}`, call, { signal }).then(() => true, falseIfNotOffered);
   if (!(await request())) throw notOffered(record, (await describeGroup(context, groupId, signal)).waits ?? []);
   for (const endMs = clock.monotonicMs() + skipMsMax; ; ) {
     await sleep(clock, pollMs, signal);

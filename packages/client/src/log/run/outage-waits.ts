@@ -64,11 +64,8 @@ export class OutageWaits {
       this.#warn(error, record, waitedMs);
     }
     const delayMs = Math.ceil(withJitter(entropy, Math.min(delayMsMax, Math.max(delayMsMin, waitedMs * delayShare))));
-    this.#waits?.set(
-      "outage",
-      { error, ...placeOf(record), sinceMs: clock.wallMs() - waitedMs },
-      delayMs + postponedLapseMs,
-    );
+    const wait = { error, ...placeOf(record), sinceMs: clock.wallMs() - waitedMs };
+    this.#waits?.set("outage", wait, delayMs + postponedLapseMs);
     return delayMs;
   }
 

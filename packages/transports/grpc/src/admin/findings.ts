@@ -4,30 +4,16 @@ import type { HealthFinding } from "@varve/api";
 import type { AclResourceType } from "@varve/model";
 import type { contract } from "@varve/proto";
 
-export function toFinding({
-  kind,
-  isProblem,
-  what,
-  next,
-  brokerId,
-  clientError,
-  ...names
-}: contract.HealthFinding): HealthFinding {
+export function toFinding(finding: contract.HealthFinding): HealthFinding {
+  const { kind, isProblem, what, next, brokerId, clientError, ...names } = finding;
   const typed = (type: AclResourceType, list: readonly string[]) => list.map((name) => ({ type, name }));
   const resources = [
     ...typed("topic", names.topicNames),
     ...typed("group", names.groupIds),
     ...typed("transactional-id", names.transactionalIds),
   ];
-  return {
-    kind,
-    severity: isProblem ? "problem" : "warning",
-    what,
-    next,
-    brokerId,
-    resources,
-    ...(clientError && { clientError }),
-  };
+  const severity = isProblem ? "problem" : "warning";
+  return { kind, severity, what, next, brokerId, resources, ...(clientError && { clientError }) };
 }
 
 export function fromFinding({ severity, resources, ...finding }: HealthFinding): contract.HealthFindingInput {

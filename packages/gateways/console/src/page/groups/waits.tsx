@@ -39,12 +39,7 @@ function Skip({ id, wait: { topic = "", partition, offset } }: { id: string; wai
     showToast(`Skipped ${record}`);
   };
   return (
-    <Permitted
-      needs={[
-        ["read", "group", id],
-        ["read", "topic", topic],
-      ]}
-    >
+    <Permitted needs={[["read", "group", id]]}>
       <DialogButton label="Skip">
         {(close) => (
           <FormDialog
