@@ -1,17 +1,27 @@
 // Ends the application when a worker fails for good. An unhandled rejection would not do, since an error tracker's
 // listener keeps the process alive.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { Logger } from "@nestjs/common";
 import { HttpAdapterHost, type ModuleRef, NestApplicationContext, type NestContainer } from "@nestjs/core";
 import { messageOf } from "./retries.ts";
 
 /** How long a failed application may take to close, before its process exits regardless. */
 const closeMs = 30_000;
+/**
+ * How much of that the HTTP server may take. A WebSocket or an endless response holds it open for good, and
+ * the hooks that flush the client come after it.
+ */
+const serverCloseMs = 5_000;
 
 /** Runs the application's shutdown hooks. Nest gives a provider no way to reach the application itself. */
 class ClosingContext extends NestApplicationContext {
+  protected override async prepareClose(): Promise<void> {
+    await this.get(HttpAdapterHost).httpAdapter?.beforeClose?.();
+  }
+
   protected override async dispose(): Promise<void> {
-    await this.get(HttpAdapterHost).httpAdapter?.close();
+    await Promise.race([this.get(HttpAdapterHost).httpAdapter?.close(), sleep(serverCloseMs)]);
   }
 }
 

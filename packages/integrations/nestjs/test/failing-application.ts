@@ -1,8 +1,9 @@
 // An application whose only worker fails for good, with a listener that swallows unhandled rejections, as Sentry's
-// does. Arguments: the cluster's address, and "testing" to run in Nest's testing module. It prints what happens.
+// does. Arguments: the cluster's address, and "testing" to run in Nest's testing module, or "serving" for an
+// HTTP server that never finishes closing. It prints what happens.
 
 import { Inject, Module } from "@nestjs/common";
-import { NestFactory } from "@nestjs/core";
+import { HttpAdapterHost, NestFactory } from "@nestjs/core";
 import { Test } from "@nestjs/testing";
 import { OnRecord, VarveHealth, VarveModule } from "@varve/nestjs";
 
@@ -37,5 +38,7 @@ if (mode === "testing") {
 } else {
   class AppModule {}
   Module(metadata)(AppModule);
-  await NestFactory.createApplicationContext(AppModule, { logger: false });
+  const app = await NestFactory.createApplicationContext(AppModule, { logger: false });
+  const httpAdapter = { beforeClose: () => console.log("draining"), close: () => new Promise(() => {}) };
+  if (mode === "serving") Object.assign(app.get(HttpAdapterHost), { httpAdapter });
 }

@@ -28,6 +28,10 @@ test("a failed worker closes the application and exits with 1, although rejectio
   expect(await runApplication("production", signal)).toEqual({ lines: [closedWhileDown], code: 1 });
 }, 60_000);
 
+test("the shutdown hooks run although a connection holds the HTTP server open", async ({ signal }) => {
+  expect(await runApplication("serving", signal)).toEqual({ lines: ["draining", closedWhileDown], code: 1 });
+}, 60_000);
+
 test("in Nest's testing module, a failed worker is an unhandled rejection and ends no process", async ({ signal }) => {
   expect(await runApplication("testing", signal)).toEqual({
     lines: ["unhandled HandlerError", closedWhileDown],
