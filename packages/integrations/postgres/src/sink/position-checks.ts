@@ -67,7 +67,8 @@ export async function findMismatch(
 
 /**
  * Returns the offsets that the sink's group has committed in its topics, if the database has no row of the sink.
- * Starting at the earliest records would then apply them again. Otherwise the list is empty.
+ * Starting at the earliest records would then apply them again. Otherwise the list is empty. An offset at the start of
+ * its partition is left out, since a member commits that before it has applied anything.
  */
 export async function findMissing(
   varve: Varve,
@@ -78,7 +79,11 @@ export async function findMissing(
   // In this order, offsets that another instance commits meanwhile are never seen without its rows.
   const offsets = await varve.admin.groups.offsets(id, { signal });
   if (await positions.exist(signal)) return [];
-  return offsets
-    .filter(({ topic, offset }) => topics.has(topic) && offset > 0)
-    .map(({ topic, partition, offset }) => ({ topic, partition, next: offset }));
+  const missing = [];
+  for (const { topic, partition, offset } of offsets) {
+    if (!topics.has(topic) || offset <= 0) continue;
+    if (offset !== (await offsetAt(varve, { topic, partition }, "earliest", signal)))
+      missing.push({ topic, partition, next: offset });
+  }
+  return missing;
 }

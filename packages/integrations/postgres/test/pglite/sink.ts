@@ -181,6 +181,20 @@ describe("a sink", { timeout }, () => {
     },
   );
 
+  test("starts without positions if its group is still at the first record that retention has left", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce([0, 1]);
+    await varve.admin.deleteRecords(shop.orders, [{ partition: 0 }]);
+    const first = shop.sink();
+    await expect.poll(() => varve.admin.groups.offsets(shop.sinkName.id), patiently).toMatchObject([{ offset: 2 }]);
+    await stop(first);
+    // As with 0.5.0, which stores no row before the first batch.
+    await shop.query(`TRUNCATE "${shop.schema}".varve_offsets`);
+    await shop.produce([2]);
+    await shop.sink().ready();
+    await shop.untilCopied([2]);
+  });
+
   test("blames the record for a syntax error in its value", async () => {
     const shop = await openShop(varve, pool);
     await shop.produce([0, 1, 2]);
