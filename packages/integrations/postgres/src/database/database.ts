@@ -85,7 +85,9 @@ export class Database {
 
   /** Runs a query whose one column, `json`, is text, and parses each row. */
   async queryJson<Row>(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
-    return (await this.query<JsonRow>(text, values, signal)).map(({ json }) => JSON.parse(json) as Row);
+    const rows = await this.query<JsonRow>(text, values, signal);
+    // Kysely's ParseJSONResultsPlugin parses the text itself.
+    return rows.map(({ json }) => (typeof json === "string" ? JSON.parse(json) : json) as Row);
   }
 
   /**

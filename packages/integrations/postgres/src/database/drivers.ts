@@ -155,6 +155,7 @@ function knexSource(knex: Foreign): ConnectionSource {
       };
       return { client, release };
     },
-    bind: (connection, use) => knex.transaction(use, { connection }),
+    // By default Knex resolves if `use` rejects without a reason.
+    bind: (connection, use) => knex.transaction(use, { connection, doNotRejectOnRollback: false }),
   };
 }

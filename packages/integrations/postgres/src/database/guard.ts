@@ -12,6 +12,7 @@ const sharedRollback =
   "a nested transaction rolled back, but other code may have written meanwhile, which would be undone too; run " +
   "nothing beside it, and if it waits for other work, open it with transaction(db, …) or your ORM's tx.transaction";
 const openNested = "the handler ended inside a nested transaction; await it, and end it with COMMIT or ROLLBACK";
+const lazyQueries = "the handler returned an array of queries, which run only when awaited; pass it to Promise.all";
 
 /** For each transaction, the innermost branch that the running code belongs to. */
 const branches = new AsyncLocalStorage<ReadonlyMap<Guard, Branch>>();
@@ -19,8 +20,11 @@ const branches = new AsyncLocalStorage<ReadonlyMap<Guard, Branch>>();
 export interface Nesting {
   /** Whether the library sends the savepoint's statements past the handle. */
   readonly isHidden: boolean;
-  /** Returns the handle for the object that the library passes to the nested function. */
-  handleOf(tx: Foreign): Foreign;
+  /**
+   * Returns the handle for the object that the library passes to the nested function.
+   * @param noteRollback must be called if that object rolls a hidden savepoint back while the function goes on.
+   */
+  handleOf(tx: Foreign, noteRollback: () => void): Foreign;
 }
 
 /** Lets statements into a transaction only while its handler runs, and remembers what must keep it from committing. */
@@ -35,6 +39,8 @@ export class Guard {
   #pauseTimer: NodeJS.Immediate | undefined;
   #branchesStarted = 0;
   #branchesEnded = 0;
+  /** Run if the handler fails, to free the connection of what it has left open. */
+  readonly cleanups: (() => void)[] = [];
 
   /** The reason why the transaction must not commit, once the handler has settled. */
   get mistake(): TransactionError | undefined {
@@ -47,7 +53,10 @@ export class Guard {
   async admit<T>(handler: () => T): Promise<Awaited<T>> {
     if (this.#phase === "new") this.#phase = "open";
     try {
-      return await handler();
+      return await resultOf(handler());
+    } catch (error) {
+      for (const cleanup of this.cleanups) cleanup();
+      throw error;
     } finally {
       if (this.#phase === "open") this.#phase = "ending";
       await Promise.allSettled(this.#running);
@@ -78,6 +87,9 @@ export class Guard {
     this.#running.add(sending);
     try {
       return await sending;
+    } catch (error) {
+      if (control?.verb === "commit" || control?.verb === "release") this.#savepoints.undoRelease();
+      throw error;
     } finally {
       this.#running.delete(sending);
       if (this.#running.size === 0 && this.#savepoints.isAnyOpen)
@@ -108,9 +120,7 @@ export class Guard {
       const noteHidden = (verb: "savepoint" | "release" | "rollback to") => isHidden && this.#note({ verb, name });
       const watched = (body: Foreign) => async (tx: Foreign) => {
         try {
-          const returned = body(handleOf(tx));
-          // postgres runs an array of queries that the function returns.
-          const result = await (isHidden && Array.isArray(returned) ? Promise.all(returned) : returned);
+          const result = await resultOf(body(handleOf(tx, () => noteHidden("rollback to"))));
           branch.outcome = "resolved";
           return result;
         } finally {
@@ -151,6 +161,19 @@ export class Guard {
       throw error;
     }
   }
+}
+
+/**
+ * Awaits what a handler has returned. That may be an array of promises, as from `records.map(…)`, and postgres runs an
+ * array of its queries in the same way.
+ * @throws {TransactionError} for an array of an ORM's queries. They may never have run, and would run again if they have.
+ */
+export async function resultOf<T>(returned: T): Promise<Awaited<T>> {
+  const result = await returned;
+  const pending = Array.isArray(result) ? result.filter((item) => typeof item?.then === "function") : [];
+  if (pending.length === 0) return result;
+  if (!pending.every((item) => item instanceof Promise)) throw new TransactionError(lazyQueries);
+  return Promise.all(result as unknown[]) as Promise<Awaited<T>>;
 }
 
 /** Returns how the outermost branch around `branch` that has ended did so. */

@@ -1,6 +1,6 @@
 // The objects that handlers get in place of a bare connection. Each passes its statements through a guard.
 
-import type { Guard } from "./guard.ts";
+import type { Guard, Nesting } from "./guard.ts";
 import type { Foreign } from "./pool.ts";
 import { TransactionEnded } from "./sql-errors.ts";
 
@@ -25,12 +25,14 @@ export const nestedKey = "varve.transaction";
 function savepointMethod(query: (text: string) => Foreign, guard: Guard, handleOf: () => Foreign): Foreign {
   const transact = async (body: () => unknown) => {
     await query("BEGIN");
-    const result = await Promise.resolve(body()).catch(async (error: unknown) => {
+    try {
+      const result = await body();
+      await query("COMMIT");
+      return result;
+    } catch (error) {
       await query("ROLLBACK");
       throw error;
-    });
-    await query("COMMIT");
-    return result;
+    }
   };
   return guard.nested(transact, { isHidden: false, handleOf });
 }
@@ -64,6 +66,8 @@ export function pgHandle(client: Foreign, guard: Guard): Foreign {
     // A cursor or a COPY stream is its own result.
     if (typeof config?.submit === "function") {
       run(config, callback ?? values).catch((error: unknown) => config.handleError(error, client.connection));
+      // An open cursor would keep the ROLLBACK waiting. A stream of pg-query-stream has one inside.
+      guard.cleanups.push(() => (config.cursor ?? config).close?.(ignore));
       return config;
     }
     const done = typeof values === "function" ? values : callback;
@@ -95,29 +99,48 @@ export function pgliteHandle(tx: Foreign, guard: Guard): Foreign {
 }
 
 /** Guards the `sql` of a transaction of postgres. Its queries are lazy, and pass their `handler` once they run. */
-export function postgresHandle(sql: Foreign, guard: Guard): Foreign {
+export function postgresHandle(sql: Foreign, guard: Guard, noteRollback?: () => void): Foreign {
   const guarded = (query: Foreign) => {
     const { handler } = query ?? {};
     if (typeof handler !== "function") return query;
     const send = (replacement: string | undefined) => {
       if (replacement !== undefined)
         Object.assign(query, { strings: [replacement], options: { ...query.options, prepare: false, simple: true } });
-      handler(query);
-      return new Promise((resolve, reject) => query.then(resolve, reject));
+      // A query that is read as a cursor never settles as a promise, but every query ends in one of these methods.
+      return new Promise((resolve, reject) => {
+        for (const [name, notify] of Object.entries({ resolve, reject })) {
+          const settle = query[name].bind(query);
+          query[name] = (outcome: unknown) => {
+            notify(outcome);
+            settle(outcome);
+          };
+        }
+        handler(query);
+      });
     };
     const run = () =>
-      guard.run(query.strings.join("$"), send).then((sent) => sent ?? query.resolve([]), query.reject.bind(query));
+      guard.run(query.strings.join("$"), send).then(
+        () => query.settled || query.resolve([]),
+        (error) => query.settled || query.reject(error),
+      );
     query.handler = Object.assign(run, handler);
     return query;
   };
-  const nesting = { isHidden: true, handleOf: (inner: Foreign) => postgresHandle(inner, guard) };
+  const nesting: Nesting = { isHidden: true, handleOf: (inner, note) => postgresHandle(inner, guard, note) };
+  const rollback = async () => {
+    if (noteRollback === undefined) return guarded(sql.unsafe("ROLLBACK"));
+    noteRollback();
+    return sql.rollback();
+  };
   return new Proxy(sql, {
     apply: (_, __, args) => guarded(sql(...args)),
     get(_, key) {
       const member = sql[key];
       if (typeof member !== "function") return member;
       if (key === "savepoint" || key === "begin") return guard.nested(member, nesting);
-      return key === "unsafe" || key === "file" ? (...args: unknown[]) => guarded(member(...args)) : member;
+      if (key === "rollback") return rollback;
+      const makesQuery = key === "unsafe" || key === "file" || key === "batch";
+      return makesQuery ? (...args: unknown[]) => guarded(member(...args)) : member;
     },
   });
 }

@@ -65,6 +65,8 @@ interface Savepoint {
 export class Savepoints {
   /** Outermost first. */
   readonly #open: Savepoint[] = [];
+  /** The savepoints that the latest statement has released. */
+  #released: Savepoint[] = [];
   /** Whether a rollback may have undone a statement that was not its own. */
   isInDoubt = false;
 
@@ -96,8 +98,14 @@ export class Savepoints {
       throw new TransactionError(`${problem}; return to commit, or throw to roll back`);
     }
     if (verb === "rollback" || verb === "rollback to") this.#rollBackTo(at);
-    if (at >= 0 && (verb === "rollback" || verb === "commit" || verb === "release")) this.#open.length = at;
+    const isEnding = at >= 0 && (verb === "rollback" || verb === "commit" || verb === "release");
+    this.#released = isEnding ? this.#open.splice(at) : [];
     return control && replacementOf(control);
+  }
+
+  /** Notes that the server has rejected the latest release, as it does after a caught error. The savepoint stays open. */
+  undoRelease(): void {
+    this.#open.push(...this.#released.splice(0));
   }
 
   #push(name: string, { branch, isConcurrent, hasPaused }: Origin): void {

@@ -5,6 +5,7 @@ import { OutageError } from "@varve/client";
 import { checkFunction, checkNames, checkWhole, invalid, messageOf } from "../base/options.ts";
 import { Database } from "../database/database.ts";
 import { isClient } from "../database/drivers.ts";
+import { resultOf } from "../database/guard.ts";
 import { joinTransaction } from "../database/joined.ts";
 import { blameOf, isMissingTable, outage, TransactionError } from "../database/sql-errors.ts";
 import type { TransactionOf } from "../database/transaction-of.ts";
@@ -70,7 +71,7 @@ export async function once<Db extends object>(
   const parameter = JSON.stringify({ scope, key, keep_ms: keepMs });
   const run = async (tx: object) => {
     if ((await joinTransaction("once", tx)(statement, parameter)) === 0) return false;
-    await write(tx as never);
+    await resultOf(write(tx as never));
     return true;
   };
   if (!isClient(db)) {

@@ -95,6 +95,29 @@ describe("a handler's transaction", { timeout }, () => {
     expect(await copied()).toEqual([]);
   });
 
+  test("undoes both nested transactions if the inner one has caught an error, and cannot commit", async () => {
+    const { add, copied } = await openTable();
+    await transaction(pool, async (db) => {
+      const outer = transaction(db, async () => {
+        await add(db, 1);
+        await transaction(db, () => db.query("SELECT 1 / 0").catch(ignore));
+      });
+      await expect(outer).rejects.toThrow("current transaction is aborted");
+      await add(db, 2);
+    });
+    expect(await copied()).toEqual([2]);
+  });
+
+  test("awaits a returned array of promises, and rejects one of an ORM's queries", async () => {
+    const { add, copied, copies, schema } = await openTable();
+    await transaction(pool, (db) => [1, 2].map((n) => add(db, n).then(() => add(db, n + 2))));
+    const lazy = (tx) => [5, 6].map((n) => tx.execute(`INSERT INTO ${copies} (n) VALUES (${n})`));
+    await expect(transaction(drizzle(pool), lazy)).rejects.toThrow("pass it to Promise.all");
+    const job = { idempotencyKey: "a" };
+    await expect(once(drizzle(pool), job, lazy, { schema, scope: "pay" })).rejects.toThrow("pass it to Promise.all");
+    expect(await copied()).toEqual([1, 2, 3, 4]);
+  });
+
   test("lets a sink apply records one by one if their nested transactions overlap", async () => {
     const shop = await openTable();
     await shop.produce(range(0, 4));
