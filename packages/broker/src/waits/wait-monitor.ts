@@ -65,5 +65,5 @@ function adviceFor({ kind, name, topic, partition, offset, canSkip }: ClientWait
   if (!canSkip)
     return `${fix}; ${commandAdvice(kind === "queue" ? "queue desc" : "group desc", name)} lists every wait`;
   const flags = ["--topic", `${topic}`, "--partition", `${partition}`, "--offset", `${offset}`];
-  return `${fix}; to drop this record instead, run ${commandAdvice("group skip", name, ...flags)}`;
+  return `${fix}; only if the record itself is at fault, drop it with ${commandAdvice("group skip", name, ...flags)}`;
 }

@@ -13,7 +13,9 @@ export function waitNotes(waits: readonly ClientWait[] = []): string[] {
     const place = topic === undefined ? "" : ` at ${placeOfWait(wait)}`;
     const note = `waiting${place} for ${age(waitedMs)}: ${lastError || "the error needs the right to read the topic"}`;
     const flags = ["--topic", `${topic}`, "--partition", `${partition}`, "--offset", `${offset}`];
-    return canSkip ? [note, `to drop this record, run ${commandAdvice("group skip", name, ...flags)}`] : note;
+    return canSkip
+      ? [note, `only if the record itself is at fault, drop it with ${commandAdvice("group skip", name, ...flags)}`]
+      : note;
   });
   return waits.length > shownMax ? [...notes, `${waits.length - shownMax} more waits; see --format json`] : notes;
 }

@@ -1,7 +1,7 @@
 // Paces and reports the handler calls that end with an `OutageError`.
 
-import { toFailure } from "@varve/model";
 import { withJitter } from "@varve/runtime";
+import { errorText } from "../../base/errors/error-text.ts";
 import type { OutageError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -14,6 +14,7 @@ const delayMsMax = 10_000;
  * That bounds how long processing stays stopped after the outage has ended.
  */
 const delayShare = 0.25;
+const warningLengthMax = 1_000;
 /** An outage also counts as over when no handler call has thrown `OutageError` for this long. */
 const outageGapMs = 30_000;
 const warningIntervalMs = 60_000;
@@ -79,11 +80,11 @@ export class OutageWaits {
     this.#waits?.clear("outage");
   }
 
-  #warn({ message, cause }: OutageError, { topic, partition, offset }: ConsumerRecord, waitedMs: number): void {
+  #warn(error: OutageError, { topic, partition, offset }: ConsumerRecord, waitedMs: number): void {
     const group = this.#group;
     const where = `${topic}-${partition} offset ${offset}`;
     const soFar = waitedMs === 0 ? "" : ` (${Math.round(waitedMs / 1_000)} s so far)`;
-    const why = cause === undefined ? message : `${message}: ${toFailure(cause).message}`;
+    const why = errorText(error, warningLengthMax);
     const fields = { event: "handler.waiting", group, topic, partition, offset, waitedMs };
     this.#context.warn(`the handler of ${this.#kind} ${group} waits out an outage at ${where}${soFar}: ${why}`, fields);
   }

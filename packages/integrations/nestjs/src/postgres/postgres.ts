@@ -8,6 +8,9 @@ import type { VarveDatabase } from "../database.ts";
 import { invalid } from "../options.ts";
 import { messageOf } from "../retries.ts";
 
+/** How long a shutdown waits for connections to return. Drizzle never returns one whose BEGIN has failed. */
+const poolEndMs = 5_000;
+
 export interface PostgresOptions {
   /** A `Pool` of pg, or a `PGlite`. The module ends it last, when the application shuts down. */
   readonly pool: Pool;
@@ -46,10 +49,14 @@ export function postgres(options: PostgresOptions): VarveDatabase {
     startSink: (varve, given, handler) => sink(varve, client, { onError, ...given, schema } as never, handler),
     async classify(error) {
       if (error instanceof OutageError || !(await isOutage(client, error))) return error;
-      return new OutageError("waiting for the database", { cause: error });
+      return new OutageError("waiting for the database, or for SQL that fits its schema", { cause: error });
     },
     async close() {
-      await Promise.all(pools.map((each) => ("end" in each ? each.ending || each.end() : each.closed || each.close())));
+      const ended = pools.map((each) => ("end" in each ? each.ending || each.end() : each.closed || each.close()));
+      const late = Promise.withResolvers<"late">();
+      const timer = setTimeout(late.resolve, poolEndMs, "late");
+      const outcome = await Promise.race([Promise.all(ended), late.promise]).finally(() => clearTimeout(timer));
+      if (outcome === "late") new Logger("Varve").warn("a database connection was never returned to its pool");
     },
   };
 }

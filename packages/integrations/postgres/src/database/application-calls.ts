@@ -1,6 +1,7 @@
 // What an application calls on its own client: a transaction, the creation of Varve's tables, and the test for an outage.
 
 import { checkFunction, checkNames, invalid } from "../base/options.ts";
+import { adapterOf } from "./adapters.ts";
 import { Database, type Isolation } from "./database.ts";
 import { nestedKey } from "./handles.ts";
 import type { Foreign } from "./pool.ts";
@@ -48,6 +49,8 @@ export async function transaction<Client extends object, T>(
       throw invalid("transaction", "a nested transaction takes no options");
     return nested(body);
   }
+  if (adapterOf(client)?.isTransaction(client))
+    throw invalid("transaction", "this is a transaction already; nest one with its library's own method");
   return await new Database("transaction", client).transaction(body, options);
 }
 

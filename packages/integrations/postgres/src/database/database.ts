@@ -1,6 +1,7 @@
 // Runs statements and transactions on the application's client, within a time limit. No state stays in a
 // connection, so transaction pooling is safe.
 
+import type { WaitReporter } from "@varve/client";
 import { Scope } from "../base/signals.ts";
 import type { JsonRow } from "./adapters.ts";
 import type { Driver, Session } from "./driver.ts";
@@ -17,18 +18,23 @@ export interface TransactionSettings {
   readonly isolation?: Isolation | undefined;
   /** Runs Varve's own statements before the handler. */
   readonly prepare?: ((session: Session) => Promise<void>) | undefined;
+  /** Called if the transaction is still running after half of its time limit, or 15 s. */
+  readonly onSlow?: ((problem: Error, sinceMs: number) => void) | undefined;
 }
 
 /** The relay or the sink on whose behalf requests run. */
 interface Owner {
   /** Aborts when the application closes it. */
   readonly closing: AbortSignal;
+  readonly waits: WaitReporter;
   report(error: unknown): void;
 }
 
-/** After waiting this long for a database connection, a relay or a sink reports the wait. */
-const slowConnectMs = 5_000;
-const slowConnect = "waiting for a connection: all of the pool's are in use, or the database does not respond";
+/** A request is reported as slow after half of its time limit, and at the latest after this long. */
+const slowMsMax = 15_000;
+let slowRequests = 0;
+const noConnection = "waiting for a connection: all of the pool's are in use, or the database does not respond";
+const noResponse = "the database has not responded; a table of Varve may be locked";
 const swallowedError = "a statement failed and its error was caught, so the transaction was rolled back";
 
 /**
@@ -54,7 +60,7 @@ export class Database {
   /**
    * Wraps the application's pool, or its ORM's client.
    * @param timeoutMs limits each statement or transaction, with the wait for its connection.
-   * @param owner is told of long waits for a connection, which end when it closes.
+   * @param owner is told of slow requests. A wait for a connection ends when it closes.
    * @throws {ClusterError} INVALID_CONFIG
    */
   constructor(call: string, client: object, timeoutMs?: number, owner?: Owner) {
@@ -74,7 +80,7 @@ export class Database {
   async query<Row>(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
     const driver = this.#driver;
     const opening = [isolationSql("read committed"), ...this.#limits];
-    const rows = await this.#limit(signal, (limited, noteConnected) => {
+    const rows = await this.#limit({ signal }, undefined, (limited, noteConnected) => {
       const request = { opening, signal: limited, noteConnected };
       if (values.length === 0 && driver.runAlone !== undefined) return driver.runAlone<Row>(request, text);
       const plan = { ...request, closing: [], guard: new Guard(), leavesSpare: false };
@@ -115,7 +121,7 @@ export class Database {
       }
     };
     try {
-      return await this.#limit(settings.signal, (signal, noteConnected) => {
+      return await this.#limit(settings, guard, (signal, noteConnected) => {
         const leavesSpare = this.#timeoutMs !== undefined;
         return this.#driver.transact(
           { opening, closing: [seal.lift], guard, signal, noteConnected, leavesSpare },
@@ -136,28 +142,38 @@ export class Database {
 
   /** Runs a request with a signal that aborts at the time limit, or if the owner closes before it is connected. */
   async #limit<T>(
-    signal: AbortSignal | undefined,
+    { signal, onSlow }: TransactionSettings,
+    guard: Guard | undefined,
     request: (signal: AbortSignal, noteConnected: () => void) => Promise<T>,
   ): Promise<T> {
+    const [timeoutMs, owner] = [this.#timeoutMs, this.#owner];
     signal?.throwIfAborted();
+    owner?.closing.throwIfAborted();
     using scope = new Scope(signal);
-    const timeoutMs = this.#timeoutMs;
-    const expire = () => scope.abort(new RequestTimeout(`a database request has not finished in ${timeoutMs} ms`));
-    const timer = timeoutMs === undefined ? undefined : setTimeout(expire, timeoutMs);
-    const owner = this.#owner;
-    const stopWaiting = () => scope.abort(owner?.closing.reason);
-    const slowTimer = owner && setTimeout(() => owner.report(slowConnect), slowConnectMs);
-    const noteConnected = () => {
-      clearTimeout(slowTimer);
-      owner?.closing.removeEventListener("abort", stopWaiting);
+    const sinceMs = Date.now();
+    let isConnected = false;
+    const awaited = () => (isConnected ? (guard?.awaited ?? noResponse) : noConnection);
+    const expire = () =>
+      scope.abort(new RequestTimeout(`a database request has not finished in ${timeoutMs} ms: ${awaited()}`));
+    let waitKey: string | undefined;
+    const reportSlow = () => {
+      const error = new Error(awaited());
+      owner?.report(error);
+      if (onSlow !== undefined) return onSlow(error, sinceMs);
+      waitKey = `slow request ${slowRequests++}`;
+      owner?.waits.set(waitKey, { error, sinceMs });
     };
+    const timer = timeoutMs && setTimeout(expire, timeoutMs);
+    const slowTimer = timeoutMs && owner && setTimeout(reportSlow, Math.min(slowMsMax, timeoutMs / 2));
+    const stopWaiting = () => isConnected || scope.abort(owner?.closing.reason);
     owner?.closing.addEventListener("abort", stopWaiting);
     try {
-      owner?.closing.throwIfAborted();
-      return await request(scope.signal, noteConnected);
+      return await request(scope.signal, () => (isConnected = true));
     } finally {
-      noteConnected();
+      owner?.closing.removeEventListener("abort", stopWaiting);
       clearTimeout(timer);
+      clearTimeout(slowTimer);
+      if (waitKey !== undefined) owner?.waits.clear(waitKey);
     }
   }
 }

@@ -33,7 +33,8 @@ export class Guard {
   #phase: "new" | "open" | "ending" | "ended" = "new";
   readonly #savepoints = new Savepoints();
   #mistake: TransactionError | undefined;
-  readonly #running = new Set<Promise<unknown>>();
+  /** The statements that have not finished, with their SQL. */
+  readonly #running = new Map<Promise<unknown>, string>();
   /** Whether the event loop has turned since the last statement finished. Only kept inside a savepoint. */
   #hasPaused = false;
   #pauseTimer: NodeJS.Immediate | undefined;
@@ -49,6 +50,14 @@ export class Guard {
     return this.#mistake ?? (isNestedOpen ? new TransactionError(openNested) : undefined);
   }
 
+  /** Says what the handler is waiting for. Undefined unless it is running. */
+  get awaited(): string | undefined {
+    if (this.#phase === "new" || this.#phase === "ended") return undefined;
+    const [text] = this.#running.values();
+    if (text === undefined) return "the handler has not returned";
+    return `a statement is slow, or waits for a lock (see pg_stat_activity)${text && `: ${text.slice(0, 200)}`}`;
+  }
+
   /** Runs the handler, and settles like it once the statements that it has sent have finished. */
   async admit<T>(handler: () => T): Promise<Awaited<T>> {
     if (this.#phase === "new") this.#phase = "open";
@@ -59,7 +68,7 @@ export class Guard {
       throw error;
     } finally {
       if (this.#phase === "open") this.#phase = "ending";
-      await Promise.allSettled(this.#running);
+      await Promise.allSettled(this.#running.keys());
       // One more turn shows whether code that was not awaited has more to send, as after `forEach(async …)`.
       await nextTurn();
       this.end();
@@ -84,7 +93,7 @@ export class Guard {
     clearImmediate(this.#pauseTimer);
     this.#hasPaused = false;
     const sending = Promise.resolve(send(replacement));
-    this.#running.add(sending);
+    this.#running.set(sending, text);
     try {
       return await sending;
     } catch (error) {
@@ -126,7 +135,7 @@ export class Guard {
         } finally {
           branch.outcome ??= "rejected";
           // Prisma's rollback would overtake them.
-          await Promise.allSettled(this.#running);
+          await Promise.allSettled(this.#running.keys());
         }
       };
       return branches.run(new Map(outer).set(this, branch), async () => {

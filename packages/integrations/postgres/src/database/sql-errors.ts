@@ -29,7 +29,9 @@ export class RequestTimeout extends OutageError {}
  * way may have succeeded. If a handler lets this error pass, it does not count as a failed attempt.
  */
 export function outage(cause: unknown): OutageError {
-  return cause instanceof OutageError ? cause : new OutageError("waiting for the database", { cause });
+  if (cause instanceof OutageError) return cause;
+  const awaited = blameOf(cause) === "program" ? "the schema, the grants or the SQL to be corrected" : "the database";
+  return new OutageError(`waiting for ${awaited}`, { cause });
 }
 
 /**

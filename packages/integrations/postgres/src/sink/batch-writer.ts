@@ -4,7 +4,7 @@
 import { type ConsumedBatch, type ConsumerRecord, InvalidRecordError, type Varve } from "@varve/client";
 import { messageOf } from "../base/options.ts";
 import { sleep } from "../base/signals.ts";
-import type { Database } from "../database/database.ts";
+import type { Database, TransactionSettings } from "../database/database.ts";
 import type { Session } from "../database/driver.ts";
 import type { Connection } from "../database/pool.ts";
 import { blameOf, TransactionEnded, TransactionError } from "../database/sql-errors.ts";
@@ -128,7 +128,9 @@ export class BatchWriter {
   async #applyWhole(records: readonly object[], end: number): Promise<boolean> {
     const { handler, settings, batchSize, pacer, stalls, report } = this.#context;
     const startMs = performance.now();
-    const failure = await this.#commit(end, (db) => handler([...records] as never, db));
+    const first = this.#records[end - records.length]!;
+    const onSlow = (problem: Error, sinceMs: number) => stalls.note(first, problem, sinceMs);
+    const failure = await this.#commit(end, (db) => handler([...records] as never, db), onSlow);
     if (failure === undefined) {
       pacer.noteApplied(nameOf(this.#batch));
       if (2 * records.length > batchSize.current && performance.now() - startMs < settings.timeoutMs / 4)
@@ -142,7 +144,6 @@ export class BatchWriter {
     // The halves may succeed, and the sink would then be slow without a word.
     if (failure.error instanceof TransactionError) report(`${failure.error.message}. Trying smaller batches`);
     if (blameOf(failure.error) === "timeout") {
-      const first = this.#records[end - records.length]!;
       batchSize.current = Math.ceil(records.length / 2);
       stalls.note(first, failure.error);
       const remedy = "trying smaller batches. If this recurs, lower batchSize or raise the time limit";
@@ -232,7 +233,11 @@ export class BatchWriter {
    * Commits what `write` does, with the position after the first `end` records.
    * @throws if the database did not get as far as `write`, or the handler has ended the transaction.
    */
-  async #commit(end: number, write: (db: Connection) => unknown): Promise<Failure | undefined> {
+  async #commit(
+    end: number,
+    write: (db: Connection) => unknown,
+    onSlow?: TransactionSettings["onSlow"],
+  ): Promise<Failure | undefined> {
     const { database, positions, stalls, signal } = this.#context;
     const cursor = this.#cursor;
     const to = this.#positionAfter(end);
@@ -246,7 +251,7 @@ export class BatchWriter {
       };
       cursor.isWriting = true;
       try {
-        await database.transaction(write, { prepare });
+        await database.transaction(write, { prepare, onSlow });
         cursor.stored = to;
         stalls.clear(nameOf(to));
         return undefined;

@@ -83,7 +83,9 @@ export async function once<Db extends object>(
   return new Database("once", db, timeoutMs).transaction(run, { signal }).catch((error: unknown) => {
     if (signal?.aborted || error instanceof TransactionError || blameOf(error) === "record") throw error;
     if (!isMissingTable(error) || !messageOf(error).includes("varve_once")) throw outage(error);
-    throw new OutageError("waiting for the tables of once; run sinkSql() in a migration", { cause: error });
+    throw new OutageError("waiting for the tables of once; run sinkSql(), and pass once the same schema", {
+      cause: error,
+    });
   });
 }
 

@@ -7,7 +7,7 @@ import { nameOf } from "./positions.ts";
 /** A record that has failed, and at which its partition waits. */
 export interface Stall {
   readonly offset: number;
-  /** When the record first failed, on the wall clock. */
+  /** When the wait began, on the wall clock. */
   readonly sinceMs: number;
   /** The last failure. */
   error: unknown;
@@ -33,12 +33,12 @@ export class Stalls {
     return stall?.offset === record.offset ? stall : undefined;
   }
 
-  /** Notes and reports a failure of a transaction that starts with this record. */
-  note(record: ConsumerRecord, error: unknown): Stall {
+  /** Notes and reports that a transaction that starts with this record has failed, or is slow since `sinceMs`. */
+  note(record: ConsumerRecord, error: unknown, sinceMs: number = Date.now()): Stall {
     const { topic, partition, offset } = record;
     const stall = this.at(record) ?? {
       offset,
-      sinceMs: Date.now(),
+      sinceMs,
       error,
       attempts: 0,
       backlog: undefined,

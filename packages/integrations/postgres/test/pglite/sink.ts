@@ -195,6 +195,20 @@ describe("a sink", { timeout }, () => {
     await shop.untilCopied([2]);
   });
 
+  test("tells the cluster of a handler that hangs, before its time limit", async () => {
+    const shop = await openShop(varve, pool);
+    await shop.produce([0]);
+    const released = Promise.withResolvers<void>();
+    shop.sink({ timeoutMs: 1_000 }, (records, db) => released.promise.then(() => shop.copy(records, db)));
+    await shop.untilError(/copier: the handler has not returned\n.*in 1000 ms: the handler has not returned/s);
+    const waits = async () => (await varve.admin.groups.describe(shop.sinkName.id)).waits;
+    await expect
+      .poll(waits, patiently)
+      .toMatchObject([{ offset: 0, lastError: expect.stringMatching("not returned") }]);
+    released.resolve();
+    await shop.untilCopied([0]);
+  });
+
   test("blames the record for a syntax error in its value", async () => {
     const shop = await openShop(varve, pool);
     await shop.produce([0, 1, 2]);

@@ -50,7 +50,10 @@ function Skip({ id, wait: { topic = "", partition, offset } }: { id: string; wai
             onSubmit={skip}
             onClose={close}
           >
-            <p>The sink goes on without applying this record. The record stays in its topic.</p>
+            <p>
+              The sink goes on without applying this record, which stays in its topic. If the error is about the schema,
+              a lock or the handler, fix that instead.
+            </p>
           </FormDialog>
         )}
       </DialogButton>
