@@ -1,5 +1,6 @@
 // The module with a database, on PGlite. test/system/recipes/ runs the guide's service against a real server.
 
+import { EventEmitter } from "node:events";
 import { PGlite } from "@electric-sql/pglite";
 import { defineQueue, topic } from "@varve/client";
 import { OnJob, OnRecord } from "@varve/nestjs";
@@ -8,7 +9,7 @@ import { defineOutbox } from "@varve/postgres";
 import { startCluster } from "@varve/testing";
 import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/pglite";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { patiently, provider, startApplication } from "./application.ts";
 
@@ -84,4 +85,23 @@ test("invalid options are rejected by name", () => {
   expect(() => OnSink("orders", {})).toThrow("@OnSink needs an id");
   expect(() => postgres({ pool: {} })).toThrow("pass an ORM as client");
   expect(() => postgres({ pol: {} })).toThrow("postgres has no option pol");
+});
+
+test("a lost connection that is never released goes back to its pool, and one that is released does not twice", () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const pool = Object.assign(new EventEmitter(), { totalCount: 0, end() {} });
+  postgres({ pool } as never);
+  const released: string[] = [];
+  const [kept, returned] = ["kept", "returned"].map((name) => {
+    const release = () => pool.emit("release", released.push(name), connection);
+    const connection = Object.assign(new EventEmitter(), { release });
+    pool.emit("acquire", connection);
+    connection.emit("error", new Error("Connection terminated unexpectedly"));
+    return connection;
+  });
+  returned.release();
+  vi.advanceTimersByTime(2_000);
+  kept.release();
+  expect(released).toEqual(["returned", "kept"]);
 });

@@ -8,7 +8,12 @@ import type { VarveDatabase } from "../database.ts";
 import { invalid } from "../options.ts";
 import { messageOf } from "../retries.ts";
 
-/** How long a shutdown waits for connections to return. Drizzle never returns one whose BEGIN has failed. */
+/**
+ * How long a lost connection may stay checked out. Drizzle never returns one whose BEGIN has failed, and ten of them
+ * would block a pool for good.
+ */
+const reclaimMs = 2_000;
+/** How long a shutdown waits for connections to return. */
 const poolEndMs = 5_000;
 
 export interface PostgresOptions {
@@ -25,6 +30,7 @@ export interface PostgresOptions {
 }
 
 /** The parts of a pg `Pool` and of a `PGlite` that the module manages. */
+type LentConnection = { release(error: Error): void };
 type ManagedPool =
   | (EventEmitter & { readonly ending: boolean; end(): Promise<void> })
   | { readonly closed: boolean; close(): Promise<void> };
@@ -69,7 +75,18 @@ function manage(given: Pool): ManagedPool {
   if (!("end" in pool)) return pool;
   pool.on("error", (error) => new Logger("Varve").warn(`lost an idle database connection: ${messageOf(error)}`));
   // A connection that is checked out emits the event itself. Its next statement fails, which reports the error.
-  const ignore = () => {};
-  pool.on("acquire", (connection: EventEmitter) => connection.off("error", ignore).on("error", ignore));
+  const timers = new WeakMap<object, NodeJS.Timeout>();
+  function reclaimLater(this: LentConnection, error: Error): void {
+    const reclaim = () => {
+      this.release(error);
+      this.release = () => {};
+    };
+    if (!timers.has(this)) timers.set(this, setTimeout(reclaim, reclaimMs).unref());
+  }
+  pool.on("acquire", (connection: EventEmitter) => connection.on("error", reclaimLater));
+  pool.on("release", (_, connection: EventEmitter) => {
+    connection.off("error", reclaimLater);
+    clearTimeout(timers.get(connection));
+  });
   return pool;
 }
