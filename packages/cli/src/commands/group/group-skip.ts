@@ -13,6 +13,6 @@ export async function run(invocation: Invocation<GroupFlags & typeof skipFlags>)
     throw new UsageError(["give --topic, --partition and --offset; `varve group desc` shows the stuck record"]);
   await withCluster(invocation, ({ admin }) => admin.groups.skip(groupId, { topic, partition, offset }, { signal }));
   if (flags.format === "json") output.json({ groupId, topic, partition, offset });
-  else output.print(printable(`sink ${groupId} has skipped ${topic}-${partition} offset ${offset}`));
+  else output.print(printable(`sink ${groupId} is past ${topic}-${partition} offset ${offset}`));
   return 0;
 }

@@ -63,10 +63,15 @@ export async function reportStatusForever(
   const key = "status";
   signal.addEventListener("abort", () => waits.clear(key));
   let sinceMs = Number.POSITIVE_INFINITY;
-  for (;;) {
-    await sleep(reportIntervalMs, signal);
-    const { backlog, oldestAgeMs, problem } = await readStatus(database, tables, signal);
+  for (let countMs = 0; ; ) {
+    // Counting a large backlog must leave the database to the sender, whose own statements show a failure.
+    await sleep(Math.max(reportIntervalMs, 20 * countMs), signal);
+    const startMs = performance.now();
+    const status = await readStatus(database, tables, signal).catch(() => undefined);
+    countMs = performance.now() - startMs;
     signal.throwIfAborted();
+    if (status === undefined) continue;
+    const { backlog, oldestAgeMs, problem } = status;
     const error = problem ?? (oldestAgeMs > behindAfterMs ? "the relay is behind" : undefined);
     // Rows that are set aside keep waiting while the backlog turns over.
     sinceMs = error === undefined ? Number.POSITIVE_INFINITY : Math.min(sinceMs, varve.now() - oldestAgeMs);

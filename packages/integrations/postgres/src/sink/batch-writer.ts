@@ -196,7 +196,13 @@ export class BatchWriter {
   /** Skips a record for an operator. It goes to `deadLetter`, if that takes it. */
   async #skip(at: number, { error }: Stall): Promise<void> {
     const { settings, report } = this.#context;
-    if (settings.deadLetter !== undefined && (await this.#deadLetter(at, error)) === undefined) return;
+    if (settings.deadLetter !== undefined) {
+      const failure = await this.#deadLetter(at, error);
+      if (failure === undefined) return;
+      // A failure that will pass must not cost the letter.
+      if (!["record", "program"].includes(blameOf(failure.error)))
+        throw new Held(Math.max(retryMs, failure.durationMs));
+    }
     await this.#pass(at + 1);
     report(`${nameOf(this.#batch)} offset ${this.#records[at]!.offset} was skipped, as an operator has asked`);
   }
