@@ -324,5 +324,5 @@ test("desc and health show a stuck sink, which is skipped but not moved", async 
   );
   expect((await cli("group seek totals --to end --dry-run")).err).toContain("rewindSink");
   expect((await cli("group skip totals --topic sales")).err).toContain("give --topic, --partition and --offset");
-  expect(await cli(command)).toMatchObject({ code: 0, out: "sink totals has skipped sales-0 offset 0\n" });
+  expect(await cli(command)).toMatchObject({ code: 0, out: "sink totals is past sales-0 offset 0\n" });
 });
