@@ -43,7 +43,8 @@ export function messageOf(error: unknown, depth: number = 0): string {
   if (!(error instanceof Error)) return String(error);
   // Node reports a host with several addresses that all reject as an AggregateError without a message.
   const own = error.message || (error instanceof AggregateError ? messageOf(error.errors[0]) : error.name);
-  const cause = error.cause === undefined || depth === 5 ? "" : messageOf(error.cause, depth + 1);
+  const hasText = error.cause instanceof Error || typeof error.cause === "string";
+  const cause = hasText && depth < 5 ? messageOf(error.cause, depth + 1) : "";
   if (own.includes(cause)) return own;
   return `${own.length > wrapperLengthMax ? `${own.slice(0, wrapperLengthMax)}…` : own}: ${cause}`;
 }

@@ -194,15 +194,17 @@ function limitsSql(timeoutMs: number): string {
 
 /** Returns the error that best says why a handler has failed, after asking the server about its transaction. */
 async function explain(error: unknown, session: Session, guard: Guard): Promise<unknown> {
+  // Savepoints that overlap make the statements after them fail in ways that say nothing.
+  const isAfterEffect = /^(3B|25P02)/.test(sqlStateOf(error) ?? "");
   let state: string | undefined = inFailedTransaction;
   try {
     await session.run(seal.check, []);
   } catch (problem) {
-    state = sqlStateOf(problem);
+    // Prisma 7 abandons a transaction whose savepoint it could not end.
+    state = sqlStateOf(problem) ?? (isAfterEffect ? inFailedTransaction : undefined);
   }
   if (state === noSuchCursor) return new TransactionEnded();
   if (state !== inFailedTransaction && state !== inNestedTransaction)
     return blameOf(error) === "conflict" ? error : outage(error);
-  // Savepoints that overlap make the statements after them fail in ways that say nothing.
-  return (/^(3B|25P02)/.test(sqlStateOf(error) ?? "") ? guard.mistake : undefined) ?? mistakeIn(error) ?? error;
+  return (isAfterEffect ? guard.pastMistake : undefined) ?? mistakeIn(error) ?? error;
 }

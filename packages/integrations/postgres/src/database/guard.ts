@@ -45,9 +45,13 @@ export class Guard {
 
   /** The reason why the transaction must not commit, once the handler has settled. */
   get mistake(): TransactionError | undefined {
-    if (this.#savepoints.isInDoubt) return new TransactionError(sharedRollback);
     const isNestedOpen = this.#savepoints.isNestedOpen || this.#branchesEnded < this.#branchesStarted;
-    return this.#mistake ?? (isNestedOpen ? new TransactionError(openNested) : undefined);
+    return this.pastMistake ?? (isNestedOpen ? new TransactionError(openNested) : undefined);
+  }
+
+  /** A mistake that a statement has made. A handler that has failed may well leave a nested transaction open. */
+  get pastMistake(): TransactionError | undefined {
+    return this.#savepoints.isInDoubt ? new TransactionError(sharedRollback) : this.#mistake;
   }
 
   /** Says what the handler is waiting for. Undefined unless it is running. */
@@ -140,6 +144,8 @@ export class Guard {
       };
       return branches.run(new Map(outer).set(this, branch), async () => {
         try {
+          // Prisma's savepoint would overtake them, and its rollback then undo them.
+          while (isHidden && this.#running.size > 0) await Promise.allSettled(this.#running);
           noteHidden("savepoint");
           const result = await method(...args.map((arg) => (typeof arg === "function" ? watched(arg) : arg)));
           noteHidden("release");

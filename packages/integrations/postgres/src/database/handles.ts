@@ -2,7 +2,8 @@
 
 import type { Guard, Nesting } from "./guard.ts";
 import type { Foreign } from "./pool.ts";
-import { TransactionEnded } from "./sql-errors.ts";
+import { parseControl } from "./savepoints.ts";
+import { TransactionEnded, TransactionError } from "./sql-errors.ts";
 
 const ignore = (): void => {};
 const noRows = () => ({ rows: [], rowCount: 0, fields: [] });
@@ -201,28 +202,39 @@ export function prisma8Handle(tx: Foreign, guard: Guard): Foreign {
   const context = Object.getPrototypeOf(tx);
   const { query, execute } = context;
   Object.assign(tx, { query });
+  let started = 0;
   const checked =
     (method: Foreign) =>
     (...args: unknown[]) => {
       guard.check();
+      started += 1;
       return method(...args);
     };
-  Object.assign(context, { query: checked(query), execute: checked(execute) });
+  // The guard does not see the ORM's statements finish, so it could not tell whose a raw rollback would undo.
+  const plain =
+    (method: Foreign) =>
+    (plan: Foreign, ...rest: unknown[]) => {
+      const { verb = "set" } = parseControl(plan?.ast?.kind === "raw-query" ? tx.toSql(plan).sql : "") ?? {};
+      if (verb === "set") return method(plan, ...rest);
+      throw new TransactionError(`raw SQL must not ${verb.toUpperCase()} here; nest with tx.transaction(…)`);
+    };
+  Object.assign(context, { query: checked(plain(query)), execute: checked(plain(execute)) });
   for (const key of Object.getOwnPropertySymbols(context))
     if (context[key].startActivity)
       context[key] = { ...context[key], startActivity: checked(context[key].startActivity) };
-  const transaction = (body: Foreign, ...rest: unknown[]) =>
-    tx.transaction(
-      async (inner: Foreign) => {
-        try {
-          return await body(prisma8Handle(inner, guard));
-        } catch (error) {
-          // Without a round trip, the rollback would overtake statements that have only just started.
-          await inner.query(inner.raw.sql`SELECT`.returnsRow({ json: "pg/text@1" }).build()).then(ignore, ignore);
-          throw error;
-        }
-      },
-      ...rest,
-    );
+  // Without a round trip, a savepoint or its rollback would overtake statements that have only just started.
+  const roundTrip = (on: Foreign) => on.query(on.raw.sql`SELECT '' AS json`.returnsRow({ json: "pg/text@1" }).build());
+  const transaction = async (body: Foreign, ...rest: unknown[]) => {
+    for (let sent = 0; sent < started; await roundTrip(tx)) sent = started;
+    const guarded = async (inner: Foreign) => {
+      try {
+        return await body(prisma8Handle(inner, guard));
+      } catch (error) {
+        await roundTrip(inner).then(ignore, ignore);
+        throw error;
+      }
+    };
+    return tx.transaction(guarded, ...rest);
+  };
   return Object.create(tx, { query: { value: context.query }, transaction: { value: transaction } });
 }
