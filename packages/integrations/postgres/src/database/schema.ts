@@ -27,7 +27,7 @@ export function creationSql(versionTable: string, statements: string): string {
   const [, schema] = /^(".+")\./.exec(versionTable) ?? [];
   const createSchema = schema && `IF to_regnamespace('${schema}') IS NULL THEN CREATE SCHEMA ${schema}; END IF;\n`;
   // Reading a catalog makes the session see the tables of the instance that held the lock. Under REPEATABLE READ it
-  // still does not see their row, so the unique index decides.
+  // still sees neither their row nor their entry in pg_class, and must not add a second row.
   return `DO $$ BEGIN
 PERFORM pg_advisory_xact_lock(${creationLock});
 PERFORM FROM pg_catalog.pg_am;
@@ -35,6 +35,7 @@ ${createSchema ?? ""}IF to_regclass('${versionTable}') IS NULL THEN
 ${statements.trim()}
 CREATE UNIQUE INDEX ON ${versionTable} ((true));
 INSERT INTO ${versionTable} (version) VALUES (${tablesVersion});
+ELSIF NOT EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = to_regclass('${versionTable}')) THEN NULL;
 ELSIF NOT EXISTS (SELECT FROM ${versionTable}) THEN
 BEGIN INSERT INTO ${versionTable} (version) VALUES (${tablesVersion}); EXCEPTION WHEN unique_violation THEN END;
 END IF;
