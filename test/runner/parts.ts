@@ -244,8 +244,9 @@ export const parts: readonly Part[] = [
     name: "postgres",
     tier: "system",
     load: "processes",
-    budgetSeconds: 420,
-    files: /^packages\/integrations\/postgres\/test\/system\/(kills|disasters|outages)\.test/,
+    budgetSeconds: 750,
+    files:
+      /^packages\/integrations\/postgres\/test\/system\/(kills|disasters|outages|libraries|many-handlers|relay|stalls)\.test/,
     paths: ["packages/integrations/postgres/"],
   },
   {
