@@ -140,9 +140,10 @@ describe.skipIf(server === undefined)("after a disaster", { timeout }, () => {
     const site = await startSite();
     const shop = await openShop(site.varve, pool);
     await shop.order([0, 1]);
+    // A sink takes a backup from before its first start for dropped tables, and stops.
+    await shop.sink().ready();
     const restore = await server.backUp();
     shop.relay();
-    shop.sink();
     await shop.untilCopied([0, 1]);
     await restore();
     await shop.order([2]);
