@@ -246,7 +246,7 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 750,
     files:
-      /^packages\/integrations\/postgres\/test\/system\/(kills|disasters|outages|libraries|many-handlers|relay|stalls)\.test/,
+      /^packages\/integrations\/postgres\/test\/system\/(kills|disasters|outages|libraries|many-handlers|prisma-models|relay|stalls)\.test/,
     paths: ["packages/integrations/postgres/"],
   },
   {

@@ -198,7 +198,7 @@ export function prisma7Handle(tx: Foreign, guard: Guard): Foreign {
 
 /** Guards a transaction of Prisma 8, which by itself rejects statements beside a nested transaction, or after one. */
 export function prisma8Handle(tx: Foreign, guard: Guard): Foreign {
-  // Raw SQL and the ORM both start at the context that `tx` inherits from. Varve keeps using `tx` itself.
+  // Raw SQL starts at the context that `tx` inherits from. Varve keeps using `tx` itself.
   const context = Object.getPrototypeOf(tx);
   const { query, execute } = context;
   Object.assign(tx, { query });
@@ -219,9 +219,14 @@ export function prisma8Handle(tx: Foreign, guard: Guard): Foreign {
       throw new TransactionError(`raw SQL must not ${verb.toUpperCase()} here; nest with tx.transaction(…)`);
     };
   Object.assign(context, { query: checked(plain(query)), execute: checked(plain(execute)) });
-  for (const key of Object.getOwnPropertySymbols(context))
-    if (context[key].startActivity)
-      context[key] = { ...context[key], startActivity: checked(context[key].startActivity) };
+  const checkedModels = (owner: Foreign): Foreign =>
+    new Proxy(Object.create(owner), {
+      get(_, key) {
+        const member = owner[key];
+        if (typeof member === "function") return checked(member.bind(owner));
+        return typeof member === "object" && member !== null ? checkedModels(member) : member;
+      },
+    });
   // Without a round trip, a savepoint or its rollback would overtake statements that have only just started.
   const roundTrip = (on: Foreign) => on.query(on.raw.sql`SELECT '' AS json`.returnsRow({ json: "pg/text@1" }).build());
   const transaction = async (body: Foreign, ...rest: unknown[]) => {
@@ -236,5 +241,5 @@ export function prisma8Handle(tx: Foreign, guard: Guard): Foreign {
     };
     return tx.transaction(guarded, ...rest);
   };
-  return Object.create(tx, { query: { value: context.query }, transaction: { value: transaction } });
+  return Object.assign(Object.create(tx), { query: context.query, orm: checkedModels(tx.orm), transaction });
 }

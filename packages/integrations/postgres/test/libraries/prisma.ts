@@ -16,7 +16,7 @@ export { defineContract, postgres15, postgresDriver } from "@prisma/orm-postgres
 export { default as postgres } from "@prisma/orm-postgres/runtime";
 `;
 
-async function importPrisma(): Promise<Foreign> {
+export async function importPrisma(): Promise<Foreign> {
   Object.assign(process.env, offline);
   const directory = join(root, `node_modules/.cache/prisma-${version7}-${version8}`);
   const project = new Project(directory, dirname(process.execPath));
