@@ -1433,6 +1433,9 @@ importers:
       '@electric-sql/pglite':
         specifier: 'catalog:'
         version: 0.6.4
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../../base/sim
       '@varve/testing':
         specifier: workspace:*
         version: link:../../tools/testing

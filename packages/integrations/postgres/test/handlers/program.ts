@@ -1,7 +1,7 @@
 // Draws the handlers that people write, as data: with concurrent branches, throws, nested transactions, late
 // statements and slow queries.
 
-import type { Random } from "../../../../base/sim/src/random.ts";
+import type { Random } from "@varve/sim";
 
 export type Step =
   /** Inserts a row, or sends a record through the outbox. */

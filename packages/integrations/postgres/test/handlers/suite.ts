@@ -1,9 +1,9 @@
 // Declares one test of generated handlers for each library. VARVE_HANDLER_SEEDS=FIRST-LAST chooses other seeds.
 
+import { Random } from "@varve/sim";
 import { startCluster } from "@varve/testing";
 import pg from "pg";
 import { afterAll, expect, test } from "vitest";
-import { Random } from "../../../../base/sim/src/random.ts";
 import { type Library, pgliteLibrary } from "../libraries/libraries.ts";
 import { range } from "../shop.ts";
 import { startSharedServer } from "../system/server.ts";

@@ -59,8 +59,8 @@ describe.skipIf(server === undefined)("on a real server", { timeout }, () => {
     await shop.produce(range(0, 8));
     const handler = (records, db) => (records.length > 4 ? new Promise<void>(() => {}) : shop.copy(records, db));
     const run = shop.sink({ timeoutMs: 2_000, deadLetter: () => expect.unreachable() }, handler, varve, impatient);
-    await shop.untilError(/has not finished in 2000 ms; trying smaller batches/);
-    await shop.untilError(/from offset 0: canceling statement due to statement timeout$/m);
+    await shop.untilError(/has not finished in 2000 ms.*; trying smaller batches/);
+    await shop.untilError(/waits at offset 0: canceling statement due to statement timeout/);
     await migration.query("COMMIT").finally(() => migration.release());
     await shop.untilCopied(range(0, 8));
     await stop(run).finally(() => impatient.end());
