@@ -145,7 +145,7 @@ export class Guard {
       return branches.run(new Map(outer).set(this, branch), async () => {
         try {
           // Prisma's savepoint would overtake them, and its rollback then undo them.
-          while (isHidden && this.#running.size > 0) await Promise.allSettled(this.#running);
+          while (isHidden && this.#running.size > 0) await Promise.allSettled(this.#running.keys());
           noteHidden("savepoint");
           const result = await method(...args.map((arg) => (typeof arg === "function" ? watched(arg) : arg)));
           noteHidden("release");
