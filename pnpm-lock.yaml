@@ -1398,6 +1398,9 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../../client
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
       '@varve/postgres':
         specifier: workspace:*
         version: link:../postgres
@@ -1429,6 +1432,9 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../../client
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
     devDependencies:
       '@electric-sql/pglite':
         specifier: 'catalog:'

@@ -155,8 +155,16 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     job: "joins Socket.IO servers through a topic",
     mayImport: ["client"],
   },
-  postgres: { directory: "integrations/postgres", job: "an outbox and a sink for PostgreSQL", mayImport: ["client"] },
-  nestjs: { directory: "integrations/nestjs", job: "a module for NestJS", mayImport: ["client", "postgres"] },
+  postgres: {
+    directory: "integrations/postgres",
+    job: "an outbox and a sink for PostgreSQL",
+    mayImport: ["client", "runtime"],
+  },
+  nestjs: {
+    directory: "integrations/nestjs",
+    job: "a module for NestJS",
+    mayImport: ["client", "postgres", "runtime"],
+  },
   "rest-api": { directory: "gateways/rest-api", job: "the REST API's schemas and their types", mayImport: ["model"] },
   console: {
     directory: "gateways/console",

@@ -2,10 +2,10 @@
 
 import type { WaitReport } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import { errorText } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
-import { errorText } from "../src/base/errors/error-text.ts";
 import { abandonable } from "../src/base/retries/deadline.ts";
 import type { Brokers } from "../src/connection/brokers/brokers.ts";
 import { WaitReports } from "../src/connection/waits/wait-reports.ts";

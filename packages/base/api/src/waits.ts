@@ -3,9 +3,8 @@
 import type { AclResource } from "@varve/model";
 
 /** What waits: a member of a consumer group, a queue's worker, a pipeline, a sink, or an outbox's relay. */
-export type WaiterKind = "group" | "queue" | "pipeline" | "sink" | "relay";
-
-export const waiterKinds: readonly WaiterKind[] = ["group", "queue", "pipeline", "sink", "relay"];
+export type WaiterKind = (typeof waiterKinds)[number];
+export const waiterKinds = ["group", "queue", "pipeline", "sink", "relay"] as const;
 
 /** The most waits in one client's report. */
 export const waitsPerReportMax = 64;

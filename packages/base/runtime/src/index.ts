@@ -12,6 +12,7 @@ export * from "./dial-failure.ts";
 export * from "./disk.ts";
 export * from "./entity-amounts.ts";
 export * from "./entropy.ts";
+export * from "./error-text.ts";
 export * from "./fifo.ts";
 export * from "./file-names.ts";
 export * from "./hashing.ts";

@@ -8,7 +8,7 @@ const waitSchema = object(
     kind: text("group, queue, pipeline or sink."),
     waitedMs: integer(),
     lastError: text("With its causes. Empty if the caller may not read the topic."),
-    canSkip: boolean("Whether the group's skip route can skip the record."),
+    canSkip: boolean("Whether `varve group skip` can skip the record."),
   },
   { topic: text(), partition: integer(), offset: integer() },
 );

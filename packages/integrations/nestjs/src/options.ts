@@ -1,12 +1,7 @@
 // The module's options, and their validation.
 
-import {
-  type ClientOptions,
-  ClusterError,
-  type QueueWorkOptions,
-  type RunOptions,
-  type TopicToCreate,
-} from "@varve/client";
+import type { ClientOptions, QueueWorkOptions, RunOptions, TopicToCreate } from "@varve/client";
+import { ClusterError } from "@varve/client";
 import type { VarveDatabase } from "./database.ts";
 
 export interface VarveModuleOptions {

@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Logger } from "@nestjs/common";
 import { ClusterError } from "@varve/client";
+import { errorText } from "@varve/runtime";
 import type { Run } from "./shutdown.ts";
 
 const backoffMsMin = 100;
@@ -29,7 +30,7 @@ export async function retry(
       if (!isRetriable(error)) throw error;
       if (!signal.aborted && performance.now() - warnedMs >= warnAgainMs) {
         warnedMs = performance.now();
-        new Logger("Varve").warn(`${warning}: ${messageOf(error)}`);
+        new Logger("Varve").warn(`${warning}: ${errorText(error)}`);
       }
     }
     await sleep(backoffMs, undefined, { signal }).catch(() => {});
@@ -55,10 +56,4 @@ export function waitingForTopics(group: string, start: () => Run): Run {
       member?.close();
     },
   });
-}
-
-/** Node reports a failed connection to a name with several addresses as an error that has only a code. */
-export function messageOf(error: unknown): string {
-  const { message, code } = Object(error) as { message?: string; code?: string };
-  return message || code || String(error);
 }

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Logger } from "@nestjs/common";
 import { HttpAdapterHost, type ModuleRef, NestApplicationContext, type NestContainer } from "@nestjs/core";
-import { messageOf } from "./retries.ts";
+import { errorText } from "@varve/runtime";
 
 /** How long a failed application may take to close, before its process exits regardless. */
 const closeMs = 30_000;
@@ -40,7 +40,7 @@ export class WorkerFailures {
    */
   async report(name: string, error: unknown): Promise<void> {
     const isFirst = this.first === undefined;
-    this.first ??= `${name} has failed: ${messageOf(error)}`;
+    this.first ??= `${name} has failed: ${errorText(error)}`;
     if ([...this.#container.getModules().values()].some((module) => module.name === "RootTestModule")) throw error;
     const log = new Logger("Varve");
     log.error(error);

@@ -32,7 +32,6 @@ export function restOf(routes: readonly string[]): Surface {
     name: "rest",
     // The other paths are the console's static files, and HEAD runs the handler of GET.
     rows: routes.filter((route) => route.includes(" /v1") && !route.startsWith("HEAD")),
-    rejections: { "POST /v1/groups/:group/skip": /only a running sink/ },
     entryOf: (route) =>
       requests[route] &&
       ((names) => {

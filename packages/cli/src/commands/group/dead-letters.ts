@@ -49,11 +49,10 @@ export async function deadLetterFindings(
   const countAll = (noun: "group" | "queue") =>
     inTime(varve, signal, async (within) => {
       const owners = (await (noun === "group" ? groups : queues).list({ signal: within })).values();
+      const count = noun === "group" ? countInGroup : countInQueue;
       const countRest = async () => {
         for (const owner of owners) {
-          const letters = await (noun === "group" ? countInGroup : countInQueue)(varve, owner, within).catch((error) =>
-            asUnknown(error, within),
-          );
+          const letters = await count(varve, owner, within).catch((error) => asUnknown(error, within));
           if (letters?.count) found.push({ noun, groupId: owner.groupId, ...letters });
         }
       };

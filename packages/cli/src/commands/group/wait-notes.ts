@@ -13,9 +13,8 @@ export function waitNotes(waits: readonly ClientWait[] = []): string[] {
     const place = topic === undefined ? "" : ` at ${placeOfWait(wait)}`;
     const note = `waiting${place} for ${age(waitedMs)}: ${lastError || "the error needs the right to read the topic"}`;
     const flags = ["--topic", `${topic}`, "--partition", `${partition}`, "--offset", `${offset}`];
-    return canSkip
-      ? [note, `only if the record itself is at fault, drop it with ${commandAdvice("group skip", name, ...flags)}`]
-      : note;
+    const advice = `only if the record itself is at fault, drop it with ${commandAdvice("group skip", name, ...flags)}`;
+    return canSkip ? [note, advice] : note;
   });
   return waits.length > shownMax ? [...notes, `${waits.length - shownMax} more waits; see --format json`] : notes;
 }

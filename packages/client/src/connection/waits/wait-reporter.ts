@@ -2,7 +2,7 @@
 
 import { type ClientWait, topicsPerWaitMax, type WaiterKind, waitErrorLengthMax } from "@varve/api";
 import type { Clock } from "@varve/runtime";
-import { errorText } from "../../base/errors/error-text.ts";
+import { errorText } from "@varve/runtime";
 
 /** A shorter wait is not reported. */
 const reportAfterMs = 5_000;

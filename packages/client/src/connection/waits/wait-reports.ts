@@ -84,9 +84,8 @@ export class WaitReports {
 
   /** Ignores a failure, as of a broker that is down or lacks the call. The next report makes up for it. */
   #try<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> {
-    return withDeadline(this.#clock, callMs, "reporting", anySignal([this.#brokers.signal]), call).catch(
-      () => undefined,
-    );
+    const signal = anySignal([this.#brokers.signal]);
+    return withDeadline(this.#clock, callMs, "reporting", signal, call).catch(() => undefined);
   }
 
   /** Calls `skip` only if the client is still stuck on this very record. */

@@ -25,6 +25,8 @@ export async function skipRecord(
   const isInPartition = (one: Partial<Pick<ClientWait, "topic" | "partition">>) =>
     one.topic === topic && one.partition === partition;
   const call: CoordinatorCall<void> = (groups, within) => groups.skipRecord(record, within);
+  const falseIfNotOffered = (error: unknown) =>
+    error instanceof ClusterError && error.code === "INVALID_REQUEST" ? false : Promise.reject(error);
   const request = () =>
     context.coordinators.call(groupId, `skipping ${place}`, call, { signal }).then(() => true, falseIfNotOffered);
   if (!(await request())) throw notOffered(record, (await describeGroup(context, groupId, signal)).waits ?? []);
@@ -44,11 +46,6 @@ export async function skipRecord(
     // A failover or a lost response drops the request. The sink may also have moved on meanwhile.
     if (stuck) await request();
   }
-}
-
-function falseIfNotOffered(error: unknown): false {
-  if (!(error instanceof ClusterError && error.code === "INVALID_REQUEST")) throw error;
-  return false;
 }
 
 function notOffered(record: RecordToSkip, waits: readonly ClientWait[]): ClusterError {

@@ -66,18 +66,15 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     this.#granularity = granularity;
     this.#commitsAfter = commit === "after";
     this.#commitsBefore = commit === "before";
-    this.#watchdog = new Watchdog(
-      this.#clock,
-      () => {
-        if (!this.#isInHandTimed) {
-          this.#readClock();
-          return this.#startTimeLimit(true);
-        }
-        const what = `the loop body for ${this.#open!.partition.name} offset ${granularity.offsetAfter(this.#inHand!) - 1}`;
-        member.abandon(new ProcessingTimeoutError(what, member.timeouts.processingTimeoutMs));
-      },
-      (sinceMs) => this.#reportSlowBody(sinceMs),
-    );
+    const expired = () => {
+      if (!this.#isInHandTimed) {
+        this.#readClock();
+        return this.#startTimeLimit(true);
+      }
+      const what = `the loop body for ${this.#open!.partition.name} offset ${granularity.offsetAfter(this.#inHand!) - 1}`;
+      member.abandon(new ProcessingTimeoutError(what, member.timeouts.processingTimeoutMs));
+    };
+    this.#watchdog = new Watchdog(this.#clock, expired, (sinceMs) => this.#reportSlowBody(sinceMs));
     void Promise.allSettled([member.closed]).then(() => this.#watchdog.dispose());
   }
 

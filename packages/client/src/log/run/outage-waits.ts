@@ -1,7 +1,6 @@
 // Paces and reports the handler calls that end with an `OutageError`.
 
-import { withJitter } from "@varve/runtime";
-import { errorText } from "../../base/errors/error-text.ts";
+import { errorText, withJitter } from "@varve/runtime";
 import type { OutageError } from "../../base/errors/errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -14,7 +13,6 @@ const delayMsMax = 10_000;
  * That bounds how long processing stays stopped after the outage has ended.
  */
 const delayShare = 0.25;
-const warningLengthMax = 1_000;
 /** An outage also counts as over when no handler call has thrown `OutageError` for this long. */
 const outageGapMs = 30_000;
 const warningIntervalMs = 60_000;
@@ -84,7 +82,7 @@ export class OutageWaits {
     const group = this.#group;
     const where = `${topic}-${partition} offset ${offset}`;
     const soFar = waitedMs === 0 ? "" : ` (${Math.round(waitedMs / 1_000)} s so far)`;
-    const why = errorText(error, warningLengthMax);
+    const why = errorText(error);
     const fields = { event: "handler.waiting", group, topic, partition, offset, waitedMs };
     this.#context.warn(`the handler of ${this.#kind} ${group} waits out an outage at ${where}${soFar}: ${why}`, fields);
   }

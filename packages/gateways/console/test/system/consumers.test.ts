@@ -187,16 +187,15 @@ test("a slow replay shows its progress and is stopped", async () => {
   await screen.screenshot("replay-runs");
 });
 
-test("a stuck sink's error and record are on the overview, and the record is skipped from its group", async () => {
+test("a stuck sink's error and record are on the overview, and on its group's screen until it goes on", async () => {
   await using consumer = varve.consume("orders", { group: "totals", from: "earliest", positionsIn: "database" });
   await consumer.ready();
   const waits = varve.reportWaits({ kind: "sink", name: "totals", topics: ["orders"] });
   const record = { topic: "orders", partition: 1, offset: 0 };
-  const skip = () => consumer.commit({ ...record, offset: 1 }).then(() => waits.close());
   const error = new Error("Failed query: insert into `totals`", {
     cause: new Error('column "<b>sum</b>" does not exist'),
   });
-  waits.set("orders-1", { error, ...record, sinceMs: Date.now() - 10_000, skip });
+  waits.set("orders-1", { error, ...record, sinceMs: Date.now() - 10_000 });
   const text = 'Failed query: insert into `totals`: column "<b>sum</b>" does not exist';
   const screen = await open("/", /400/);
   await screen.sees(/Sink totals has waited at orders-1 offset 0/);
@@ -210,8 +209,6 @@ test("a stuck sink's error and record are on the overview, and the record is ski
   await screen.click("Preview");
   await screen.sees(/rewindSink/);
   await screen.click("Cancel");
-  await screen.click("Skip");
-  await screen.click("Skip record");
-  await screen.sees("Skipped orders-1 offset 0");
+  waits.close();
   await expect.poll(() => screen.region("Stuck").count(), patience).toBe(0);
 });

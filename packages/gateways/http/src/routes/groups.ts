@@ -1,4 +1,4 @@
-// /v1/groups: list, describe and delete consumer groups, read their lag, and skip a sink's record.
+// /v1/groups: list, describe and delete consumer groups, and read their lag.
 
 import type { AssignedTopic, GroupDescription } from "@varve/client";
 import { rebalanceNotes } from "@varve/client/tooling";
@@ -14,12 +14,9 @@ import {
   groupSchema,
   noContent,
   object,
-  offsetNumber,
   orderedListFields,
   pageFields,
-  partitionNumber,
   responses,
-  topicName,
 } from "@varve/rest-api";
 import { withLag } from "../admin/group-rows.ts";
 import { listRowsMax } from "../admin/limits.ts";
@@ -103,25 +100,6 @@ export function groupRoutes(app: App): void {
         }),
       );
       return { ...measured, partitions };
-    },
-  );
-
-  app.post(
-    "/v1/groups/:group/skip",
-    {
-      schema: {
-        operationId: "skipGroupRecord",
-        summary: "Make a running sink skip the record that it is stuck on, and wait until it has",
-        tags,
-        params: groupParams,
-        body: object({ topic: topicName, partition: partitionNumber, offset: offsetNumber }),
-        response: responses({ 204: noContent }),
-      },
-    },
-    async ({ caller, params, body }, reply) => {
-      const { admin } = await caller.client();
-      await admin.groups.skip(params.group, body, { signal: caller.signal });
-      return reply.code(204).send();
     },
   );
 

@@ -83,11 +83,6 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/groups/:group/lag": { needs: ["describe group"], reveals: "describe topic", fixture: "group" },
   "GET /v1/groups/:group/history": { needs: ["describe group"] },
   "DELETE /v1/groups/:group": { needs: ["delete group"], fixture: "group" },
-  "POST /v1/groups/:group/skip": {
-    needs: ["read group", "read topic"],
-    fixture: "sink",
-    body: ({ topic }) => ({ topic, partition: 0, offset: 1 }),
-  },
   "POST /v1/groups/:group/seek": [
     { needs: ["read group", "read topic"], fixture: "group", body: ({ topic }) => ({ to: "end", topics: [topic] }) },
     {

@@ -69,8 +69,7 @@ export async function createTarget(
     await varve.admin.groups.seek(group, { offset: 1 }, { topics: [topic] });
   if (fixture === "sink") {
     const waits = varve.reportWaits({ kind: "sink", name: group, topics: [topic] });
-    const skip = () => varve.admin.groups.seek(group, { offset: 2 }).then(() => waits.close());
-    waits.set("stuck", { error: secret, topic, partition: 0, offset: 1, sinceMs: 0, skip });
+    waits.set("stuck", { error: secret, topic, partition: 0, offset: 1, sinceMs: 0 });
     await expect
       .poll(async () => (await varve.admin.groups.describe(group)).waits, { timeout: 60_000 })
       .toHaveLength(1);

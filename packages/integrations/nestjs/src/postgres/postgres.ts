@@ -4,9 +4,9 @@ import type { EventEmitter } from "node:events";
 import { Logger } from "@nestjs/common";
 import { OutageError } from "@varve/client";
 import { createTables, isOutage, type Outbox, type Pool, sink, sinkSql } from "@varve/postgres";
+import { errorText } from "@varve/runtime";
 import type { VarveDatabase } from "../database.ts";
 import { invalid } from "../options.ts";
-import { messageOf } from "../retries.ts";
 
 /**
  * How long a lost connection may stay checked out. Drizzle never returns one whose BEGIN has failed, and ten of them
@@ -73,7 +73,7 @@ function manage(given: Pool): ManagedPool {
     throw invalid("pool and relayPool must each be a Pool of pg or a PGlite; pass an ORM as client");
   const pool = given as unknown as ManagedPool;
   if (!("end" in pool)) return pool;
-  pool.on("error", (error) => new Logger("Varve").warn(`lost an idle database connection: ${messageOf(error)}`));
+  pool.on("error", (error) => new Logger("Varve").warn(`lost an idle database connection: ${errorText(error)}`));
   // A connection that is checked out emits the event itself. Its next statement fails, which reports the error.
   const timers = new WeakMap<object, NodeJS.Timeout>();
   function reclaimLater(this: LentConnection, error: Error): void {

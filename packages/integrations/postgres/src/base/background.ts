@@ -1,8 +1,9 @@
 // Keeps a relay or a sink running: starts it again after each outage, and says what it waits for.
 
 import type { CallOptions, GroupRun, Varve, Waiter, WaitReporter } from "@varve/client";
-import { checkFunction, invalid, messageOf } from "./options.ts";
-import { abandonable, Scope, sleep } from "./signals.ts";
+import { errorText, untilAborted } from "@varve/runtime";
+import { checkFunction, invalid } from "./options.ts";
+import { Scope, sleep } from "./signals.ts";
 
 export interface BackgroundOptions {
   /** Aborting this signal closes the relay or sink, like `close()`. */
@@ -31,8 +32,8 @@ export interface Background {
   readonly varve: Varve;
   /** Who the run is in its reports to the cluster. */
   readonly waiter: Waiter;
-  /** Whether the application has ended the pool. */
-  isPoolEnded(): boolean;
+  /** The application's pool or ORM. The run ends with a pool of pg, or a PGlite. */
+  readonly client: object;
   /** Runs the relay or sink until a failure, or until `closing` aborts. It is called again whenever it settles. */
   attempt(attempt: Attempt): Promise<void>;
   /** Whether a failure of `attempt` ends the run. */
@@ -73,14 +74,16 @@ export function runInBackground(background: Background, options: BackgroundOptio
   // Without a handler of its own, a failed run that the application ignores stays an unhandled rejection.
   const ready = ({ signal }: CallOptions = {}) => {
     const closed = run.then(() => Promise.reject(new Error(`${name} was closed before it was ready`)));
-    return abandonable(Promise.race([started.promise, closed]), signal);
+    return untilAborted(Promise.race([started.promise, closed]), signal);
   };
   return Object.assign(run, { ready, close: () => scope.abort() });
 }
 
 async function repeat(background: Background, attempt: Attempt): Promise<void> {
   const { closing, waits, report } = attempt;
-  const isOver = () => closing.aborted || background.isPoolEnded() || background.varve.isClosed;
+  const client: { $client?: object; ending?: unknown; closed?: unknown } = background.client;
+  const pool: typeof client = client.$client ?? client;
+  const isOver = () => closing.aborted || pool.ending === true || pool.closed === true || background.varve.isClosed;
   let backoffMs = backoffMsMin;
   while (!isOver()) {
     const startMs = performance.now();
@@ -108,7 +111,7 @@ function reporter(name: string, onError: BackgroundOptions["onError"]): Attempt[
   if (onError !== undefined) checkFunction(name, "onError", onError);
   const reportedAtMs = new Map<string, number>();
   return (cause) => {
-    const message = `${name}: ${messageOf(cause)}`;
+    const message = `${name}: ${errorText(cause)}`;
     const nowMs = performance.now();
     if (nowMs - (reportedAtMs.get(message) ?? Number.NEGATIVE_INFINITY) < repeatAfterMs) return;
     if (reportedAtMs.size === rememberedMessagesMax) reportedAtMs.clear();

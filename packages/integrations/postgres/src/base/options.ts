@@ -34,17 +34,3 @@ export function checkWhole(call: string, name: string, value: number, min: numbe
 export function checkFunction(call: string, name: string, value: unknown): void {
   if (typeof value !== "function") throw invalid(call, `${name} must be a function`);
 }
-
-/** A library may put a whole statement into its message, which must not push the server's error out of sight. */
-const wrapperLengthMax = 300;
-
-/** Returns an error's message, followed by those of its causes that it does not already contain. */
-export function messageOf(error: unknown, depth: number = 0): string {
-  if (!(error instanceof Error)) return String(error);
-  // Node reports a host with several addresses that all reject as an AggregateError without a message.
-  const own = error.message || (error instanceof AggregateError ? messageOf(error.errors[0]) : error.name);
-  const hasText = error.cause instanceof Error || typeof error.cause === "string";
-  const cause = hasText && depth < 5 ? messageOf(error.cause, depth + 1) : "";
-  if (own.includes(cause)) return own;
-  return `${own.length > wrapperLengthMax ? `${own.slice(0, wrapperLengthMax)}…` : own}: ${cause}`;
-}

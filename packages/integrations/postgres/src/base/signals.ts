@@ -2,17 +2,6 @@
 
 import { setTimeout } from "node:timers/promises";
 
-/** Settles like `work`, or rejects with the signal's reason. The work itself goes on. */
-export function abandonable<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return work;
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-    if (signal.aborted) abort();
-  });
-}
-
 /**
  * Waits for `durationMs`.
  * @throws the signal's reason if it aborts first.

@@ -18,8 +18,6 @@ export interface TransactionOptions {
 const isolations: readonly unknown[] = [undefined, "read committed", "repeatable read", "serializable"];
 const creationTimeoutMs = 30_000;
 const probeTimeoutMs = 5_000;
-/** The probe that is running for each client. */
-const probes = new WeakMap<object, Promise<boolean>>();
 
 /**
  * Runs `body` in a transaction, and commits when it resolves. Its handle rejects statements once `body` has ended, and
@@ -44,11 +42,9 @@ export async function transaction<Client extends object, T>(
   if (!isolations.includes(options.isolation))
     throw invalid("transaction", `isolation must be one of ${isolations.slice(1).join(", ")}`);
   const nested = (client as Foreign)?.[nestedKey];
-  if (nested !== undefined) {
-    if (options.isolation !== undefined || options.signal !== undefined)
-      throw invalid("transaction", "a nested transaction takes no options");
-    return nested(body);
-  }
+  if (nested !== undefined && Object.keys(options).length > 0)
+    throw invalid("transaction", "a savepoint takes no options");
+  if (nested !== undefined) return nested(body);
   if (adapterOf(client)?.isTransaction(client))
     throw invalid("transaction", "this is a transaction already; nest one with its library's own method");
   return await new Database("transaction", client).transaction(body, options);
@@ -68,15 +64,6 @@ export async function isOutage(client: object, error: unknown): Promise<boolean>
   if (blameOf(error) !== "record") return mistakeIn(error) === undefined;
   // A pooler reports its lost connections as 08P01.
   if (!(sqlStateOf(error) ?? "08").startsWith("08")) return false;
-  const probe =
-    probes.get(client) ??
-    database
-      .query("SELECT 'true' AS json", [])
-      .then(
-        () => false,
-        () => true,
-      )
-      .finally(() => probes.delete(client));
-  probes.set(client, probe);
-  return probe;
+  const [probe] = await Promise.allSettled([database.query("SELECT 'true' AS json", [])]);
+  return probe.status === "rejected";
 }

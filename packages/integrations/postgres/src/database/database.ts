@@ -1,7 +1,7 @@
 // Runs statements and transactions on the application's client, within a time limit. No state stays in a
 // connection, so transaction pooling is safe.
 
-import type { WaitReporter } from "@varve/client";
+import type { Attempt } from "../base/background.ts";
 import { Scope } from "../base/signals.ts";
 import type { JsonRow } from "./adapters.ts";
 import type { Driver, Session } from "./driver.ts";
@@ -20,14 +20,6 @@ export interface TransactionSettings {
   readonly prepare?: ((session: Session) => Promise<void>) | undefined;
   /** Called if the transaction is still running after half of its time limit, or 15 s. */
   readonly onSlow?: ((problem: Error, sinceMs: number) => void) | undefined;
-}
-
-/** The relay or the sink on whose behalf requests run. */
-interface Owner {
-  /** Aborts when the application closes it. */
-  readonly closing: AbortSignal;
-  readonly waits: WaitReporter;
-  report(error: unknown): void;
 }
 
 /** A request is reported as slow after half of its time limit, and at the latest after this long. */
@@ -55,15 +47,15 @@ export class Database {
   readonly #timeoutMs: number | undefined;
   /** The statements that make the server keep the time limit too. */
   readonly #limits: readonly string[];
-  readonly #owner: Owner | undefined;
+  readonly #owner: Attempt | undefined;
 
   /**
    * Wraps the application's pool, or its ORM's client.
    * @param timeoutMs limits each statement or transaction, with the wait for its connection.
-   * @param owner is told of slow requests. A wait for a connection ends when it closes.
+   * @param owner the relay or sink, which is told of slow requests. A wait for a connection ends when it closes.
    * @throws {ClusterError} INVALID_CONFIG
    */
-  constructor(call: string, client: object, timeoutMs?: number, owner?: Owner) {
+  constructor(call: string, client: object, timeoutMs?: number, owner?: Attempt) {
     this.#driver = driverOf(call, client);
     this.#timeoutMs = timeoutMs;
     // PGlite has no timers, and no connection to leave behind.
@@ -72,18 +64,13 @@ export class Database {
     this.#owner = owner;
   }
 
-  get isEnded(): boolean {
-    return this.#driver.isEnded;
-  }
-
   /** Runs one of Varve's own statements in a transaction of its own, at READ COMMITTED. */
   async query<Row>(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
     const driver = this.#driver;
     const opening = [isolationSql("read committed"), ...this.#limits];
     const rows = await this.#limit({ signal }, undefined, (limited, noteConnected) => {
-      const request = { opening, signal: limited, noteConnected };
-      if (values.length === 0 && driver.runAlone !== undefined) return driver.runAlone<Row>(request, text);
-      const plan = { ...request, closing: [], guard: new Guard(), leavesSpare: false };
+      const plan = { opening, closing: [], guard: new Guard(), signal: limited, noteConnected, leavesSpare: false };
+      if (values.length === 0 && driver.runAlone !== undefined) return driver.runAlone<Row>(plan, text);
       return driver.transact(plan, async ({ run }) => run<Row>(text, values));
     });
     return [...rows];
@@ -122,11 +109,8 @@ export class Database {
     };
     try {
       return await this.#limit(settings, guard, (signal, noteConnected) => {
-        const leavesSpare = this.#timeoutMs !== undefined;
-        return this.#driver.transact(
-          { opening, closing: [seal.lift], guard, signal, noteConnected, leavesSpare },
-          body,
-        );
+        const plan = { opening, closing: [seal.lift], guard, signal, noteConnected };
+        return this.#driver.transact({ ...plan, leavesSpare: this.#timeoutMs !== undefined }, body);
       });
     } catch (error) {
       if (failure !== undefined) throw failure.error;

@@ -11,16 +11,13 @@ export interface Session {
   run<Row>(text: string, values: readonly unknown[]): PromiseLike<readonly Row[]>;
 }
 
-export interface RequestPlan {
+export interface TransactionPlan {
   /** The statements that follow BEGIN. */
   readonly opening: readonly string[];
   /** Abandons the request. It then rolls back, unless its COMMIT has been sent. */
   readonly signal: AbortSignal;
   /** Called once the request has its connection. */
   noteConnected(): void;
-}
-
-export interface TransactionPlan extends RequestPlan {
   /** The statements that precede COMMIT. */
   readonly closing: readonly string[];
   readonly guard: Guard;
@@ -29,10 +26,8 @@ export interface TransactionPlan extends RequestPlan {
 }
 
 export interface Driver {
-  /** Whether the application has ended the pool, as far as the library tells. */
-  readonly isEnded: boolean;
   /** Runs `body` in a transaction, and commits when it resolves. The connection is back in its pool afterwards. */
   transact<T>(plan: TransactionPlan, body: (session: Session) => Promise<T>): Promise<T>;
   /** Runs a statement without values in one round trip. */
-  runAlone?<Row>(plan: RequestPlan, text: string): Promise<readonly Row[]>;
+  runAlone?<Row>(plan: TransactionPlan, text: string): Promise<readonly Row[]>;
 }

@@ -1,18 +1,18 @@
 // Chooses the driver for an application's client.
 
+import { untilAborted } from "@varve/runtime";
 import { invalid } from "../base/options.ts";
-import { abandonable } from "../base/signals.ts";
 import { type Adapter, adapterOf, libraryNames } from "./adapters.ts";
 import type { Driver } from "./driver.ts";
 import { watchTransactions } from "./drizzle-endings.ts";
 import type { Guard } from "./guard.ts";
 import { followNested, kyselyHandle, pgliteHandle, postgresHandle, prisma7Handle, prisma8Handle } from "./handles.ts";
 import { type ConnectionSource, PgDriver } from "./pg-driver.ts";
-import { type Foreign, isPglite, isPgPool, type PgPool } from "./pool.ts";
+import { type Foreign, ignore, isPgPool } from "./pool.ts";
+import { outage } from "./sql-errors.ts";
 
 /** Varve's own time limit ends a transaction, so Prisma's must not. This is the longest that a timer takes. */
 const neverMs = 2 ** 31 - 1;
-const ignore = (): void => {};
 
 /** Whether `db` is a pool or an ORM's client, and so neither a transaction nor a single connection. */
 export function isClient(db: Foreign): boolean {
@@ -30,25 +30,28 @@ export function driverOf(call: string, client: Foreign): Driver {
 }
 
 function driverFor(call: string, adapter: Adapter, client: Foreign): Driver | undefined {
-  const own = (begin: Begin, handleOf: HandleOf) => libraryDriver(adapter, client, begin, handleOf);
   switch (adapter.name) {
     case "driver":
-      if (isPgPool(client)) return new PgDriver(poolSource(() => client));
-      return own((use) => client.transaction(use), pgliteHandle);
+      if (isPgPool(client)) return new PgDriver(() => poolSource(client));
+      return libraryDriver(adapter, (use) => client.transaction(use), pgliteHandle);
     case "postgres":
-      return own((use) => client.begin(use), postgresHandle);
+      return libraryDriver(adapter, (use) => client.begin(use), postgresHandle);
     case "kysely":
-      return own((use) => client.transaction().execute(use), kyselyHandle);
+      return libraryDriver(adapter, (use) => client.transaction().execute(use), kyselyHandle);
     case "prisma7":
-      return own((use) => client.$transaction(use, { maxWait: neverMs, timeout: neverMs }), prisma7Handle);
+      return libraryDriver(
+        adapter,
+        (use) => client.$transaction(use, { maxWait: neverMs, timeout: neverMs }),
+        prisma7Handle,
+      );
     case "prisma8":
-      return own((use) => client.transaction(use, { timeout: null }), prisma8Handle);
+      return libraryDriver(adapter, (use) => client.transaction(use, { timeout: null }), prisma8Handle);
     case "drizzle":
       return drizzleDriver(client, driverOf(`${call}: Drizzle's client`, client.session.client));
     case "knex":
-      return client.client.driverName === "pg" ? new PgDriver(knexSource(client)) : undefined;
+      return client.client.driverName === "pg" ? new PgDriver(() => knexSource(client)) : undefined;
     case "typeorm":
-      return client.options.type === "postgres" ? new PgDriver(typeOrmSource(client)) : undefined;
+      return client.options.type === "postgres" ? new PgDriver(() => typeOrmSource(client)) : undefined;
   }
 }
 
@@ -56,11 +59,8 @@ type Begin = <T>(use: (tx: Foreign) => Promise<T>) => Promise<T>;
 type HandleOf = (tx: Foreign, guard: Guard) => Foreign;
 
 /** Builds the driver of a library that keeps its connections to itself, and so begins and ends each transaction. */
-function libraryDriver(adapter: Adapter, client: Foreign, begin: Begin, handleOf: HandleOf): Driver {
+function libraryDriver(adapter: Adapter, begin: Begin, handleOf: HandleOf): Driver {
   return {
-    get isEnded() {
-      return isPglite(client) && client.closed;
-    },
     transact({ opening, closing, guard, signal, noteConnected }, body) {
       const use = async (tx: Foreign) => {
         noteConnected();
@@ -76,10 +76,8 @@ function libraryDriver(adapter: Adapter, client: Foreign, begin: Begin, handleOf
         if (mistake !== undefined) throw mistake;
         return result;
       };
-      return abandonable(
-        begin((tx) => abandonable(use(tx), signal)),
-        signal,
-      );
+      const transacting = begin((tx) => untilAborted(use(tx), signal));
+      return untilAborted(transacting, signal);
     },
   };
 }
@@ -88,9 +86,6 @@ function libraryDriver(adapter: Adapter, client: Foreign, begin: Begin, handleOf
 function drizzleDriver(db: Foreign, beneath: Driver): Driver {
   watchTransactions(db.session);
   return {
-    get isEnded() {
-      return beneath.isEnded;
-    },
     transact: (plan, body) =>
       beneath.transact(plan, ({ handle, run }) => {
         // The session on pg sends BEGIN and COMMIT, which the guard drops. The others call one of these methods.
@@ -102,19 +97,11 @@ function drizzleDriver(db: Foreign, beneath: Driver): Driver {
   };
 }
 
-function poolSource(poolOf: () => PgPool): ConnectionSource {
+function poolSource(pool: Foreign): ConnectionSource {
   return {
-    get pool() {
-      return poolOf();
-    },
-    get connectionsMax() {
-      return poolOf().options?.max ?? Number.POSITIVE_INFINITY;
-    },
-    get isEnded() {
-      return poolOf().ending === true;
-    },
+    pool,
+    connectionsMax: pool.options?.max ?? Number.POSITIVE_INFINITY,
     async connect() {
-      const pool = poolOf();
       // A pool emits an error when an idle connection ends, and Node exits unless a listener exists.
       pool.off("error", ignore);
       pool.on("error", ignore);
@@ -126,17 +113,15 @@ function poolSource(poolOf: () => PgPool): ConnectionSource {
 }
 
 function typeOrmSource(dataSource: Foreign): ConnectionSource {
-  const uninitialized = {
-    connect: () => Promise.reject(new Error("the DataSource is not initialized")),
-    on: ignore,
-    off: ignore,
-    totalCount: 0,
-  };
+  if (!dataSource.isInitialized) throw outage("the DataSource is not initialized");
   const { isolationLevel } = dataSource.options;
   const bind: ConnectionSource["bind"] = (handle, use) =>
     Object.assign(dataSource.createQueryRunner(), { databaseConnection: handle }).manager.transaction(use);
-  const source = poolSource(() => dataSource.driver.master ?? uninitialized);
-  return Object.assign(source, { bind, modes: isolationLevel && `ISOLATION LEVEL ${isolationLevel}` });
+  return {
+    ...poolSource(dataSource.driver.master),
+    bind,
+    modes: isolationLevel && `ISOLATION LEVEL ${isolationLevel}`,
+  };
 }
 
 function knexSource(knex: Foreign): ConnectionSource {
@@ -144,9 +129,6 @@ function knexSource(knex: Foreign): ConnectionSource {
   return {
     pool: owner,
     connectionsMax: owner.pool?.max ?? Number.POSITIVE_INFINITY,
-    get isEnded() {
-      return owner.pool === undefined;
-    },
     async connect() {
       const client = await owner.acquireConnection();
       const release = (destroy?: boolean) => {

@@ -164,13 +164,9 @@ export class Guard {
   #note(control: Control | undefined): string | undefined {
     // A library ends a savepoint after its function has settled.
     if (control === undefined || this.#phase !== "open") this.check();
-    const branch = branches.getStore()?.get(this);
+    const [branch, isConcurrent] = [branches.getStore()?.get(this), this.#running.size > 0];
     try {
-      return this.#savepoints.note(control, {
-        branch,
-        isConcurrent: this.#running.size > 0,
-        hasPaused: this.#hasPaused,
-      });
+      return this.#savepoints.note(control, { branch, isConcurrent, hasPaused: this.#hasPaused });
     } catch (error) {
       this.#mistake ??= error as TransactionError;
       throw error;

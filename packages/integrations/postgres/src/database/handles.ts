@@ -1,11 +1,10 @@
 // The objects that handlers get in place of a bare connection. Each passes its statements through a guard.
 
 import type { Guard, Nesting } from "./guard.ts";
-import type { Foreign } from "./pool.ts";
+import { type Foreign, ignore } from "./pool.ts";
 import { parseControl } from "./savepoints.ts";
 import { TransactionEnded, TransactionError } from "./sql-errors.ts";
 
-const ignore = (): void => {};
 const noRows = () => ({ rows: [], rowCount: 0, fields: [] });
 
 /** Returns a view of `target` with some members replaced. The other methods still run on `target` itself. */
@@ -57,10 +56,7 @@ export function pgHandle(client: Foreign, guard: Guard): Foreign {
         if (client.getTransactionStatus?.() === "I") throw new TransactionEnded();
         return replacement === undefined ? client.query(config, values) : client.query(replacement);
       });
-      lastFailed = result.then(
-        () => false,
-        () => true,
-      );
+      lastFailed = Promise.allSettled([result]).then(([{ status }]) => status === "rejected");
       return result;
     });
   const query = (config: Foreign, values?: Foreign, callback?: Foreign) => {
@@ -76,11 +72,8 @@ export function pgHandle(client: Foreign, guard: Guard): Foreign {
     return done === undefined ? result : void result.then((given) => done(null, given), done);
   };
   const asPool = { connect: async () => handle, release: ignore, end: async () => {} };
-  const handle: Foreign = overlay(client, {
-    ...asPool,
-    query,
-    [nestedKey]: savepointMethod(query, guard, () => handle),
-  });
+  const nested = savepointMethod(query, guard, () => handle);
+  const handle: Foreign = overlay(client, { ...asPool, query, [nestedKey]: nested });
   return handle;
 }
 

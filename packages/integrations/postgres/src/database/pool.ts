@@ -5,34 +5,21 @@ import { invalid } from "../base/options.ts";
 // biome-ignore lint/suspicious/noExplicitAny: the object of a library whose types are not available
 export type Foreign = any;
 
+/** The listener for the errors of a connection that are reported in another way. */
+export const ignore = (): void => {};
+
 /** A connection or a transaction on which statements run. */
 export interface Connection {
-  // biome-ignore lint/suspicious/noExplicitAny: as in pg, a row has the type that the caller names
-  query<Row = any>(text: string, values?: any[]): Promise<{ readonly rows: Row[] }>;
-}
-
-export interface PooledConnection extends Connection {
-  /**
-   * Returns the connection to its pool.
-   * @param destroy closes the connection instead.
-   */
-  release(destroy?: boolean): void;
-  on(event: "error", listener: () => void): unknown;
-  off(event: "error", listener: () => void): unknown;
+  query<Row = Foreign>(text: string, values?: Foreign[]): Promise<{ readonly rows: Row[] }>;
 }
 
 export interface PgPool {
   readonly totalCount: number;
-  readonly ending?: boolean;
-  readonly options?: { readonly max?: number | undefined };
-  connect(): Promise<PooledConnection>;
-  on(event: "error", listener: () => void): unknown;
-  off(event: "error", listener: () => void): unknown;
+  connect(): Promise<Connection>;
 }
 
 export interface Pglite extends Connection {
   readonly waitReady: Promise<void>;
-  readonly closed: boolean;
   transaction<T>(body: (tx: Connection) => Promise<T>): Promise<T>;
 }
 
@@ -52,10 +39,7 @@ export function isPglite(value: unknown): value is Pglite {
   return typeof (value as Pglite | undefined)?.transaction === "function" && "waitReady" in (value as object);
 }
 
-/**
- * Returns `pool`, for a call that cannot run through an ORM.
- * @throws {ClusterError} INVALID_CONFIG
- */
+/** Returns `pool`, for a call that cannot run through an ORM. @throws {ClusterError} INVALID_CONFIG */
 export function checkPool(call: string, pool: Pool): Pool {
   if (isPgPool(pool) || isPglite(pool)) return pool;
   throw invalid(call, "expected a Pool of pg, or a PGlite");

@@ -1,7 +1,7 @@
 // Decides what a failed transaction says about the record that was being written.
 
 import { OutageError } from "@varve/client";
-import { messageOf } from "../base/options.ts";
+import { errorText } from "@varve/runtime";
 import type { Foreign } from "./pool.ts";
 
 /** Thrown if a handler has misused its transaction. The message names the mistake. */
@@ -58,6 +58,8 @@ const causesMax = 6;
 export function blameOf(error: unknown): Blame {
   const { state = "", routine, isInSql } = serverErrorOf(error) ?? {};
   if (state.startsWith("40")) return "conflict";
+  // The `query_timeout` of pg has no code.
+  const isClientTimeout = (cause: Error) => cause instanceof RequestTimeout || cause.message === "Query read timeout";
   if (/^(57014|25P03|25P04)/.test(state) || causesOf(error).some(isClientTimeout)) return "timeout";
   // 08P01 is also a statement with too many parameters, and XX000 any error of an extension.
   if (/^(08(?!P01)|25006|28|3D|53|55P03|57P|58|XX00[12])/.test(state) || error instanceof OutageError) return "outage";
@@ -71,7 +73,7 @@ export function blameOf(error: unknown): Blame {
 export function mistakeIn(error: unknown): TransactionError | undefined {
   const own = causesOf(error).find((cause) => cause instanceof TransactionError);
   if (own !== undefined || !/^(25001|2D|3B)/.test(sqlStateOf(error) ?? "")) return own;
-  return new TransactionError(`a statement does not fit the handler's transaction: ${messageOf(error)}`);
+  return new TransactionError(`a statement does not fit the handler's transaction: ${errorText(error)}`);
 }
 
 /** Returns the SQLSTATE of PostgreSQL's own error in `error`, also if a library has wrapped it. */
@@ -81,11 +83,6 @@ export function sqlStateOf(error: unknown): string | undefined {
 
 export function isMissingTable(error: unknown): boolean {
   return sqlStateOf(error) === "42P01";
-}
-
-/** The `query_timeout` of pg has no code. */
-function isClientTimeout(error: Foreign): boolean {
-  return error instanceof RequestTimeout || error.message === "Query read timeout";
 }
 
 function serverErrorOf(error: unknown): ServerError | undefined {

@@ -1,10 +1,8 @@
 // The type of the transaction object that a handler gets from each kind of client.
 
-import type { ConnectionOf, Pool } from "./pool.ts";
+import type { ConnectionOf, Foreign, Pool } from "./pool.ts";
 
-// biome-ignore lint/suspicious/noExplicitAny: only `any` matches every library's callbacks and options
-type Any = any;
-type Body<Tx> = (tx: Tx) => Any;
+type Body<Tx> = (tx: Tx) => Foreign;
 
 /**
  * What a handler gets from a client: a handle in the shape of a `PoolClient` from a `Pool` of pg, and otherwise the
@@ -15,14 +13,14 @@ export type TransactionOf<Client> = unknown extends Opened<Client> ? Client : Op
 /** The argument of the function that a client runs in a transaction, or `unknown`. */
 type Opened<Client> = Client extends Pool
   ? ConnectionOf<Client>
-  : Client extends { readonly manager: infer Manager; createQueryRunner: Any }
+  : Client extends { readonly manager: infer Manager; createQueryRunner: Foreign }
     ? Manager
-    : Client extends { $transaction(body: Body<infer Tx>, options?: Any): Any }
+    : Client extends { $transaction(body: Body<infer Tx>, options?: Foreign): Foreign }
       ? Tx
-      : Client extends { unsafe: Any; begin(options: string, body: Body<infer Tx>): Any }
+      : Client extends { unsafe: Foreign; begin(options: string, body: Body<infer Tx>): Foreign }
         ? Tx
-        : Client extends { selectFrom: Any; transaction(): { execute(body: Body<infer Tx>): Any } }
+        : Client extends { selectFrom: Foreign; transaction(): { execute(body: Body<infer Tx>): Foreign } }
           ? Tx
-          : Client extends { transaction(body: Body<infer Tx>, options?: Any): Any }
+          : Client extends { transaction(body: Body<infer Tx>, options?: Foreign): Foreign }
             ? Tx
             : unknown;

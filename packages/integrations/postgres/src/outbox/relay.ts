@@ -1,8 +1,9 @@
 // One instance's relay: waits for the lease, takes over, and sends until it fails, closes or loses the lease.
 
 import type { GroupRun, Varve } from "@varve/client";
+import { errorText } from "@varve/runtime";
 import { type Attempt, type BackgroundOptions, runInBackground } from "../base/background.ts";
-import { checkNames, messageOf } from "../base/options.ts";
+import { checkNames } from "../base/options.ts";
 import { Scope, sleep } from "../base/signals.ts";
 import { Database } from "../database/database.ts";
 import type { Pool } from "../database/pool.ts";
@@ -33,14 +34,10 @@ const waitingPollMs = 1_000;
 export function startRelay(settings: RelaySettings, varve: Varve, pool: Pool, options: BackgroundOptions): GroupRun {
   const { name, label } = settings;
   checkNames(label, options, ["signal", "onError"]);
-  const database = new Database(label, pool);
   const attempt = (given: Attempt) => runTerm(settings, varve, pool, given);
   const waiter = { kind: "relay", name, topics: [markerTopicOf(name)] } as const;
   // The rows are safe in the database, so no failure is worth the application's process.
-  const run = runInBackground(
-    { name: label, varve, waiter, attempt, isPoolEnded: () => database.isEnded, isFatal: () => false },
-    options,
-  );
+  const run = runInBackground({ name: label, varve, waiter, attempt, client: pool, isFatal: () => false }, options);
   settings.local.varve = varve;
   return run;
 }
@@ -80,7 +77,7 @@ async function runTerm(settings: RelaySettings, varve: Varve, pool: Pool, attemp
   try {
     await Promise.race([serve(), keepLease(), reportStatusForever(term, attempt.waits)]);
   } catch (error) {
-    if (!signal.aborted) problem = messageOf(error);
+    if (!signal.aborted) problem = errorText(error);
     throw error;
   } finally {
     scope.abort();

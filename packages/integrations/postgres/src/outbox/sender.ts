@@ -3,7 +3,7 @@
 // A row that the cluster rejects is set aside, and a topic that fails is skipped for a while.
 
 import { ClusterError, DeliveryError, type ErrorCode, type TypedTransaction } from "@varve/client";
-import { messageOf } from "../base/options.ts";
+import { errorText } from "@varve/runtime";
 import { clockOffsetMs } from "./job-times.ts";
 import type { LocalRelays } from "./local-relays.ts";
 import type { Marker, Stored } from "./markers.ts";
@@ -199,7 +199,7 @@ export class Sender {
     } else {
       const { position, id } = batch[0]!.row;
       await this.#settling.done;
-      await this.#store.setAside(position, messageOf(failure));
+      await this.#store.setAside(position, errorText(failure));
       this.#suspects.set(topic, 1);
       const problem = `row ${id} is set aside, and holds back its key until outbox.retry or outbox.discard`;
       this.#term.report(new Error(`${problem}: ${failure.message}`, { cause: failure.cause }));

@@ -1,19 +1,24 @@
 // Applies one fetched batch in transactions. When one fails while the database responds, it halves the batch until
 // the failing record is alone. That record's partition then waits, while the others go on.
 
-import { type ConsumedBatch, type ConsumerRecord, InvalidRecordError, type Varve } from "@varve/client";
-import { messageOf } from "../base/options.ts";
+import {
+  type ConsumedBatch,
+  type ConsumerRecord,
+  InvalidRecordError,
+  type Varve,
+  type WaitReporter,
+} from "@varve/client";
+import { errorText } from "@varve/runtime";
 import { sleep } from "../base/signals.ts";
 import type { Database, TransactionSettings } from "../database/database.ts";
 import type { Session } from "../database/driver.ts";
 import type { Connection } from "../database/pool.ts";
 import { blameOf, TransactionEnded, TransactionError } from "../database/sql-errors.ts";
 import { withoutSizeLimit } from "../outbox/writer.ts";
-import { Backlog } from "./backlog.ts";
+import { type IsShrinking, watchBacklog } from "./backlog.ts";
 import type { DeadLetterPacer } from "./dead-letter-pacer.ts";
 import type { SinkHandler, SinkSettings } from "./options.ts";
 import { nameOf, type Position, type Positions } from "./positions.ts";
-import type { Stall, Stalls } from "./stalls.ts";
 
 /** A sink's state for one of its assigned partitions. */
 export interface Cursor {
@@ -21,6 +26,20 @@ export interface Cursor {
   stored: Position | undefined;
   /** Whether a transaction is in progress, so that the database may be ahead of `stored`. */
   isWriting: boolean;
+  stall?: Stall | undefined;
+}
+
+/** The record at which a partition waits, since its transaction has failed or is slow. */
+interface Stall {
+  readonly offset: number;
+  /** When the wait began, on the wall clock. */
+  readonly sinceMs: number;
+  error: unknown;
+  /** The failures that count towards `deadLetter`. */
+  attempts: number;
+  isBacklogShrinking?: IsShrinking;
+  /** Whether an operator has asked to skip the record. */
+  isSkipped?: true;
 }
 
 export interface WriterContext {
@@ -36,7 +55,7 @@ export interface WriterContext {
    * reset them.
    */
   readonly pacer: DeadLetterPacer;
-  readonly stalls: Stalls;
+  readonly waits: WaitReporter;
   /** Aborts the waits between attempts to apply records. A transaction in progress finishes. */
   readonly signal: AbortSignal;
   report(error: unknown): void;
@@ -82,14 +101,14 @@ export class BatchWriter {
    * @throws {Held} if the partition must wait.
    */
   async write(): Promise<void> {
-    const { settings, stalls } = this.#context;
+    const { settings } = this.#context;
     const records = this.#records;
     // Retention may pass transaction markers too, which must not look like skipped records.
     if (records.length === 0) return this.#pass(0);
     const topic = settings.topics.get(this.#batch.topic);
     let valid: object[] = [];
     for (const [at, record] of records.entries()) {
-      const stall = at === 0 ? stalls.at(record) : undefined;
+      const stall = this.#stallAt(record);
       if (stall?.isSkipped) {
         await this.#skip(at, stall);
         continue;
@@ -126,10 +145,10 @@ export class BatchWriter {
    * @returns false if they must be applied in smaller parts.
    */
   async #applyWhole(records: readonly object[], end: number): Promise<boolean> {
-    const { handler, settings, batchSize, pacer, stalls, report } = this.#context;
+    const { handler, settings, batchSize, pacer, report } = this.#context;
     const startMs = performance.now();
     const first = this.#records[end - records.length]!;
-    const onSlow = (problem: Error, sinceMs: number) => stalls.note(first, problem, sinceMs);
+    const onSlow = (problem: Error, sinceMs: number) => this.#noteStall(first, problem, sinceMs);
     const failure = await this.#commit(end, (db) => handler([...records] as never, db), onSlow);
     if (failure === undefined) {
       pacer.noteApplied(nameOf(this.#batch));
@@ -145,19 +164,19 @@ export class BatchWriter {
     if (failure.error instanceof TransactionError) report(`${failure.error.message}. Trying smaller batches`);
     if (blameOf(failure.error) === "timeout") {
       batchSize.current = Math.ceil(records.length / 2);
-      stalls.note(first, failure.error);
+      this.#noteStall(first, failure.error);
       const remedy = "trying smaller batches. If this recurs, lower batchSize or raise the time limit";
-      report(`in ${nameOf(first)} from offset ${first.offset}: ${messageOf(failure.error)}; ${remedy}`);
+      report(`in ${nameOf(first)} from offset ${first.offset}: ${errorText(failure.error)}; ${remedy}`);
     }
     return false;
   }
 
   /** Passes a record that has failed by itself to `deadLetter`, if it has used its attempts. @throws {Held} otherwise. */
   async #onFailed(at: number, { error, durationMs }: Failure): Promise<void> {
-    const { varve, settings, positions, pacer, stalls, signal } = this.#context;
+    const { varve, settings, positions, pacer, signal } = this.#context;
     const record = this.#records[at]!;
     const partition = nameOf(record);
-    const stall = stalls.note(record, error);
+    const stall = this.#noteStall(record, error);
     // A slow failure leaves the other partitions half of the time.
     const holdMs = Math.max(retryMs, durationMs);
     if (blameOf(error) !== "record") throw this.#held(record, error, holdMs, "It is tried again until it succeeds");
@@ -166,8 +185,8 @@ export class BatchWriter {
       const advice = `Its records fail in a row. Correct the table or the handler, or it goes to deadLetter within ${backoffMs / 1_000} s`;
       throw this.#held(record, error, holdMs, advice);
     }
-    stall.backlog ??= await Backlog.beside(record, varve, settings.topics.keys());
-    if (await stall.backlog.isShrinking(positions, signal)) throw new Held(backoffsMs[0]!);
+    stall.isBacklogShrinking ??= await watchBacklog(record, varve, settings.topics.keys());
+    if (stall.isBacklogShrinking(await positions.read(signal))) throw new Held(backoffsMs[0]!);
     if (stall.attempts < backoffsMs.length) throw new Held(backoffsMs[stall.attempts++]!);
     if (settings.deadLetter === undefined) throw this.#held(record, error, holdMs, this.#skipAdvice(record));
     await this.#giveUp(at, error);
@@ -176,9 +195,9 @@ export class BatchWriter {
 
   /** Passes a record that fails its schema to `deadLetter`, once it is old enough. @throws {Held} until then. */
   async #onInvalid(at: number, error: InvalidRecordError): Promise<void> {
-    const { settings, stalls } = this.#context;
+    const { settings } = this.#context;
     const record = this.#records[at]!;
-    const ageMs = Date.now() - Math.min(record.timestamp, stalls.note(record, error).sinceMs);
+    const ageMs = Date.now() - Math.min(record.timestamp, this.#noteStall(record, error).sinceMs);
     if (settings.deadLetter !== undefined && ageMs >= settings.schemaWaitMs) return this.#giveUp(at, error);
     throw this.#held(record, error, retryMs, `A newer instance may accept it. ${this.#skipAdvice(record)}`);
   }
@@ -188,8 +207,8 @@ export class BatchWriter {
     const record = this.#records[at]!;
     const failure = await this.#deadLetter(at, cause);
     if (failure === undefined) return;
-    const error = new Error(`deadLetter has failed: ${messageOf(failure.error)}`, { cause: failure.error });
-    this.#context.stalls.note(record, error);
+    const error = new Error(`deadLetter has failed: ${errorText(failure.error)}`, { cause: failure.error });
+    this.#noteStall(record, error);
     throw this.#held(record, error, Math.max(retryMs, failure.durationMs), this.#skipAdvice(record));
   }
 
@@ -213,7 +232,7 @@ export class BatchWriter {
     const write = (db: Connection) => withoutSizeLimit(() => settings.deadLetter!(record, cause, db));
     const failure = await this.#commit(at + 1, write);
     if (failure === undefined)
-      report(new Error(`${nameOf(record)} offset ${record.offset} went to deadLetter: ${messageOf(cause)}`, { cause }));
+      report(new Error(`${nameOf(record)} offset ${record.offset} went to deadLetter: ${errorText(cause)}`, { cause }));
     return failure;
   }
 
@@ -223,9 +242,23 @@ export class BatchWriter {
     if (failure !== undefined) throw failure.error;
   }
 
+  #stallAt({ offset }: ConsumerRecord): Stall | undefined {
+    return this.#cursor.stall?.offset === offset ? this.#cursor.stall : undefined;
+  }
+
+  /** Notes that the partition waits at this record, and tells the cluster. */
+  #noteStall(record: ConsumerRecord, error: unknown, sinceMs: number = Date.now()): Stall {
+    const { topic, partition, offset } = record;
+    const stall: Stall = Object.assign(this.#stallAt(record) ?? { offset, sinceMs, attempts: 0 }, { error });
+    this.#cursor.stall = stall;
+    const skip = () => (stall.isSkipped = true);
+    this.#context.waits.set(nameOf(record), { error, topic, partition, offset, sinceMs: stall.sinceMs, skip });
+    return stall;
+  }
+
   /** Tells the application that a partition waits at this record, and returns the error that pauses it. */
   #held(record: ConsumerRecord, cause: unknown, holdMs: number, advice: string): Held {
-    const message = `${nameOf(record)} waits at offset ${record.offset}: ${messageOf(cause)}. ${advice}`;
+    const message = `${nameOf(record)} waits at offset ${record.offset}: ${errorText(cause)}. ${advice}`;
     this.#context.report(new Error(message, { cause }));
     return new Held(holdMs);
   }
@@ -244,7 +277,7 @@ export class BatchWriter {
     write: (db: Connection) => unknown,
     onSlow?: TransactionSettings["onSlow"],
   ): Promise<Failure | undefined> {
-    const { database, positions, stalls, signal } = this.#context;
+    const { database, positions, waits, signal } = this.#context;
     const cursor = this.#cursor;
     const to = this.#positionAfter(end);
     for (let conflicts = 0; ; conflicts++) {
@@ -259,7 +292,8 @@ export class BatchWriter {
       try {
         await database.transaction(write, { prepare, onSlow });
         cursor.stored = to;
-        stalls.clear(nameOf(to));
+        cursor.stall = undefined;
+        waits.clear(nameOf(to));
         return undefined;
       } catch (error) {
         if (blameOf(error) !== "conflict" || conflicts === conflictsMax) {

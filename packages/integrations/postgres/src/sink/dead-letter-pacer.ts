@@ -4,19 +4,13 @@
 const backoffMsMin = 1_000;
 const backoffMsMax = 300_000;
 
-/** The dead letters of one partition since the handler last applied a record of it. */
-interface Streak {
-  /** The least time between the last dead letter and the next. */
-  readonly backoffMs: number;
-  readonly lastAtMs: number;
-}
-
 /**
  * Spaces out the consecutive dead letters of each partition, by a backoff that doubles up to five minutes.
  * Partitions are named by `nameOf`, and times come from a monotonic clock.
  */
 export class DeadLetterPacer {
-  readonly #streaks = new Map<string, Streak>();
+  /** For each partition that has applied nothing since its last dead letter: its time, and the wait for the next. */
+  readonly #streaks = new Map<string, { readonly lastAtMs: number; readonly backoffMs: number }>();
 
   /** Returns the full length of the partition's backoff if it is still running at `nowMs`, or else undefined. */
   runningBackoffMs(partition: string, nowMs: number): number | undefined {

@@ -2,7 +2,8 @@
 // as the database disagrees with it. The sink then rejoins its group, and reloads the positions.
 
 import { ClusterError, type ConsumedBatch, type GroupConsumer, type TopicPartition } from "@varve/client";
-import { abandonable, Scope, sleep } from "../base/signals.ts";
+import { untilAborted } from "@varve/runtime";
+import { Scope, sleep } from "../base/signals.ts";
 import { BatchWriter, type Cursor, Held, type WriterContext } from "./batch-writer.ts";
 import { checkMembers, register } from "./membership.ts";
 import { findMismatch, findMissing, SinkError } from "./position-checks.ts";
@@ -62,7 +63,7 @@ class Member {
     const forget = (partitions: readonly TopicPartition[]) => {
       for (const name of partitions.map(nameOf)) {
         this.#cursors.delete(name);
-        context.stalls.clear(name);
+        context.waits.clear(name);
       }
     };
     this.#consumer = varve.consume([...settings.topics.keys()], {
@@ -94,13 +95,13 @@ class Member {
       this.#watch().catch((error: unknown) => scope.abort(error));
       for (;;) {
         // Once the consumer is closing, `next` waits for its last commit.
-        const { value: batch } = await abandonable(batches.next(), signal);
+        const { value: batch } = await untilAborted(batches.next(), signal);
         if (batch === undefined) return;
         await this.#write(batch);
       }
     } finally {
       consumer.close();
-      for (const name of this.#cursors.keys()) this.#context.stalls.clear(name);
+      for (const name of this.#cursors.keys()) this.#context.waits.clear(name);
       using leaving = new Scope();
       await Promise.race([batches.return!(), sleep(leaveMs, leaving.signal)]).catch(() => {});
     }

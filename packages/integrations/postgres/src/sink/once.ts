@@ -2,7 +2,8 @@
 
 import { createHash } from "node:crypto";
 import { OutageError } from "@varve/client";
-import { checkFunction, checkNames, checkWhole, invalid, messageOf } from "../base/options.ts";
+import { errorText } from "@varve/runtime";
+import { checkFunction, checkNames, checkWhole, invalid } from "../base/options.ts";
 import { Database } from "../database/database.ts";
 import { isClient } from "../database/drivers.ts";
 import { resultOf } from "../database/guard.ts";
@@ -82,7 +83,7 @@ export async function once<Db extends object>(
   const { signal } = job;
   return new Database("once", db, timeoutMs).transaction(run, { signal }).catch((error: unknown) => {
     if (signal?.aborted || error instanceof TransactionError || blameOf(error) === "record") throw error;
-    if (!isMissingTable(error) || !messageOf(error).includes("varve_once")) throw outage(error);
+    if (!isMissingTable(error) || !errorText(error).includes("varve_once")) throw outage(error);
     throw new OutageError("waiting for the tables of once; run sinkSql(), and pass once the same schema", {
       cause: error,
     });

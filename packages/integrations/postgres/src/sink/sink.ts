@@ -4,6 +4,7 @@ import { ClusterError, type GroupRun, type Varve } from "@varve/client";
 import { type Attempt, runInBackground } from "../base/background.ts";
 import { checkFunction } from "../base/options.ts";
 import { Database } from "../database/database.ts";
+import { driverOf } from "../database/drivers.ts";
 import { TransactionEnded } from "../database/sql-errors.ts";
 import type { TransactionOf } from "../database/transaction-of.ts";
 import { DeadLetterPacer } from "./dead-letter-pacer.ts";
@@ -11,7 +12,6 @@ import { runMember } from "./member.ts";
 import { type SinkHandler, type SinkOptions, sinkOptionNames, sinkSettings, type Topics } from "./options.ts";
 import { SinkError } from "./position-checks.ts";
 import { Positions } from "./positions.ts";
-import { Stalls } from "./stalls.ts";
 
 /**
  * Calls `handler` with batches of records, each in a transaction that also stores their offsets. It waits out
@@ -37,7 +37,8 @@ export function sink<const T extends Topics, Client extends object>(
   const settings = sinkSettings("sink", options as unknown as SinkOptions, sinkOptionNames);
   const { label } = settings;
   checkFunction(label, "the handler", handler);
-  const database = new Database(label, client);
+  // Rejects anything but a client now, and not in the first attempt.
+  driverOf(label, client);
   const batchSize = { current: settings.batchSize };
   const pacer = new DeadLetterPacer();
   const attempt = (given: Attempt) => {
@@ -45,13 +46,10 @@ export function sink<const T extends Topics, Client extends object>(
     const positions = new Positions(limited, settings.tables, settings.id);
     const { closing: signal, markReady, report } = given;
     const member = { varve, settings, database: limited, positions, batchSize, pacer, signal, markReady, report };
-    return runMember({ ...member, stalls: new Stalls(given.waits), handler: handler as SinkHandler });
+    return runMember({ ...member, waits: given.waits, handler: handler as SinkHandler });
   };
   const waiter = { kind: "sink", name: settings.id, topics: [...settings.topics.keys()] } as const;
-  return runInBackground(
-    { name: label, varve, waiter, attempt, isFatal, isPoolEnded: () => database.isEnded },
-    options,
-  );
+  return runInBackground({ name: label, varve, waiter, attempt, isFatal, client }, options);
 }
 
 /** Whether only a change to the application, or an operator's decision, gets the sink past this error. */

@@ -78,7 +78,7 @@ export function GroupScreen({ id }: { id: string }) {
             <GroupDeadLetters id={id} topics={topics} letters={letters} />
           ) : (
             <>
-              <Waits id={id} waits={waits} />
+              <Waits waits={waits} />
               <Notes notes={[...new Set([...notes, ...(lag.data?.notes ?? [])])]} />
               {pipeline ? (
                 <PipelineState id={id} pipeline={pipeline} lag={lag.data?.lag} />

@@ -30,7 +30,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
   const recentRates = [useRate(accepted, queue, chartSpanMs), useRate(failed, queue, chartSpanMs)];
   return (
     <>
-      <Waits id={queue.groupId} waits={queue.waits} />
+      <Waits waits={queue.waits} />
       {problems.map(({ what, next }) => (
         <Notice key={what} tone="warn">
           <strong>

@@ -6,7 +6,7 @@ const messagesMax = 8;
  * Joins the message of `thrown` and those of its causes. Long messages are shortened evenly, so that the root cause
  * always fits. Never throws.
  */
-export function errorText(thrown: unknown, lengthMax: number): string {
+export function errorText(thrown: unknown, lengthMax: number = 1_000): string {
   const messages = messagesOf(thrown);
   let freeLength = lengthMax - 2 * messages.length;
   let share = freeLength;
