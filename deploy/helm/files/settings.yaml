@@ -52,7 +52,7 @@ data.dir: {}
 data.path: {"pattern":"^(auto|native|portable)$","form":"one of auto, native, portable"}
 default.replication.factor: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"32767"}
 disk.free.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"0","max":"9223372036854775807"}
-feature.level.max: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"32767"}
+feature.level.max: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"8","max":"32767"}
 follower.reads.enable: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 follower.reads.old.clients.enable: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 follower.replication.throttled.rate: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"1","max":"9223372036854775807"}

@@ -392,11 +392,11 @@ export function createBroker(
         if (index >= latestIndex) options.onImage?.(image, index);
         latestIndex = Math.max(latestIndex, index);
         controllers.follow(image, index);
-        membership.setFeatureLevel(image.featureLevel);
+        if (image.clusterId !== undefined) membership.setFeatureLevel(image.featureLevel);
         // Skip images from before this incarnation registered. The first one after that may have retired it already.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
         isKnown ||= image.retiredBrokers.get(nodeId) === incarnation;
-        if (isKnown) commit(image, index);
+        if (isKnown && image.featureLevel >= supportedFeatureLevels.min) commit(image, index);
         publisher.follow(image);
       });
       const { identity, generations } = logs;

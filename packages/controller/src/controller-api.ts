@@ -3,7 +3,7 @@
 
 import type { BalancingApi, ControllerApi } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
-import { featureLevels, rethrowInvariantError } from "@varve/model";
+import { rethrowInvariantError } from "@varve/model";
 import type { Clock, Entropy } from "@varve/runtime";
 import { allocateProducerIds } from "./decide/allocate-producer-ids.ts";
 import { createAcls, deleteAcls } from "./decide/alter-acls.ts";
@@ -51,8 +51,8 @@ export function controllerApi(
 ): Omit<ControllerApi, keyof BalancingApi> {
   return {
     async registerBroker(registration, signal) {
-      // A broker serves clients once registered, and by then a new cluster must have its level.
-      if (upgrade.isBootstrapping) await upgrade.poll();
+      // Any other wait here would let later requests be decided first.
+      if (upgrade.isBelowFloor) await upgrade.reachFloor();
       const isSelf = ({ id }: BrokerImage) => id === registration.brokerId;
       const isAlive = (broker: BrokerImage) =>
         sessions.isAlive(broker) && (isSelf(broker) || !sessions.isSuspect(broker));
@@ -103,12 +103,8 @@ export function controllerApi(
       return isRemoved;
     },
     async createTopics(topics, validateOnly, signal) {
-      if (topics.some(({ config }) => upgrade.isGated(config))) await upgrade.poll();
       const topicIds = freshTopicIds(entropy, Math.min(topics.length, requestTopicsMax));
-      return loop.submit(
-        (image) => createTopics(image, { topics, validateOnly, topicIds, defaults, levelBlockers: upgrade.blockers }),
-        signal,
-      );
+      return loop.submit((image) => createTopics(image, { topics, validateOnly, topicIds, defaults }), signal);
     },
     deleteTopics: (topics, signal) => loop.submit((image) => deleteTopics(image, topics), signal),
     createPartitions: (topicName, target, validateOnly, signal) =>
@@ -122,18 +118,16 @@ export function controllerApi(
         signal,
       ),
     async alterConfigs(change, signal) {
-      if (upgrade.isGated(change.set)) await upgrade.poll();
-      return loop.submit((image) => alterConfigs(image, change, upgrade.blockers), signal);
+      return loop.submit((image) => alterConfigs(image, change), signal);
     },
     async alterSettings(change, signal) {
-      await upgrade.pollIfBelow(featureLevels.settings);
-      return loop.submit((image) => alterSettings(image, change, upgrade.blockers), signal);
+      return loop.submit((image) => alterSettings(image, change), signal);
     },
     restoreMetadata(request, signal) {
       const topicIds = freshTopicIds(entropy, request.topics.length);
       return loop.submit((image) => restoreMetadata(image, request, topicIds), signal);
     },
-    recordBackup: (report, signal) => loop.submit((image) => recordBackup(image, report, clock.wallMs()), signal),
+    recordBackup: (report, signal) => loop.submit(() => recordBackup(report, clock.wallMs()), signal),
     recordMemory: (nodeId, figures, signal) => loop.submit((image) => recordMemory(image, nodeId, figures), signal),
     alterMirror(change, signal) {
       const topicIds = freshTopicIds(entropy, change.topics.length);
@@ -151,21 +145,17 @@ export function controllerApi(
     electLeaders: (partitions, kind, signal) => loop.submit((image) => electLeaders(image, partitions, kind), signal),
     reassignPartitions: (changes, signal) => loop.submit((image) => reassignPartitions(image, changes), signal),
     async alterUsers(changes, signal) {
-      await upgrade.pollIfBelow(featureLevels.security);
       const userIds = changes.slice(0, requestSecurityChangesMax).map(() => freshUuid(entropy));
-      return loop.submit((image) => alterUsers(image, changes, userIds, upgrade.blockers, clock.wallMs()), signal);
+      return loop.submit((image) => alterUsers(image, changes, userIds, clock.wallMs()), signal);
     },
     async createAcls(acls, signal) {
-      await upgrade.pollIfBelow(featureLevels.security);
-      return loop.submit((image) => createAcls(image, acls, upgrade.blockers), signal);
+      return loop.submit((image) => createAcls(image, acls), signal);
     },
     async deleteAcls(filters, signal) {
-      await upgrade.pollIfBelow(featureLevels.security);
-      return loop.submit((image) => deleteAcls(image, filters, upgrade.blockers), signal);
+      return loop.submit((image) => deleteAcls(image, filters), signal);
     },
     async alterQuotas(changes, validateOnly, signal) {
-      await upgrade.pollIfBelow(featureLevels.security);
-      return loop.submit((image) => alterQuotas(image, changes, validateOnly, upgrade.blockers), signal);
+      return loop.submit((image) => alterQuotas(image, changes, validateOnly), signal);
     },
     describeQuorum: async () => quorum.describe(),
     async committedIndex(signal) {

@@ -25,6 +25,7 @@ import { controllerApi } from "./controller-api.ts";
 import { controllerMetrics } from "./controller-metrics.ts";
 import type { TopicDefaults } from "./decide/create-topics.ts";
 import { initCluster } from "./decide/init-cluster.ts";
+import { isBelowFloor } from "./decide/raise-feature-level.ts";
 import { isPublished, setControllers } from "./decide/set-controllers.ts";
 import { DecisionLoop } from "./decision-loop.ts";
 import { NodeJudge } from "./degraded/node-judge.ts";
@@ -34,7 +35,7 @@ import { LogSurveys } from "./log-survey.ts";
 import { MetadataFollowers } from "./metadata-followers.ts";
 import type { Leadership, MetadataLog } from "./metadata-log.ts";
 import type { Quorum } from "./quorum/quorum.ts";
-import { ShrinkVerifier, type VerifyOldBroker } from "./shrink-verifier.ts";
+import { ShrinkVerifier } from "./shrink-verifier.ts";
 import { Snapshots } from "./snapshots.ts";
 import { StateMachine } from "./state-machine.ts";
 
@@ -44,7 +45,6 @@ export interface ControllerOptions {
   readonly nodeId: NodeId;
   /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
-  readonly verifyOldBroker?: VerifyOldBroker;
   /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
   /**
@@ -142,22 +142,17 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
       shrinks.follow();
       tasks.follow(committed);
       judge.follow(committed);
+      if (loop.leader.kind === "leader" && closing === undefined) setServing(!isBelowFloor(committed));
       publishVoters();
       if (hasStarted) snapshots.maybeSnapshot();
     },
     leadership(leadership) {
+      setServing(false);
       if (leadership.kind === "leader" && closing === undefined) {
-        tasks.start(state.committed);
         if (state.committed.clusterId === undefined) assignClusterId();
-        publishVoters();
         upgrade.start();
-      } else {
-        tasks.stop();
-        upgrade.stop();
-      }
-      judge.setActive(leadership.kind === "leader" && closing === undefined);
-      balancer.setActive(leadership.kind === "leader" && closing === undefined);
-      shrinks.setActive(leadership.kind === "leader" && closing === undefined);
+        setServing(!isBelowFloor(state.committed));
+      } else upgrade.stop();
       if (leadership.kind === "stopped") {
         options.onStorageFailure(leadership.error);
         identified.reject(leadership.error);
@@ -165,6 +160,16 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     },
     batchCommitted: (durationMs) => metrics.batchCommitted(durationMs),
   });
+  let isServing = false;
+  /** Starts or stops the work of the active controller. Below the floor, it does nothing but raise the level. */
+  const setServing = (isActive: boolean): void => {
+    if (isActive === isServing) return;
+    isServing = isActive;
+    if (isActive) tasks.start(state.committed);
+    else tasks.stop();
+    for (const part of [judge, balancer, shrinks]) part.setActive(isActive);
+    publishVoters();
+  };
   const resign = (excluded?: readonly NodeId[]) => log.resign(new AbortController().signal, excluded);
   const judge: NodeJudge = new NodeJudge(
     { ...ports, logger },
@@ -201,7 +206,6 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     clock,
     logger,
     connect,
-    verifyOldBroker: options.verifyOldBroker,
     loop,
     image: () => state.committed,
   });
@@ -213,8 +217,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   /** Copies the committed voter set into the metadata, since brokers cannot see Raft configurations. */
   const publishVoters = (): void => {
     const { committed } = state;
-    if (loop.leader.kind !== "leader" || committed.clusterId === undefined || isPublished(committed, log.voters))
-      return;
+    if (!isServing || committed.clusterId === undefined || isPublished(committed, log.voters)) return;
     loop
       .submit((image) => setControllers(image, log.voters), new AbortController().signal)
       .catch(rethrowInvariantError);
@@ -240,11 +243,8 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   const surveys = new LogSurveys({ clock, logger, connect });
   const close = async (): Promise<void> => {
     surveys.close();
-    tasks.stop();
     upgrade.stop();
-    balancer.setActive(false);
-    shrinks.setActive(false);
-    judge.setActive(false);
+    setServing(false);
     followers.close();
     await loop.close();
     await snapshots.close();

@@ -7,21 +7,26 @@ import type { MetadataImage } from "@varve/metadata";
 import {
   baseFeatureLevels,
   ClusterError,
-  closedGate,
   type FeatureLevelRange,
   failureOf,
   hostOf,
   type NodeId,
   requireFeatureLevel,
+  supportedFeatureLevels,
 } from "@varve/model";
 import type { Clock, Entropy, Logger, Timer } from "@varve/runtime";
-import { type LevelReport, raiseFeatureLevel } from "./decide/raise-feature-level.ts";
+import { isBelowFloor, type LevelReport, raiseFeatureLevel } from "./decide/raise-feature-level.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
 import { freshUuid } from "./fresh-ids.ts";
 import type { Quorum, Voter } from "./quorum/quorum.ts";
 
 const pollIntervalMs = 1_000;
 const probeTimeoutMs = 1_500;
+/**
+ * How long a node must be unreachable before stored data is raised to the floor without it. A running node of an
+ * earlier release that misses one poll must not lose its cluster.
+ */
+const absentAfterMs = 10_000;
 
 export interface FeatureUpgradeOptions {
   readonly nodeId: NodeId;
@@ -31,7 +36,7 @@ export interface FeatureUpgradeOptions {
   readonly logger: Logger;
   readonly connect: ConnectPeer | undefined;
   readonly loop: DecisionLoop;
-  readonly quorum: Pick<Quorum, "members">;
+  readonly quorum: Pick<Quorum, "members" | "resign">;
   /** Returns the committed metadata image. */
   readonly image: () => MetadataImage;
 }
@@ -42,39 +47,36 @@ export class FeatureUpgrade {
   #leadership: AbortController | undefined;
   #polling: Promise<void> | undefined;
   #timer: Timer | undefined;
+  /** Names the nodes that held the level back at the last poll. */
   #blockers = "";
+  /** Since when each node has failed every poll, on the monotonic clock. */
+  readonly #silentSinceMs = new Map<NodeId, number>();
 
   constructor(options: FeatureUpgradeOptions) {
     this.#options = options;
   }
 
-  /** Names the nodes that held the feature level back when the controller last asked them which levels they support. */
-  get blockers(): string {
-    return this.#blockers;
-  }
-
-  /** Whether the cluster is new and its first feature level is still being decided. */
-  get isBootstrapping(): boolean {
-    return this.#polling !== undefined && this.#options.image().brokers.size === 0;
-  }
-
-  /** Whether a topic config needs a higher feature level than the cluster has. */
-  isGated(config: ReadonlyMap<string, string>): boolean {
-    return closedGate(config, this.#options.image().featureLevel) !== undefined;
+  get isBelowFloor(): boolean {
+    return isBelowFloor(this.#options.image());
   }
 
   /**
-   * Asks the nodes for their feature levels now if the cluster is below `level`, so that a request need not wait
-   * for the next poll.
+   * Waits until the cluster is at a level at which brokers serve, if one poll gets it there.
+   * @throws {ClusterError} NOT_CONTROLLER with the nodes that hold the level back.
    */
-  async pollIfBelow(level: number): Promise<void> {
-    if (this.#options.image().featureLevel < level) await this.poll();
+  async reachFloor(): Promise<void> {
+    await this.poll();
+    this.#options.loop.requireActive();
+    if (!this.isBelowFloor) return;
+    const problem = `the cluster waits for feature level ${supportedFeatureLevels.min}`;
+    throw new ClusterError("NOT_CONTROLLER", `${problem}: ${this.#blockers}`);
   }
 
   /** Starts polling the nodes for their feature levels. Call when this controller has become active. */
   start(): void {
     this.stop();
     this.#leadership = new AbortController();
+    this.#silentSinceMs.clear();
     if (this.#isBehind) void this.poll();
   }
 
@@ -131,17 +133,35 @@ export class FeatureUpgrade {
       if (probes.length > 0) await Promise.all(probes);
       const members = () => [nodeId, ...quorum.members.map((member) => member.nodeId)];
       const quorumId = freshUuid(entropy);
+      const absent = this.#noteAbsent([...addresses.keys()].filter((peer) => !reports.has(peer)));
       const blockers = await loop.readOrSubmit(
-        (current) => raiseFeatureLevel(current, members(), reports, quorumId),
+        (current) => raiseFeatureLevel(current, members(), reports, absent, quorumId),
         signal,
       );
       if (blockers !== "" && blockers !== this.#blockers)
-        logger.info("feature level cannot be raised yet", { reason: blockers });
+        logger[this.isBelowFloor ? "warn" : "info"]("feature level cannot be raised yet", { reason: blockers });
       this.#blockers = blockers;
+      // This controller can do nothing for a cluster that an earlier release still runs.
+      const isEarlier = (peer: NodeId) => (reports.get(peer)?.levelMax ?? levelMax) < supportedFeatureLevels.min;
+      if (this.isBelowFloor && members().some(isEarlier))
+        await quorum.resign(
+          signal,
+          members().filter((peer) => !isEarlier(peer)),
+        );
     } catch (error) {
       // The next poll, or the next active controller, tries again.
       this.#blockers = failureOf(error).message;
     }
+  }
+
+  /** Notes the nodes that have missed a poll, and returns those that count as absent. A new cluster waits for none. */
+  #noteAbsent(silent: readonly NodeId[]): ReadonlySet<NodeId> {
+    const nowMs = this.#options.clock.monotonicMs();
+    const since = silent.map((nodeId) => [nodeId, this.#silentSinceMs.get(nodeId) ?? nowMs] as const);
+    this.#silentSinceMs.clear();
+    for (const [nodeId, sinceMs] of since) this.#silentSinceMs.set(nodeId, sinceMs);
+    const waitMs = this.#options.image().brokers.size === 0 ? 0 : absentAfterMs;
+    return new Set(since.filter(([, sinceMs]) => nowMs - sinceMs >= waitMs).map(([nodeId]) => nodeId));
   }
 
   /** Asks a node for its feature levels. Resolves to undefined when the node does not respond in time. */

@@ -24,18 +24,11 @@ const retryBackoffMs = 1_000;
  */
 const responseDelayMsMax = 1_000;
 
-/**
- * Verifies a log as `NodeApi.verifyLog` does, on a broker whose release lacks that call.
- * @throws {ClusterError} UNSUPPORTED_VERSION if this node has no other way to have it read its log.
- */
-export type VerifyOldBroker = (brokerId: NodeId, query: VerifyLogQuery, signal: AbortSignal) => Promise<VerifiedRange>;
-
 export interface ShrinkVerifierOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Opens a connection to another node. Undefined on a single node, which has no replica to drop. */
   readonly connect: ConnectPeer | undefined;
-  readonly verifyOldBroker: VerifyOldBroker | undefined;
   readonly loop: DecisionLoop;
   /** Returns the committed metadata image. */
   readonly image: () => MetadataImage;
@@ -167,14 +160,8 @@ export class ShrinkVerifier {
         signal.throwIfAborted();
         const { code, message: reason } = failureOf(error);
         const fields = { partition: partitionKey(id), broker: broker.id, code, reason };
-        if (code !== progress.problem && code !== "UNSUPPORTED_VERSION")
-          logger.warn("a move waits until a replica that stays is verified", fields);
+        if (code !== progress.problem) logger.warn("a move waits until a replica that stays is verified", fields);
         progress.problem = code;
-        // Older releases end such a move at once, and their programs wait for that.
-        if (targets.every((target) => progresses.get(target)?.problem === "UNSUPPORTED_VERSION")) {
-          logger.warn("dropping replicas without verification, since all that stay run an older release", fields);
-          await this.#finish(id, broker, signal).catch(failureOf);
-        }
         failures += 1;
         if (failures % targets.length === 0) await sleep(clock, retryBackoffMs, signal);
       }
@@ -182,7 +169,7 @@ export class ShrinkVerifier {
   }
 
   #call({ id, clusterAddress }: BrokerImage, query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange> {
-    const { clock, connect, verifyOldBroker, image } = this.#options;
+    const { clock, connect, image } = this.#options;
     const call = async (): Promise<VerifiedRange> => {
       signal.throwIfAborted();
       // Otherwise each call that is queued for a hung broker would wait out its own timeout.
@@ -192,9 +179,6 @@ export class ShrinkVerifier {
       const timer = clock.setTimer(callTimeoutMs, () => void connection.close());
       try {
         return await connection.node.verifyLog(query, signal);
-      } catch (error) {
-        if (verifyOldBroker === undefined || failureOf(error).code !== "UNSUPPORTED_VERSION") throw error;
-        return await verifyOldBroker(id, query, signal);
       } finally {
         timer.cancel();
         void connection.close();

@@ -1,7 +1,6 @@
 // A cancelled or replaced move keeps its complete copies until a replica that stays is verified.
 
 import { awaitsVerification, effectiveMinInSync, type MetadataImage, replayAll } from "@varve/metadata";
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { decideEach } from "../src/decide/each-partition.ts";
 import type { PartitionChange } from "../src/decide/partition-change.ts";
@@ -32,9 +31,9 @@ function changed(image: MetadataImage, change: PartitionChange): MetadataImage {
 const fenced = (image: MetadataImage, broker: number) => changed(withBroker(image, broker, { isFenced: true }), {});
 
 /** The partition moves from its first `replicationFactor` brokers to 4 and 5, and only 4 has its copy. */
-function halfMoved(replicationFactor: number, featureLevel: number = featureLevels.abandonedReplicas): MetadataImage {
+function halfMoved(replicationFactor: number): MetadataImage {
   const topic = newTopic("orders", { replicationFactor, config: new Map([["min.insync.replicas", "2"]]) });
-  const moving = reassign({ ...withTopics(clusterOf(1, 2, 3, 4, 5), 1, topic), featureLevel }, 4, 5);
+  const moving = reassign(withTopics(clusterOf(1, 2, 3, 4, 5), 1, topic), 4, 5);
   return changed(moving, { inSyncReplicas: [...stateOf(moving).inSyncReplicas, 4] });
 }
 
@@ -80,16 +79,4 @@ test("a cancellation needs only one original replica in sync, and waits while th
   const bothDown = fenced(oneDown, 1);
   expect(awaitsVerification(2, stateOf(bothDown))).toBe(false);
   expect(stateOf(changed(bothDown, verified))).toMatchObject({ replicas: [1, 2, 4], leader: 4 });
-});
-
-test("below feature level 6 the copy is kept in a form that older nodes accept", () => {
-  const cancelled = reassign(halfMoved(2, 5));
-  expect(stateOf(cancelled)).toMatchObject({ replicas: [1, 2, 4], targetReplicas: [1, 2] });
-  expect(stateOf(cancelled)).not.toHaveProperty("addingReplicas");
-  expect(stateOf(changed(cancelled, verified))).toMatchObject({ replicas: [1, 2], targetReplicas: [] });
-
-  const replaced = reassign(halfMoved(2, 5), 1, 3);
-  expect(stateOf(replaced)).toMatchObject({ replicas: [1, 2, 3, 4], targetReplicas: [1, 3], addingReplicas: [3] });
-  const copied = changed(replaced, { inSyncReplicas: [1, 2, 3, 4] });
-  expect(stateOf(changed(copied, verified)).replicas).toEqual([1, 3]);
 });

@@ -6,8 +6,8 @@ import { createTopics } from "../src/decide/create-topics.ts";
 import { deleteTopics } from "../src/decide/delete-topics.ts";
 import { clusterOf, newTopic, onePartition, topicIdOf, topicIds } from "./images.ts";
 
-function afterDeletion(featureLevel: number) {
-  const empty = { ...clusterOf(1, 2, 3), featureLevel };
+function afterDeletion() {
+  const empty = clusterOf(1, 2, 3);
   const request = {
     topics: [newTopic("orders")],
     topicIds: [topicIdOf(1)],
@@ -18,13 +18,12 @@ function afterDeletion(featureLevel: number) {
   return replayAll(image, deleteTopics(image, [{ name: "orders" }]).records);
 }
 
-test("a deletion is remembered from feature level 7", () => {
-  expect(deletedTopicIds(afterDeletion(6))).toEqual([]);
-  expect(deletedTopicIds(afterDeletion(7))).toEqual([topicIdOf(1)]);
+test("a deletion is remembered", () => {
+  expect(deletedTopicIds(afterDeletion())).toEqual([topicIdOf(1)]);
 });
 
 test("the oldest deletions are forgotten beyond the limit", () => {
-  const image = afterDeletion(7);
+  const image = afterDeletion();
   const later = topicIds(2, deletedTopicsMax);
   expect(deletedTopicIds(replayAll(image, deletionRecords(image, later)))).toEqual(later);
 });

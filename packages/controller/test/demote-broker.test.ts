@@ -6,7 +6,7 @@ import { changedPartition, rulesFor } from "../src/decide/partition-change.ts";
 import { changeDemotions, replaceStrandedLeader, setDemoted } from "./broker-decisions.ts";
 import { clusterOf, newTopic, partitionStates, withPartition, withTopics } from "./images.ts";
 
-const cluster = { ...withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { partitionCount: 3 })), featureLevel: 8 };
+const cluster = withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { partitionCount: 3 }));
 const demoted = (image: MetadataImage, nodeId: number) =>
   replayAll(
     image,

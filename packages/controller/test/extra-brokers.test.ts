@@ -75,7 +75,7 @@ test("requests for two replicas on one node are rejected, but not those for two 
 });
 
 test("decommissioning a node covers all its brokers", () => {
-  const image = replay(nodesWith(1, 3), { kind: "feature-level", level: 6 });
+  const image = nodesWith(1, 3);
   const request = { validateOnly: false, throttleBytesPerSecond: undefined, allowsSharedDomains: false };
   const leaving = (id: number) => planFor(image, { ...request, decommission: [id] }, 0)?.leaving;
   expect(leaving(2)).toEqual([2, 47000202, 47000203]);

@@ -71,7 +71,11 @@ export function clusterOf(...brokerIds: readonly number[]): MetadataImage {
     } = registration(brokerId, incarnationOf(brokerId));
     return { kind: "broker", ...broker, epoch: at + 1, isFenced: false, isDraining: false };
   });
-  return replayAll(emptyImage, [{ kind: "cluster", clusterId }, ...brokers]);
+  return replayAll(emptyImage, [
+    { kind: "cluster", clusterId },
+    { kind: "feature-level", level: supportedFeatureLevels.max },
+    ...brokers,
+  ]);
 }
 
 /** `image` with a broker of which something else is true; its partitions stay as they are. */

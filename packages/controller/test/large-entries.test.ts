@@ -1,7 +1,6 @@
 // An entry that changes thousands of partitions is applied in time slices, on every controller.
 
 import { encodeRecords, type MetadataImage, type MetadataRecord, snapshotRecords } from "@varve/metadata";
-import { featureLevels } from "@varve/model";
 import type { Entry } from "@varve/raft";
 import type { Clock } from "@varve/runtime";
 import { busyClock } from "@varve/sim";
@@ -102,7 +101,6 @@ const narrowTopics = Array.from({ length: 2_000 }, (_, at) => newTopic(`topic-${
 const halfCreated = withTopics(clusterOf(1, 2, 3), 10_000, ...narrowTopics.slice(0, 1_000));
 const creation: readonly MetadataRecord[] = [
   ...snapshotRecords(withTopics(halfCreated, 20_000, ...narrowTopics.slice(1_000))),
-  { kind: "feature-level", level: featureLevels.settings, quorumId: uuidOf(2) },
 ];
 const newDefault: readonly MetadataRecord[] = [
   { kind: "setting", resourceType: "cluster", resourceName: "", key: "log.retention.ms", value: "5" },

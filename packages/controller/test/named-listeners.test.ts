@@ -16,12 +16,10 @@ import { clusterOf, incarnationOf, registration, uuidOf } from "./images.ts";
 const kafka = { name: "kafka", protocol: "kafka", security: "plaintext", address: "n1:9092" };
 const listeners = [kafka, { ...kafka, name: "kafka-2", address: "[::1]:19092" }];
 const request = registration(1, incarnationOf(1), { listeners });
-const beat = { brokerId: 1, brokerEpoch: 1, isDraining: false, problem: undefined, listeners };
-const raise = { kind: "feature-level", level: 2 } as const;
 const isAlive = () => false;
 
 test("listeners survive a snapshot, and a restart without them removes them", () => {
-  const empty = replay(clusterOf(), raise);
+  const empty = clusterOf();
   const image = replayAll(empty, registerBroker(empty, request, isAlive).records);
   const restored = replayAll(emptyImage, [...snapshotRecords(image)].map(encodeRecord).map(decodeRecord));
   const addresses = [0, "kafka", "kafka-2", "kafka-3"].map((id) => brokerAddress(restored.brokers.get(1), id));
@@ -30,26 +28,13 @@ test("listeners survive a snapshot, and a restart without them removes them", ()
   expect(restarted.brokers.get(1)).not.toHaveProperty("listeners");
 });
 
-test("after a registration at level 1, the first heartbeat at level 2 stores them in the same epoch", () => {
-  const image = replayAll(clusterOf(), registerBroker(clusterOf(), request, isAlive).records);
-  expect(image.brokers.get(1)).not.toHaveProperty("listeners");
-  expect(heartbeat(image, beat, true).records).toEqual([]);
-
-  const raised = replay(image, raise);
-  const draining = { ...beat, isDraining: true };
-  const published = replayAll(raised, heartbeat(raised, draining, true).records);
-  expect(published.brokers.get(1)).toMatchObject({ epoch: 1, isDraining: true, listeners });
-  expect(heartbeat(published, draining, true).records).toEqual([]);
-});
-
 test.each([
   ["two listeners are named kafka", [kafka, kafka]],
   ["the limit is 8", Array.from({ length: 9 }, (_, at) => ({ ...kafka, name: `kafka-${at}` }))],
   ["must match", [{ ...kafka, security: "" }]],
   ["must be host:port", [{ ...kafka, address: "n1" }]],
 ])("invalid listeners are rejected: %s", (problem, invalid) => {
-  const image = replay(clusterOf(1), raise);
+  const image = clusterOf(1);
   const error = expect.objectContaining({ code: "INVALID_REQUEST", message: expect.stringContaining(problem) });
   expect(() => registerBroker(image, { ...request, listeners: invalid }, isAlive)).toThrow(error);
-  expect(() => heartbeat(image, { ...beat, listeners: invalid }, true)).toThrow(error);
 });

@@ -46,9 +46,11 @@ test("topics are deleted by name and by id, each with its outcome", () => {
     { kind: "failed", failure: { code: "UNKNOWN_TOPIC_ID", message: `no topic has the id ${topicIdOf(9)}` } },
     { kind: "ok", value: { name: "orders", topicId: orders } },
   ]);
-  expect(records).toEqual([
+  expect(records).toMatchObject([
     { kind: "remove-topic", topicId: payments },
     { kind: "remove-topic", topicId: orders },
+    { resourceType: "deleted-topics", value: payments },
+    { resourceType: "deleted-topics", value: orders },
   ]);
 });
 
@@ -58,7 +60,7 @@ test("a topic named twice, once by name and once by id, is deleted once", () => 
     "ok",
     "INVALID_REQUEST",
   ]);
-  expect(records).toHaveLength(1);
+  expect(records).toMatchObject([{ kind: "remove-topic" }, { resourceType: "deleted-topics" }]);
 });
 
 test("a request to delete more topics than allowed fails as a whole", () => {

@@ -1,12 +1,11 @@
 import { type MetadataImage, replayAll, settingsOf } from "@varve/metadata";
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { recordMemory } from "../src/decide/record-memory.ts";
 import { removeBroker } from "../src/decide/remove-broker.ts";
 import { clusterOf, withBroker } from "./images.ts";
 
 const controllers = [{ nodeId: 9, address: "n9:7000" }];
-const cluster: MetadataImage = { ...clusterOf(1, 2, 3), controllers, featureLevel: featureLevels.nodeMemory };
+const cluster: MetadataImage = { ...clusterOf(1, 2, 3), controllers };
 
 function recorded(image: MetadataImage, nodeId: number, figures: Record<string, string>): MetadataImage {
   return replayAll(image, recordMemory(image, nodeId, new Map(Object.entries(figures))).records);
@@ -27,9 +26,7 @@ test("the figures of removed brokers and controllers are dropped", () => {
   expect([...image.settings["node-memory"].keys()]).toEqual(["1"]);
 });
 
-test("an unknown node, a malformed figure and an older feature level are rejected", () => {
+test("an unknown node and a malformed figure are rejected", () => {
   expect(() => recorded(cluster, 4, { budget: "1 2" })).toThrow(/neither a registered broker nor a voter/);
   expect(() => recorded(cluster, 1, { budget: "large" })).toThrow(/two byte counts/);
-  const older = { ...cluster, featureLevel: featureLevels.nodeMemory - 1 };
-  expect(() => recorded(older, 1, { budget: "1 2" })).toThrow(/needs feature level 8/);
 });

@@ -1,7 +1,7 @@
 // Decisions about users, ACLs and quotas.
 
 import type { QuotaChange, UserChange } from "@varve/api";
-import { decodeRecords, encodeRecords, type MetadataImage, replay, replayAll, SortedMap } from "@varve/metadata";
+import { decodeRecords, encodeRecords, type MetadataImage, replayAll, SortedMap } from "@varve/metadata";
 import {
   type Acl,
   type AclFilter,
@@ -24,7 +24,7 @@ import { requestSecurityChangesMax } from "../src/limits.ts";
 import { clusterOf, uuidOf } from "./images.ts";
 import { rejection, values } from "./refusal.ts";
 
-const empty = replay(clusterOf(1), { kind: "feature-level", level: 3 });
+const empty = clusterOf(1);
 const [sha256, sha512] = ["SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
 const acl: Acl = {
   principal: "User:alice",
@@ -186,10 +186,9 @@ test("a cluster full of the largest ACLs takes no more, and the last of 1,000 fi
   expect(encodeRecords(records).length).toBeLessThan(13_000_000);
 });
 
-test("an ACL with a key prefix needs its feature level, and is stored with the prefix", () => {
+test("an ACL with a key prefix is stored with the prefix", () => {
   const narrowed = { ...acl, keyPrefix: "eu/" };
-  expect(values(createAcls(empty, [narrowed]).response)).toEqual(["UNSUPPORTED_VERSION"]);
-  const { records } = createAcls(replay(empty, { kind: "feature-level", level: 5 }), [narrowed, acl]);
+  const { records } = createAcls(empty, [narrowed, acl]);
   expect([...decodeRecords(encodeRecords(records))]).toStrictEqual(
     [narrowed, acl].map((one) => ({ kind: "acl", acl: one })),
   );

@@ -1,13 +1,12 @@
 import type { SettingsChange } from "@varve/api";
 import { type MetadataImage, replayAll, settingsOf } from "@varve/metadata";
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { alterSettings } from "../src/decide/alter-settings.ts";
 import { publishSettings } from "../src/decide/file-settings.ts";
 import { removeBroker } from "../src/decide/remove-broker.ts";
 import { clusterOf, withBroker } from "./images.ts";
 
-const cluster: MetadataImage = { ...clusterOf(1, 2, 3), featureLevel: featureLevels.settings };
+const cluster: MetadataImage = clusterOf(1, 2, 3);
 
 function change(set: Record<string, string>, rest: Partial<SettingsChange> = {}): SettingsChange {
   const resource = { type: "cluster", name: "" } as const;

@@ -31,7 +31,7 @@ async function leadersAfter({ reporter, field, responseMs, silenceTimeoutMs = 1_
         openPresence: () => ({}),
         close: async () => {},
       }) as unknown as PeerConnection;
-    const options = { nodeId: 1, connect, silenceTimeoutMs, featureLevelMax: 1 };
+    const options = { nodeId: 1, connect, silenceTimeoutMs };
     const controller = await started(new ScriptedLog(), ports, options);
     const { api } = controller;
     for (const broker of [1, 2, 3]) await api.registerBroker(registration(broker, uuidOf(100 + broker)), patient);

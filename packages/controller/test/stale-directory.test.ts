@@ -6,12 +6,11 @@ import {
   emptyImage,
   encodeRecord,
   type MetadataImage,
-  replay,
   replayAll,
   snapshotRecords,
 } from "@varve/metadata";
 import { expect, test } from "vitest";
-import { heartbeat, registerBroker } from "./broker-decisions.ts";
+import { registerBroker } from "./broker-decisions.ts";
 import {
   clusterOf,
   incarnationOf,
@@ -25,9 +24,8 @@ import {
 } from "./images.ts";
 
 const at = (number: number, salt = 0) => ({ number, salt });
-const raise = { kind: "feature-level", level: 3 } as const;
 const inSync = { replicas: [1, 2, 3], inSyncReplicas: [1, 2, 3], leader: 1 };
-const cluster = withPartition(withTopics(replay(clusterOf(1, 2, 3), raise), 1, newTopic("t")), 0, inSync);
+const cluster = withPartition(withTopics(clusterOf(1, 2, 3), 1, newTopic("t")), 0, inSync);
 const image = withBroker(cluster, 1, { generation: at(5) });
 
 function register(before: MetadataImage, rest: Partial<BrokerRegistration>): MetadataImage {
@@ -73,15 +71,9 @@ test("a new directory starts again at generation 1", () => {
   expect(register(image, { directoryId: uuidOf(9), generations: [at(1)] }).brokers.get(1)?.generation).toEqual(at(1));
 });
 
-test("level 1 stores no generation; the first heartbeat at level 3 does, and it survives a snapshot", () => {
+test("a registration's generation survives a snapshot", () => {
   const generation = at(5, 2 ** 32 - 1);
   const registered = register(clusterOf(), { incarnation: incarnationOf(1), generations: [generation] });
-  const beat = { brokerId: 1, brokerEpoch: 1, isDraining: false, problem: undefined, generation };
-  expect(registered.brokers.get(1)).not.toHaveProperty("generation");
-  expect(heartbeat(registered, beat, true).records).toEqual([]);
-  const raised = replay(registered, raise);
-  const published = replayAll(raised, heartbeat(raised, beat, true).records);
-  expect(heartbeat(published, beat, true).records).toEqual([]);
-  const restored = replayAll(emptyImage, [...snapshotRecords(published)].map(encodeRecord).map(decodeRecord));
+  const restored = replayAll(emptyImage, [...snapshotRecords(registered)].map(encodeRecord).map(decodeRecord));
   expect(restored.brokers.get(1)).toMatchObject({ epoch: 1, generation });
 });

@@ -9,7 +9,6 @@ import {
   internalTopicNames,
   offsetZero,
   parseMirrorConfig,
-  requireMirrorKeys,
   type TopicId,
   uuidToText,
 } from "@varve/model";
@@ -51,7 +50,6 @@ export async function saveMirror(
   signal: AbortSignal,
 ): Promise<MirrorPlan> {
   const mirror = parseMirrorConfig(name, given, "given");
-  requireMirrorKeys(given.keys(), host.metadata.image.featureLevel);
   const context = { host, ports, mirror, source: openSource(host, ports, mirror), signal };
   const reading = attempt(ports.clock, checkMsMax, signal, (within) => readSource({ ...context, signal: within }));
   // The source's own code would read as a failure of the caller's connection or login.

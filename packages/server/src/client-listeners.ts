@@ -1,7 +1,7 @@
 // Opens a broker's gRPC and Kafka listeners, which share one pool of request memory.
 
 import type { Broker } from "@varve/broker";
-import { effectiveSetting, type MetadataImage, settingAcrossUpgrade } from "@varve/metadata";
+import { effectiveSetting, type MetadataImage } from "@varve/metadata";
 import { type ListenerId, type NodeId, relayListener, type ServerConfig } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { AccessControl, ExchangeApiFor, SchemaApiFor } from "@varve/security";
@@ -105,7 +105,7 @@ async function listenForKafka(
       idleMsMax: config["connections.max.idle.ms"],
     },
     autoCreateTopics: () => effectiveSetting(broker.image, config, "auto.create.topics.enable", config["node.id"]),
-    listsInternalTopics: () => settingAcrossUpgrade(broker.image, config, "kafka.list.internal.topics"),
+    listsInternalTopics: () => effectiveSetting(broker.image, config, "kafka.list.internal.topics"),
     isServing: () =>
       health.isServing &&
       canServeKafka(broker.image, config["node.id"]) &&
@@ -116,13 +116,11 @@ async function listenForKafka(
 }
 
 /**
- * Whether the broker is ready for Kafka clients. Until its listeners are published, it would be missing from its
- * own Metadata responses. A decommissioned one is meant to be missing: it stays ready, and directs clients to the
- * others.
+ * Whether the broker is ready for Kafka clients. A decommissioned one is missing from its own Metadata responses: it
+ * stays ready, and directs clients to the others.
  */
 function canServeKafka({ brokers, retiredBrokers }: MetadataImage, nodeId: NodeId): boolean {
-  const registered = brokers.get(nodeId);
-  return registered === undefined ? retiredBrokers.has(nodeId) : registered.listeners !== undefined;
+  return brokers.has(nodeId) || retiredBrokers.has(nodeId);
 }
 
 function endpointOf(address: string, listener: ListenerId, { security }: ServerPorts, served: Served) {

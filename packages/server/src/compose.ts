@@ -6,7 +6,7 @@ import { type Broker, createBroker } from "@varve/broker";
 import { openQuorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, openLogStore } from "@varve/log";
 import { emptyImage, type MetadataImage } from "@varve/metadata";
-import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
+import { type ServerConfig, uuidToText } from "@varve/model";
 import { anySignal, cacheScale, DiskError } from "@varve/runtime";
 import { connectPeers, Health, type PeerListener, servePeers } from "@varve/transport-grpc";
 import { createAccessControl, followAccess } from "./access.ts";
@@ -19,7 +19,7 @@ import { descriptorBudget } from "./connection-limits.ts";
 import type { RunningServer, ServerHooks } from "./contract.ts";
 import { controllerBudgetOf } from "./controller-budget.ts";
 import { parseCron } from "./cron/cron.ts";
-import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
+import { registrationWait, reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
 import { Gateways } from "./gateways.ts";
 import { DuplicateSearch } from "./lifecycle/duplicate-id.ts";
 import { NodeStatus } from "./lifecycle/node-status.ts";
@@ -40,7 +40,6 @@ import type { ServerPorts } from "./server-ports.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
 import { startMirrors } from "./start-mirrors.ts";
 import { createSuperUser } from "./super-user.ts";
-import { verifyOldBroker } from "./verify-old-broker.ts";
 import { viewOf } from "./view-of.ts";
 import { waitForDiskSpace } from "./wait-for-disk-space.ts";
 
@@ -163,7 +162,6 @@ async function start(
     components.add(
       startController(quorum, ports, {
         ...controllerOptions(config, peers?.connect),
-        verifyOldBroker: (...call) => verifyOldBroker({ broker, gateways }, ...call),
         clusterId,
         featureLevelMax,
         onStorageFailure,
@@ -242,8 +240,8 @@ async function start(
 
   const health = new Health();
   const loadGateway = async () => (await gateways!.loadGrpc()).route;
-  const exchanges = lazyExchangeApi(broker!, health, ports, () => gateways!.protocolContext());
-  const schemas = lazySchemaApi(broker!, health, ports, () => gateways!.protocolContext());
+  const exchanges = lazyExchangeApi(health, ports, () => gateways!.protocolContext());
+  const schemas = lazySchemaApi(health, ports, () => gateways!.protocolContext());
   const listener =
     broker &&
     components.add(
@@ -273,7 +271,7 @@ async function start(
   const kafkaAddresses = listener?.kafkaAddresses ?? [];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
   const advertised = advertisedAddresses(config, { addresses, kafkaAddresses }, clusterAddress, logger);
-  status.waitsFor(() => (cluster.hasQuorumLeader() ? "registration with the active controller" : quorumWait));
+  status.waitsFor(() => (cluster.hasQuorumLeader() ? registrationWait(latestImage) : quorumWait));
   await duplicates?.whenSearched();
   // Registration needs the bound addresses. Requests are rejected until the broker has started.
   await broker?.start(advertised, joining);
@@ -295,11 +293,6 @@ async function start(
   status.acceptRequests();
   const addressMonitor = broker && components.add(new AddressMonitor(nodeId, ports, broker), closeComponent);
   if (peers !== undefined) addressMonitor?.start();
-  if (broker !== undefined && kafkaAddresses.length > 0 && broker.image.featureLevel < featureLevels.namedListeners) {
-    logger.info(
-      `Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`,
-    );
-  }
   const summary = {
     node: nodeId,
     cluster: clusterId,

@@ -4,7 +4,7 @@ import type { Broker } from "@varve/broker";
 import type { ProtocolContext } from "@varve/gateway";
 import type { ConnectionHost } from "@varve/listener";
 import { type MetadataImage, mirrorsOf } from "@varve/metadata";
-import { enabledProtocols, extraListeners, featureLevels, invariant, type ProtocolName, protocols } from "@varve/model";
+import { enabledProtocols, extraListeners, invariant, type ProtocolName, protocols } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { serveGrpcProtocol } from "@varve/transport-grpc";
@@ -29,9 +29,6 @@ interface Served {
   readonly redirects: Broker["redirects"];
   readonly image: () => MetadataImage;
 }
-
-const level = featureLevels.protocolGateways;
-const belowLevel = `the protocol gateways are served once all nodes are up and the cluster reaches feature level ${level}`;
 
 /**
  * Opens the listeners of the enabled protocol gateways.
@@ -102,12 +99,10 @@ export async function listenForProtocols(
     await drain(0);
     throw error;
   }
-  if (image().featureLevel < level) ports.logger.info(belowLevel);
   return { host, addresses, drain };
 }
 
 function unavailableCause(image: MetadataImage): string | undefined {
-  if (image.featureLevel < level) return belowLevel;
   const standby = mirrorsOf(image).find(({ isStandby }) => isStandby);
   return (
     standby && `this cluster is a standby, and its gateways are closed until \`varve mirror promote ${standby.name}\``

@@ -3,7 +3,7 @@
 
 import { type Catalog, type CatalogService, exchangesTable, temporaryQueuesTable } from "@varve/api";
 import type { ProtocolContext } from "@varve/gateway";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import type { Logger } from "@varve/runtime";
 import type { ExchangeApiFor, SchemaApiFor } from "@varve/security";
 import type { ProtocolModules } from "./protocol-modules.ts";
@@ -40,17 +40,13 @@ export function hostProtocolServices(
 
 /** Serves the Exchanges service, also on a broker without an AMQP or STOMP listener. */
 export function lazyExchangeApi(
-  broker: { readonly image: { readonly featureLevel: number } },
   health: { readonly isServing: boolean },
   { protocols }: { readonly protocols?: ProtocolModules | undefined },
   loadContext: () => Promise<ProtocolContext>,
 ): ExchangeApiFor {
   return (session) => {
     const load = async () => {
-      const level = featureLevels.protocolGateways;
       if (!health.isServing) throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker is starting or stopping");
-      if (broker.image.featureLevel < level)
-        throw new ClusterError("UNSUPPORTED_VERSION", `AMQP needs feature level ${level}`);
       const { exchangeApiOf } = protocols?.exchanges ?? (await import("@varve/gateway-exchanges"));
       return exchangeApiOf(await loadContext(), session);
     };
@@ -63,17 +59,13 @@ export function lazyExchangeApi(
 
 /** Serves the Schemas service, also on a broker without `registry.listener`. */
 export function lazySchemaApi(
-  broker: { readonly image: { readonly featureLevel: number } },
   health: { readonly isServing: boolean },
   { protocols }: { readonly protocols?: ProtocolModules | undefined },
   loadContext: () => Promise<ProtocolContext>,
 ): SchemaApiFor {
   return (session) => {
     const load = async () => {
-      const level = featureLevels.protocolGateways;
       if (!health.isServing) throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker is starting or stopping");
-      if (broker.image.featureLevel < level)
-        throw new ClusterError("UNSUPPORTED_VERSION", `the schema registry needs feature level ${level}`);
       const { schemaApiOf } = protocols?.registry ?? (await import("@varve/gateway-schema-registry"));
       return schemaApiOf(await loadContext(), session);
     };

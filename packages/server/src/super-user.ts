@@ -1,7 +1,7 @@
 // Creates the first super user of a cluster that has no users.
 
 import type { Broker } from "@varve/broker";
-import { ClusterError, featureLevels, type ServerConfig, scramMechanisms, superUsersOf } from "@varve/model";
+import { ClusterError, type ServerConfig, scramMechanisms, superUsersOf } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { deriveCredential } from "@varve/security";
 import type { ServerPorts } from "./server-ports.ts";
@@ -11,8 +11,8 @@ const retryMs = 250;
 const startupWaitMsMax = 5_000;
 
 /**
- * Creates the first super user of a cluster without users, and resolves after the first attempt. If that fails, as
- * it does until every node has started or been upgraded, more follow in the background until `closing` aborts.
+ * Creates the first super user of a cluster without users, and resolves after the first attempt. If that fails,
+ * more follow in the background until `closing` aborts.
  */
 export async function createSuperUser(
   config: ServerConfig,
@@ -56,14 +56,9 @@ export async function createSuperUser(
   void (async () => {
     let isDone = await attempt();
     attempted.resolve();
-    if (!isDone && !closing.aborted)
-      logger.info(
-        `the super user is created once all nodes are up and the cluster reaches feature level ${featureLevels.security}`,
-      );
     while (!isDone) {
       await sleep(clock, retryMs, closing).catch(() => {});
-      isDone =
-        closing.aborted || hasUsers() || (broker.image.featureLevel >= featureLevels.security && (await attempt()));
+      isDone = closing.aborted || hasUsers() || (await attempt());
     }
   })();
   await attempted.promise;

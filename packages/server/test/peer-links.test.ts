@@ -1,7 +1,6 @@
 // Calls between gateways: which node handles one, and how it fails.
 
 import { linkPayloadBytesMax } from "@varve/api";
-import { featureLevels } from "@varve/model";
 import { expect, test, vi } from "vitest";
 import { PeerLinks } from "../src/peers/peer-links.ts";
 
@@ -9,7 +8,7 @@ const { signal } = new AbortController();
 const bytes = Uint8Array.of(7);
 
 /** Brokers 1 and 2, and the fenced broker 3. */
-function twoNodes(featureLevel: number = featureLevels.protocolGateways) {
+function twoNodes() {
   const brokers = new Map(
     [1, 2, 3].map((id) => [id, { id, incarnation: `run-${id}`, clusterAddress: `node${id}:1`, isFenced: id === 3 }]),
   );
@@ -19,7 +18,7 @@ function twoNodes(featureLevel: number = featureLevels.protocolGateways) {
     dialled.push(address);
     return { address, node: { links: nodes[nodeId - 1] } };
   };
-  const sources = { broker: { image: { brokers, controllers: [], featureLevel } }, connect };
+  const sources = { broker: { image: { brokers, controllers: [] } }, connect };
   const nodes: PeerLinks[] = [1, 2].map(
     (id) => new PeerLinks({ "node.id": id, "controller.quorum.voters": [] } as never, clock as never, sources as never),
   );
@@ -47,14 +46,6 @@ test("a large request travels as a response, so that no call is large in both di
   expect(ticket.length).toBeLessThan(100);
   expect(calls[1].mock.calls[1]![2]).toEqual(ticket);
   expect(await one.callGateway(2, service, ticket, signal)).toBeUndefined();
-});
-
-test("below the feature level only calls to this node work, and they dial nothing", async () => {
-  const { one, dialled } = twoNodes(featureLevels.protocolGateways - 1);
-  one.serve("echo", (_, request) => request);
-  expect(await one.call(1, "echo", bytes, signal)).toBe(bytes);
-  await expect(one.call(2, "echo", bytes, signal)).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });
-  expect(dialled).toEqual([]);
 });
 
 test("a call to this node ends with its signal, even if the handler ignores that", async () => {

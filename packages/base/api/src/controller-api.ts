@@ -63,18 +63,11 @@ export interface BrokerHeartbeat {
   readonly isDraining: boolean;
   /** Why the broker should not lead, such as a slow or full disk; undefined if healthy. */
   readonly problem: string | undefined;
-  /** The named listeners of the broker's registration, repeated because they are not stored at feature level 1. */
-  readonly listeners?: readonly NamedListener[];
-  /**
-   * Identifies the current start of the broker's data directory: the last of the registration's `generations`.
-   * Heartbeats repeat it because it is not stored below its feature level.
-   */
-  readonly generation?: Generation;
   /** The brokers that are late to respond to the sender. The controller starts to check whether they are alive. */
   readonly overdueBrokers?: readonly NodeId[];
   /** Brokers that have not responded to this one for `broker.silence.timeout.ms`. */
   readonly silentBrokers?: readonly NodeId[];
-  /** The broker's measurements of its disk, CPU and links. Older releases omit them. */
+  /** The broker's measurements of its disk, CPU and links. */
   readonly observations?: NodeObservations;
   /**
    * Whether the broker is about to stop. Demoted brokers, which are kept out of ISRs, may then be needed to meet

@@ -55,7 +55,6 @@ export interface NodeObservations {
 export type DemotionObstacle =
   /** `auto.demotion.enable` is false. */
   | "disabled"
-  | "feature-level"
   /** Too many nodes seem degraded: with this broker, they would not be a minority. */
   | "no-minority"
   /** Load, distance or a common cause may explain the evidence, so an operator decides. */

@@ -313,23 +313,17 @@ export const featureLevels = {
   sessionHolds: 8,
 } as const;
 
-/** Maps each run-time setting that older nodes do not know to the feature level that it needs. */
-export const settingLevels: ReadonlyMap<string, number> = new Map<string, number>([
-  ["backup.max.age.ms", featureLevels.backupTimes],
-  ["auto.demotion.enable", featureLevels.demotions],
-]);
-
 /** The lowest and highest feature level at which a node can run, both inclusive. */
 export interface FeatureLevelRange {
   readonly min: number;
   readonly max: number;
 }
 
-/** The feature levels at which this version can run. */
-export const supportedFeatureLevels: FeatureLevelRange = {
-  min: featureLevels.base,
-  max: Math.max(...Object.values(featureLevels)),
-};
+/**
+ * The feature levels at which this version serves. The lowest, the *floor*, is that of the last release. Metadata of
+ * lower levels is still replayed, and then raised.
+ */
+export const supportedFeatureLevels: FeatureLevelRange = { min: 8, max: 8 };
 
 /** The feature level range that is assumed for a node that predates feature levels and so reports none. */
 export const baseFeatureLevels: FeatureLevelRange = { min: featureLevels.base, max: featureLevels.base };

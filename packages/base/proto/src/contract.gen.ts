@@ -3703,24 +3703,13 @@ export interface HeartbeatRequestInput {
    */
   problem?: string | undefined;
   /**
-   * Repeats those of the registration, which are not stored at feature level 1.
-   */
-  listeners?: readonly NamedListenerInput[] | undefined;
-  /**
-   * Repeats the last of the registration's generations, for the same reason.
-   */
-  generation?: GenerationInput | null | undefined;
-  /**
-   * Brokers that are late to respond to this one. From feature level 5, as is the next field.
+   * Brokers that are late to respond to this one.
    */
   overdueBrokers?: readonly number[] | undefined;
   /**
    * Brokers that have not responded to this one for broker.silence.timeout.ms.
    */
   silentBrokers?: readonly number[] | undefined;
-  /**
-   * Older releases omit the observations.
-   */
   observations?: NodeObservationsInput | null | undefined;
   /**
    * The broker is about to stop, so min ISR may soon need the demoted brokers.
@@ -3738,24 +3727,13 @@ export interface HeartbeatRequest {
    */
   problem?: string | undefined;
   /**
-   * Repeats those of the registration, which are not stored at feature level 1.
-   */
-  listeners: readonly NamedListener[];
-  /**
-   * Repeats the last of the registration's generations, for the same reason.
-   */
-  generation: Generation | null;
-  /**
-   * Brokers that are late to respond to this one. From feature level 5, as is the next field.
+   * Brokers that are late to respond to this one.
    */
   overdueBrokers: readonly number[];
   /**
    * Brokers that have not responded to this one for broker.silence.timeout.ms.
    */
   silentBrokers: readonly number[];
-  /**
-   * Older releases omit the observations.
-   */
   observations: NodeObservations | null;
   /**
    * The broker is about to stop, so min ISR may soon need the demoted brokers.

@@ -15177,7 +15177,6 @@ return RegisterBrokerResponse;
 })();
 v1.HeartbeatRequest = (function() {
 function HeartbeatRequest(p) {
-this.listeners = [];
 this.overdueBrokers = [];
 this.silentBrokers = [];
 if (p)
@@ -15189,8 +15188,6 @@ HeartbeatRequest.prototype.brokerId = 0;
 HeartbeatRequest.prototype.brokerEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 HeartbeatRequest.prototype.draining = false;
 HeartbeatRequest.prototype.problem = null;
-HeartbeatRequest.prototype.listeners = $util.emptyArray;
-HeartbeatRequest.prototype.generation = null;
 HeartbeatRequest.prototype.overdueBrokers = $util.emptyArray;
 HeartbeatRequest.prototype.silentBrokers = $util.emptyArray;
 HeartbeatRequest.prototype.observations = null;
@@ -15216,12 +15213,6 @@ if (m.draining != null && Object.hasOwnProperty.call(m, "draining"))
 w.uint32(24).bool(m.draining);
 if (m.problem != null && Object.hasOwnProperty.call(m, "problem"))
 w.uint32(34).string(m.problem);
-if (m.listeners != null && m.listeners.length) {
-for (var i = 0; i < m.listeners.length; ++i)
-$root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(42).fork(), q + 1).ldelim();
-}
-if (m.generation != null && Object.hasOwnProperty.call(m, "generation"))
-$root.varve.v1.Generation.encode(m.generation, w.uint32(50).fork(), q + 1).ldelim();
 if (m.overdueBrokers != null && m.overdueBrokers.length) {
 w.uint32(58).fork();
 for (var i = 0; i < m.overdueBrokers.length; ++i)
@@ -15267,16 +15258,6 @@ break;
 }
 case 4: {
 m.problem = r.string();
-break;
-}
-case 5: {
-if (!(m.listeners && m.listeners.length))
-m.listeners = [];
-m.listeners.push($root.varve.v1.NamedListener.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-case 6: {
-m.generation = $root.varve.v1.Generation.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
 case 7: {
@@ -15325,7 +15306,6 @@ if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
-d.listeners = [];
 d.overdueBrokers = [];
 d.silentBrokers = [];
 }
@@ -15337,7 +15317,6 @@ d.brokerEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNum
 } else
 d.brokerEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.draining = false;
-d.generation = null;
 d.observations = null;
 d.isStopping = false;
 }
@@ -15359,15 +15338,6 @@ if (m.problem != null && Object.hasOwnProperty.call(m, "problem")) {
 d.problem = m.problem;
 if (o.oneofs)
 d._problem = "problem";
-}
-if (m.listeners && m.listeners.length) {
-d.listeners = [];
-for (var j = 0; j < m.listeners.length; ++j) {
-d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1);
-}
-}
-if (m.generation != null && Object.hasOwnProperty.call(m, "generation")) {
-d.generation = $root.varve.v1.Generation.toObject(m.generation, o, q + 1);
 }
 if (m.overdueBrokers && m.overdueBrokers.length) {
 d.overdueBrokers = [];

@@ -2,8 +2,7 @@
 // that a client can use a new topic on this broker at once.
 
 import type { BrokerHeartbeat, BrokerHeartbeatResult, ControllerApi, ControllerHealth, Outcome } from "@varve/api";
-import { settingsOf } from "@varve/metadata";
-import { ClusterError, type Failure, failureOf, featureLevels, type NodeId, requireFeature } from "@varve/model";
+import { ClusterError, type Failure, failureOf, type NodeId } from "@varve/model";
 import { attempt } from "../calls/attempt.ts";
 import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
@@ -27,7 +26,6 @@ import {
   topicSettingsFootprint,
   topicsFootprint,
 } from "./footprints.ts";
-import { alterConfigs, alterSettings, assignmentFailure, createTopics, securityChange } from "./older-controller.ts";
 
 /**
  * How long a request waits for its metadata change to apply on this broker. The change is committed, so the
@@ -169,12 +167,7 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
   }
 
   function sendSecurityChange<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
-    return sendChange(securityChange(call, metadata.image.featureLevel), signal, securityFootprint);
-  }
-
-  async function sendBalanceChange<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
-    requireFeature("balancing", featureLevels.balancing, metadata.image.featureLevel);
-    return sendChange(call, signal);
+    return sendChange(call, signal, securityFootprint);
   }
 
   /**
@@ -255,13 +248,10 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     committedIndex,
     describeQuorum: (signal) => sendIdempotent((api, within) => api.describeQuorum(within), signal),
     createTopics: (topics, validateOnly, signal) =>
-      sendChange(createTopics(topics, validateOnly, metadata.image.featureLevel), signal, topicsFootprint(topics)),
+      sendChange((api, within) => api.createTopics(topics, validateOnly, within), signal, topicsFootprint(topics)),
     deleteTopics: (topics, signal) =>
       sendChange((api, within) => api.deleteTopics(topics, within), signal, topicsFootprint(topics)),
     async createPartitions(topicName, target, validateOnly, signal) {
-      const failure =
-        typeof target === "number" ? undefined : assignmentFailure(target.assignments, metadata.image.featureLevel);
-      if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
       await sendChange(
         (api, within) => api.createPartitions(topicName, target, validateOnly, within),
         signal,
@@ -270,14 +260,12 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     },
     alterConfigs: (configChange, signal) =>
       sendChange(
-        alterConfigs(configChange, metadata.image.featureLevel),
+        (api, within) => api.alterConfigs(configChange, within),
         signal,
         topicSettingsFootprint(configChange.topicName),
       ),
-    alterSettings(change, signal) {
-      const isSet = (key: string) => settingsOf(metadata.image, "cluster").has(key);
-      return sendChange(alterSettings(change, metadata.image.featureLevel, isSet), signal, settingsFootprint);
-    },
+    alterSettings: (change, signal) =>
+      sendChange((api, within) => api.alterSettings(change, within), signal, settingsFootprint),
     restoreMetadata: (request, signal) => sendChange((api, within) => api.restoreMetadata(request, within), signal),
     recordBackup: (report, signal) => sendChange((api, within) => api.recordBackup(report, within), signal),
     alterMirror: (change, signal) => sendChange((api, within) => api.alterMirror(change, within), signal),
@@ -290,24 +278,13 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
       sendIdempotent((api, within) => api.recordMemory(id, figures, within), signal),
     electLeaders: (partitions, kind, signal) =>
       sendChange((api, within) => api.electLeaders(partitions, kind, within), signal),
-    async reassignPartitions(changes, signal) {
-      // An older controller would run the move without its limit.
-      if (changes.some(({ throttleBytesPerSecond }) => throttleBytesPerSecond))
-        requireFeature("a throttled move", featureLevels.moveThrottles, metadata.image.featureLevel);
-      return sendChange((api, within) => api.reassignPartitions(changes, within), signal, movesFootprint(changes));
-    },
-    balanceCluster: (request, signal) =>
-      sendBalanceChange((api, within) => api.balanceCluster(request, within), signal),
-    alterBalance: (change, signal) => sendBalanceChange((api, within) => api.alterBalance(change, within), signal),
-    async describeBalance(signal) {
-      if (metadata.image.featureLevel < featureLevels.balancing)
-        return { status: undefined, autoBalanceObstacle: undefined };
-      return sendIdempotent((api, within) => api.describeBalance(within), signal);
-    },
-    async setDemoted(nodeId, isDemoted, signal) {
-      requireFeature("a demotion", featureLevels.demotions, metadata.image.featureLevel);
-      return sendChange((api, within) => api.setDemoted(nodeId, isDemoted, within), signal, demotionFootprint(nodeId));
-    },
+    reassignPartitions: (changes, signal) =>
+      sendChange((api, within) => api.reassignPartitions(changes, within), signal, movesFootprint(changes)),
+    balanceCluster: (request, signal) => sendChange((api, within) => api.balanceCluster(request, within), signal),
+    alterBalance: (change, signal) => sendChange((api, within) => api.alterBalance(change, within), signal),
+    describeBalance: (signal) => sendIdempotent((api, within) => api.describeBalance(within), signal),
+    setDemoted: (nodeId, isDemoted, signal) =>
+      sendChange((api, within) => api.setDemoted(nodeId, isDemoted, within), signal, demotionFootprint(nodeId)),
     describeVerdict: (signal) => sendIdempotent((api, within) => api.describeVerdict(within), signal),
     removeBroker: (brokerId, signal) => sendChange((api, within) => api.removeBroker(brokerId, within), signal),
     addController: (nodeId, address, signal) =>

@@ -35,7 +35,6 @@ const texts: Readonly<Record<DemotionCause, { kind: string; state: string; advic
 
 const obstacles: Readonly<Record<DemotionObstacle, string>> = {
   disabled: "auto.demotion.enable is false",
-  "feature-level": `demotions need feature level ${featureLevels.demotions}`,
   "no-minority": "only a minority can be demoted, and other nodes have faults too or have yet to report",
   inconclusive: "the cause may lie in its load or its surroundings",
 };

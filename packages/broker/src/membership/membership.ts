@@ -3,8 +3,17 @@
 
 import type { BrokerHeartbeat, BrokerRegistration } from "@varve/api";
 import type { LogStore } from "@varve/log";
-import { type ErrorCode, errorTable, type Failure, failureOf, featureLevels } from "@varve/model";
-import { Backoff, type Clock, type Entropy, type Logger, shorteningJitter, sleep, type Timer } from "@varve/runtime";
+import { type ErrorCode, errorTable, type Failure, failureOf, supportedFeatureLevels, upgradeStep } from "@varve/model";
+import {
+  Backoff,
+  type Clock,
+  type Entropy,
+  type Logger,
+  shorteningJitter,
+  sleep,
+  type Timer,
+  untilAborted,
+} from "@varve/runtime";
 import { searchMsMax } from "../controller-link/active-controller.ts";
 import type { ControllerLink } from "../controller-link/controller-link.ts";
 import type { StallMonitor } from "../observations/stall-monitor.ts";
@@ -56,7 +65,9 @@ export class Membership {
   #registration: BrokerRegistration | undefined;
   #epoch = 0;
   #isDraining = false;
-  #canPublishListeners = false;
+  /** The cluster's feature level, once this broker has seen any of its metadata. */
+  #featureLevel: number | undefined;
+  #onFeatureLevel: (() => void) | undefined;
   #lastResponseMs = Number.NEGATIVE_INFINITY;
   /** The last heartbeat problem that was logged, kept to suppress repeats. */
   #loggedProblem: ErrorCode | "fenced" | undefined;
@@ -103,14 +114,10 @@ export class Membership {
     return this.#heartbeat();
   }
 
-  /**
-   * Notes the cluster's feature level. Sends a heartbeat at once when it reaches the level at which named
-   * listeners are stored.
-   */
+  /** Notes the cluster's feature level. This broker does not register below the floor. */
   setFeatureLevel(level: number): void {
-    if (this.#canPublishListeners || level < featureLevels.namedListeners) return;
-    this.#canPublishListeners = true;
-    if (this.#registration?.listeners?.length) void this.#heartbeat();
+    this.#featureLevel = Math.max(level, this.#featureLevel ?? level);
+    this.#onFeatureLevel?.();
   }
 
   /**
@@ -155,12 +162,10 @@ export class Membership {
       problem: (logs.writeRejection ?? logs.syncStall ?? stallMonitor.problem)?.message,
       ...this.#options.report?.(),
     });
-    const { brokerId, listeners = [] } = registration;
-    const generation = registration.generations?.at(-1);
-    const repeated = { listeners, ...(generation === undefined ? {} : { generation }) };
+    const { brokerId } = registration;
     try {
       const { isFenced, metadataIndex } = await link.heartbeat(
-        () => ({ brokerId, brokerEpoch: this.#epoch, ...repeated, ...state() }),
+        () => ({ brokerId, brokerEpoch: this.#epoch, ...state() }),
         closeSignal,
       );
       this.#lastResponseMs = clock.monotonicMs();
@@ -196,6 +201,7 @@ export class Membership {
     let lastMessage = "";
     for (let backoffs = 0; ; ) {
       await this.#waitForQuorumLeader(signal);
+      await this.#waitForFloor(signal);
       try {
         const { epoch } = await link.registerBroker(request, signal);
         this.#epoch = epoch;
@@ -211,7 +217,10 @@ export class Membership {
           request = { ...registration, confirmsStale: true };
           continue;
         }
-        if (!errorTable[failure.code].retriable && !transientCodes.includes(failure.code)) throw error;
+        // A controller of an earlier release can respond before its metadata has arrived here.
+        const isEarly =
+          failure.code === "UNSUPPORTED_VERSION" && (this.#featureLevel ?? 0) < supportedFeatureLevels.min;
+        if (!errorTable[failure.code].retriable && !transientCodes.includes(failure.code) && !isEarly) throw error;
         // A lookup may fail only after the first search has timed out, so a search's new reason is logged too.
         if (failure.code === "NOT_CONTROLLER" && failure.message !== lastMessage) this.#loggedProblem = undefined;
         lastMessage = failure.message;
@@ -238,6 +247,20 @@ export class Membership {
       if (clock.monotonicMs() >= reportMs) this.#report("waiting to register with the controller", leaderless);
       await sleep(clock, leaderPollIntervalMs, signal);
     }
+  }
+
+  /** Delays registration while the cluster is known to be below the floor, as it is until its first raise. */
+  async #waitForFloor(signal: AbortSignal): Promise<void> {
+    const { min } = supportedFeatureLevels;
+    if ((this.#featureLevel ?? min) >= min) return;
+    const timer = this.#options.clock.setTimer(searchMsMax, () => {
+      const message = `the cluster is at feature level ${this.#featureLevel}, but this broker needs level ${min}: ${upgradeStep}`;
+      this.#report("waiting to register with the controller", { code: "UNSUPPORTED_VERSION", message });
+    });
+    const reached = new Promise<void>((resolve) => {
+      this.#onFeatureLevel = () => this.#featureLevel! >= min && resolve();
+    });
+    await untilAborted(reached, signal).finally(() => timer.cancel());
   }
 
   #report(what: string, { code, message }: Failure): void {

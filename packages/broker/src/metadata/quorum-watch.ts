@@ -35,7 +35,7 @@ export class QuorumWatch {
 
   /**
    * Makes the broker read-only if the active controller's log is shorter than what was committed. This check
-   * covers feature level 1, which has no quorum id, and controllers restored from a backup.
+   * covers controllers restored from a backup.
    * @param known an index that was committed before the active controller was asked for `reported`.
    */
   checkIndex(known: number, reported: number): void {

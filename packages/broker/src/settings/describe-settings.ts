@@ -5,7 +5,6 @@ import { hasNode, inheritsDefault, type MetadataImage, settingsOf } from "@varve
 import {
   ClusterError,
   checkSettingResource,
-  featureLevels,
   fileSettings,
   isTopicDefaultKey,
   type NodeId,
@@ -87,7 +86,6 @@ function differingBrokers(
   return [...ids].flatMap((brokerId): BrokerSetting[] => {
     const [own] = layer("broker", settingsOf(image, "broker", brokerId), key);
     if (own !== undefined) return own.value === layers[0]!.value ? [] : [{ brokerId, ...own }];
-    if (image.featureLevel < featureLevels.settings) return [];
     const value = settingsOf(image, "broker-file", brokerId).get(key) ?? builtIn;
     return value === fromFiles ? [] : [{ brokerId, source: "file", value }];
   });

@@ -4,7 +4,6 @@
 import { type MetadataImage, settingsOf } from "@varve/metadata";
 import {
   failureOf,
-  featureLevels,
   fileSettings,
   isTopicDefaultKey,
   lossOfChange,
@@ -12,7 +11,6 @@ import {
   printValue,
   readableSetting,
   type ServerConfig,
-  settingLevels,
   topicDefaultKeys,
   topicKeyOfDefault,
 } from "@varve/model";
@@ -37,12 +35,6 @@ export interface FilePublisherOptions {
 export class FilePublisher {
   readonly #options: FilePublisherOptions;
   readonly #texts: ReadonlyMap<string, string>;
-  /**
-   * The values of this broker's settings file that are sent to the controller. Keys that an older controller does
-   * not know are left out, since it would reject the whole file.
-   */
-  #known: ReadonlyMap<string, string> = new Map();
-  #handledLevel = 0;
   /** The broker epoch for which the settings file was last sent or found current. */
   #handledEpoch = 0;
   /** The first attempt to send the settings file in this broker epoch, if the file changes a topic default. */
@@ -53,22 +45,15 @@ export class FilePublisher {
     this.#texts = fileSettings(options.file);
   }
 
-  /**
-   * Sends the settings file to the controller, once per registration and feature level. Call with each committed
-   * image.
-   */
+  /** Sends the settings file to the controller, once per registration. Call with each committed image. */
   follow(image: MetadataImage): void {
     const { nodeId, incarnation } = this.#options;
     const broker = image.brokers.get(nodeId);
-    if (broker?.incarnation !== incarnation || broker.epoch < this.#handledEpoch) return;
-    if (broker.epoch === this.#handledEpoch && image.featureLevel <= this.#handledLevel) return;
-    if (image.featureLevel < featureLevels.settings) return;
+    if (broker?.incarnation !== incarnation || broker.epoch <= this.#handledEpoch) return;
     if (this.#handledEpoch === 0) this.#logOverrides(image);
     this.#handledEpoch = broker.epoch;
-    this.#handledLevel = image.featureLevel;
-    this.#known = new Map([...this.#texts].filter(([key]) => (settingLevels.get(key) ?? 0) <= image.featureLevel));
     const stored = settingsOf(image, "broker-file", nodeId);
-    const changed = [...stored.keys(), ...this.#known.keys()].filter((key) => stored.get(key) !== this.#known.get(key));
+    const changed = [...stored.keys(), ...this.#texts.keys()].filter((key) => stored.get(key) !== this.#texts.get(key));
     if (changed.length === 0) return;
     const attempt = this.#publish(broker.epoch);
     if (changed.some(isTopicDefaultKey)) this.#firstAttempt = attempt;
@@ -130,8 +115,6 @@ export class FilePublisher {
   }
 
   #remedy(image: MetadataImage, key: string): string {
-    if (image.featureLevel < featureLevels.settings)
-      return `topic defaults need feature level ${featureLevels.settings}: start and upgrade every node, and check feature.level.max`;
     const others = [...image.brokers.keys()].filter(
       (id) => settingsOf(image, "broker-file", id).get(key) !== this.#texts.get(key),
     );
@@ -154,7 +137,7 @@ export class FilePublisher {
   async #publish(epoch: number): Promise<boolean> {
     const { nodeId, link, logger, closeSignal } = this.#options;
     try {
-      await link.publishSettings(nodeId, epoch, this.#known, closeSignal);
+      await link.publishSettings(nodeId, epoch, this.#texts, closeSignal);
       return true;
     } catch (error) {
       if (closeSignal.aborted) return true;

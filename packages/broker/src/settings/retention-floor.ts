@@ -1,5 +1,5 @@
 // Keeps a broker from deleting records that its own settings file retains, while that file's defaults
-// are not in force: below their feature level, or until the other brokers' files agree.
+// are not in force, which lasts until the other brokers' files agree.
 
 import { inheritsDefault, type MetadataImage, settingsOf, type TopicImage } from "@varve/metadata";
 import { type ServerConfig, serverConfigTable, type TopicConfig, topicKeyOfDefault } from "@varve/model";

@@ -1,5 +1,5 @@
 // The records of balancing and decommissioning, with their encoding and rules. They are written
-// only from `featureLevels.balancing`.
+// only from feature level 5.
 
 import { type NodeId, type PartitionId, type TopicId, uuidFromText, uuidToText } from "@varve/model";
 import type { contract } from "@varve/proto";

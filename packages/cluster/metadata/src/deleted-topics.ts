@@ -1,6 +1,6 @@
 // The ids of the topics that were deleted last. They tell a standby that a missing topic was deleted, and not lost.
 
-import { featureLevels, type TopicId } from "@varve/model";
+import type { TopicId } from "@varve/model";
 import type { MetadataImage } from "./image.ts";
 import type { SettingRecord } from "./record.ts";
 import { settingsOf } from "./settings.ts";
@@ -26,7 +26,7 @@ export function deletedTopicIds(image: MetadataImage): TopicId[] {
  * `deletedTopicsMax`.
  */
 export function deletionRecords(image: MetadataImage, topicIds: readonly TopicId[]): SettingRecord[] {
-  if (image.featureLevel < featureLevels.deletedTopics || topicIds.length === 0) return [];
+  if (topicIds.length === 0) return [];
   const keys = [...settingsOf(image, "deleted-topics").keys()];
   const first = Number(keys.at(-1) ?? 0) + 1;
   const added = topicIds.slice(-deletedTopicsMax);

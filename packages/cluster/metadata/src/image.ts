@@ -117,7 +117,7 @@ export interface MetadataImage {
   readonly balancePlan: BalancePlan | undefined;
   /** The incarnation that each decommissioned broker had. */
   readonly retiredBrokers: SortedMap<NodeId, string>;
-  /** The users by name. Empty below `featureLevels.security`, as are `acls` and `quotas`. */
+  /** The users by name. */
   readonly users: SortedMap<string, User>;
   /** The ACLs, keyed by `aclKey`. */
   readonly acls: SortedMap<string, Acl>;

@@ -7,7 +7,6 @@ export * from "./deleted-topics.ts";
 export type { MetadataDelta, TopicDelta } from "./delta.ts";
 export { deltaBetween } from "./delta.ts";
 export { unseatedBrokers, withoutDemoted } from "./demoted-seats.ts";
-export { formerDefaultRecords, settingAcrossUpgrade } from "./former-defaults.ts";
 export type { BrokerImage, MetadataImage, PartitionImage, SettingTexts, TopicImage } from "./image.ts";
 export {
   awaitsVerification,

@@ -2,7 +2,6 @@
 
 import {
   aclKey,
-  featureLevels,
   type MirrorConfig,
   type NodeId,
   parseMirrorConfig,
@@ -39,7 +38,7 @@ export function mirroredTopics(image: MetadataImage, mirrorName: string): TopicI
 export function followsDeletion(image: MetadataImage, mirror: MirrorConfig, topicId: TopicId): boolean {
   const owner = image.topics.get(topicId)?.config["mirror.name"];
   const isReplaceable = owner === mirror.name || (owner === "" && mirror.discard);
-  return mirror.isStandby && isReplaceable && image.featureLevel >= featureLevels.deletedTopics;
+  return mirror.isStandby && isReplaceable;
 }
 
 /** The broker that supervises all mirrors: it follows their sources' metadata, and runs promotions. */

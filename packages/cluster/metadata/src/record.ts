@@ -65,7 +65,7 @@ export interface BrokerRecord {
   readonly isDraining: boolean;
   /**
    * Why the controller keeps leaderships and ISR membership away from the broker (demotes it), as for a slow disk.
-   * Omitted unless it does, which needs `featureLevels.demotions`.
+   * Omitted unless it does, which needs feature level 8.
    */
   readonly demotion?: Demotion;
 }
@@ -208,22 +208,22 @@ export interface AclRecord {
   readonly acl: Acl;
 }
 
-/** Replaces a quota. Empty `values` remove it. A client id needs `featureLevels.clientQuotas`. */
+/** Replaces a quota. Empty `values` remove it. A client id needs feature level 5. */
 export interface QuotaRecord extends QuotaEntity {
   readonly kind: "quota";
   readonly values: QuotaValues;
 }
 
-/** A metadata record about a user, ACL or quota. Such records are written only from `featureLevels.security`. */
+/** A metadata record about a user, ACL or quota. Such records are written only from feature level 3. */
 export type SecurityRecord = UserRecord | RemoveUserRecord | AclRecord | QuotaRecord;
 
 /**
  * The kinds of resource that have settings in the metadata. Besides those that administrators set, `broker-file`
  * has the topic defaults in one broker's settings file, and `cluster-file` those of them that are in force.
- * `mirror` has a mirror's definition, and `mirror-notes` what it has copied; both need `featureLevels.mirrors`.
- * `backup` has the Unix ms of the last `whole` and the last `partial` backup, from `featureLevels.backupTimes`.
+ * `mirror` has a mirror's definition, and `mirror-notes` what it has copied; both need feature level 6.
+ * `backup` has the Unix ms of the last `whole` and the last `partial` backup, from feature level 7.
  * For `deleted-topics`, see deleted-topics.ts. `node-memory` has a node's memory figures, from
- * `featureLevels.nodeMemory`.
+ * feature level 8.
  */
 export type SettingResourceType =
   | SettingResource["type"]
@@ -235,7 +235,7 @@ export type SettingResourceType =
   | "deleted-topics"
   | "node-memory";
 
-/** One setting of a resource other than a topic. Written only from `featureLevels.settings`. */
+/** One setting of a resource other than a topic. Written only from feature level 5. */
 export interface SettingRecord {
   readonly kind: "setting";
   readonly resourceType: SettingResourceType;

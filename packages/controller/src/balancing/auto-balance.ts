@@ -2,7 +2,7 @@
 // balance, so a restarted broker does not count as new, nor as lost unless it stays down for the whole delay.
 
 import { effectiveSetting, type MetadataImage } from "@varve/metadata";
-import { type BalanceConfigKey, featureLevels, type NodeId, type ServerConfig } from "@varve/model";
+import type { BalanceConfigKey, NodeId, ServerConfig } from "@varve/model";
 import { holdsReplicas, type PlanRequest, runningPlan } from "./goal.ts";
 
 /**
@@ -14,7 +14,7 @@ const planEndHoldMs = 3_000;
 export type BalanceSettings = Pick<ServerConfig, BalanceConfigKey>;
 
 export function isAutoBalanceOn(image: MetadataImage, file: BalanceSettings): boolean {
-  return image.featureLevel >= featureLevels.balancing && effectiveSetting(image, file, "auto.balance.enable");
+  return effectiveSetting(image, file, "auto.balance.enable");
 }
 
 /** Decides when `auto.balance.enable` starts a balancing plan. Its delays restart on each new active controller. */

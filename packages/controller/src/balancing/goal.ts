@@ -2,7 +2,7 @@
 
 import type { BalanceRequest } from "@varve/api";
 import type { BalancePlan, MetadataImage, PartitionState } from "@varve/metadata";
-import { ClusterError, featureLevels, type NodeId, nodeOfBroker, requireFeature } from "@varve/model";
+import { ClusterError, type NodeId, nodeOfBroker } from "@varve/model";
 
 export interface PlanRequest extends BalanceRequest {
   /** The lost brokers that automatic balancing wants to empty, without removing them. */
@@ -25,7 +25,6 @@ export function leavingBrokers(image: MetadataImage): readonly NodeId[] {
  * @throws {ClusterError} as `BalancingApi.balanceCluster`.
  */
 export function planFor(image: MetadataImage, request: PlanRequest, nowMs: number): BalancePlan | undefined {
-  requireFeature("balancing", featureLevels.balancing, image.featureLevel);
   checkThrottle(request.throttleBytesPerSecond);
   const goal = request.decommission.length === 0 ? "balance" : "decommission";
   const last = image.balancePlan;

@@ -2,15 +2,7 @@
 
 import type { UserChange } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import {
-  type AccessKey,
-  accessKeyProblem,
-  accessKeysMax,
-  accessKeysPerUserMax,
-  ClusterError,
-  featureLevels,
-  requireFeature,
-} from "@varve/model";
+import { type AccessKey, accessKeyProblem, accessKeysMax, accessKeysPerUserMax, ClusterError } from "@varve/model";
 import { stateLimits } from "@varve/runtime";
 
 /**
@@ -21,7 +13,6 @@ export function changedAccessKeys(image: MetadataImage, change: UserChange, nowM
   const { name, addAccessKey, removeAccessKey } = change;
   const before = image.users.get(name)?.accessKeys ?? [];
   if (addAccessKey === undefined && removeAccessKey === undefined) return before;
-  requireFeature("an access key", featureLevels.accessKeys, image.featureLevel);
   const kept = before.filter(({ id }) => id !== removeAccessKey);
   if (removeAccessKey !== undefined && kept.length === before.length)
     throw new ClusterError("RESOURCE_NOT_FOUND", `user ${JSON.stringify(name)} has no such access key`);

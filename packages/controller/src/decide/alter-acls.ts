@@ -2,16 +2,7 @@
 
 import type { Outcome } from "@varve/api";
 import { aclFilterProblem, type MetadataImage, type MetadataRecord } from "@varve/metadata";
-import {
-  type Acl,
-  type AclFilter,
-  aclKey,
-  aclProblem,
-  aclsMax,
-  ClusterError,
-  featureLevels,
-  requireFeature,
-} from "@varve/model";
+import { type Acl, type AclFilter, aclKey, aclProblem, aclsMax, ClusterError } from "@varve/model";
 import { AclFilterIndex } from "./acl-filter-index.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
@@ -20,12 +11,8 @@ import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
  * Creates ACLs, with one outcome for each.
  * @throws {ClusterError} as `checkSecurityRequest`.
  */
-export function createAcls(
-  image: MetadataImage,
-  acls: readonly Acl[],
-  levelBlockers = "",
-): Decision<readonly Outcome<void>[]> {
-  checkSecurityRequest(image, acls.length, levelBlockers);
+export function createAcls(image: MetadataImage, acls: readonly Acl[]): Decision<readonly Outcome<void>[]> {
+  checkSecurityRequest(acls.length);
   return decideInOrder(image, acls, createAcl);
 }
 
@@ -38,9 +25,8 @@ export function createAcls(
 export function deleteAcls(
   image: MetadataImage,
   filters: readonly AclFilter[],
-  levelBlockers = "",
 ): Decision<readonly Outcome<readonly Acl[]>[]> {
-  checkSecurityRequest(image, filters.length, levelBlockers);
+  checkSecurityRequest(filters.length);
   const valid: { readonly filter: AclFilter; readonly removed: Acl[] }[] = [];
   const response = filters.map((filter) =>
     outcomeOf(() => {
@@ -62,11 +48,10 @@ export function deleteAcls(
   return { records, response };
 }
 
-function createAcl({ acls, featureLevel }: MetadataImage, requested: Acl): MetadataRecord | undefined {
+function createAcl({ acls }: MetadataImage, requested: Acl): MetadataRecord | undefined {
   const problem = aclProblem(requested);
   if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", problem);
   const { keyPrefix } = requested;
-  if (keyPrefix !== undefined) requireFeature("an ACL with a key prefix", featureLevels.protocolGateways, featureLevel);
   if (acls.has(aclKey(requested))) return undefined;
   if (acls.size >= aclsMax)
     throw new ClusterError("POLICY_VIOLATION", `the cluster has ${aclsMax} ACLs, which is the limit`);

@@ -8,14 +8,14 @@ import type { Decision } from "./decision.ts";
 import { findTopic, rejectMirrored } from "./find-topic.ts";
 import { changedPartition, rulesFor } from "./partition-change.ts";
 import { checkTieredConfig } from "./tiered-config.ts";
-import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
+import { checkTopicConfig } from "./topic-config.ts";
 
 /**
  * Sets and unsets keys of a topic's config.
  * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_CONFIG with all problems: unknown keys, bad values,
- * keys both set and unset; as `checkConfigGates`.
+ * keys both set and unset.
  */
-export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBlockers?: string): Decision<void> {
+export function alterConfigs(image: MetadataImage, change: ConfigChange): Decision<void> {
   const topic = findTopic(image, { name: change.topicName });
   const { name, configTexts } = topic;
   // Throttles name this cluster's brokers.
@@ -28,7 +28,6 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBl
       problems.push(`${JSON.stringify(key)} is not a topic configuration`);
   }
   const texts = checkTopicConfig(name, change.set, problems);
-  checkConfigGates(image, name, change.set, levelBlockers);
   const records = configChanges(image, topic, texts, change.unset);
   return { records: change.validateOnly ? [] : records, response: undefined };
 }

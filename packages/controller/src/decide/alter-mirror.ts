@@ -24,13 +24,10 @@ import {
   aclKey,
   allocatedProducerIdsMax,
   ClusterError,
-  featureLevels,
   type MirrorConfig,
   mirrorsMax,
   parseMirrorConfig,
   producerIdMargin,
-  requireFeature,
-  requireMirrorKeys,
   type TopicId,
 } from "@varve/model";
 import { createAcls } from "./alter-acls.ts";
@@ -54,7 +51,6 @@ export function alterMirror(
   freshIds: readonly TopicId[],
   defaults: TopicDefaults,
 ): Decision<readonly Outcome<void>[]> {
-  requireFeature("a mirror", featureLevels.mirrors, image.featureLevel);
   const draft = new Draft(image);
   const isDefinition = change.config.size > 0;
   if (isDefinition) define(draft, change);
@@ -93,7 +89,6 @@ export function alterMirror(
 }
 
 function define(draft: Draft, { name, config, mirrorId, topics }: MirrorChange): void {
-  requireMirrorKeys(config.keys(), draft.image.featureLevel);
   const before = mirrorOf(draft.image, name);
   const texts = new Map([...config, ["id", before?.id ?? mirrorId], ["revision", String((before?.revision ?? 0) + 1)]]);
   const mirror = parseMirrorConfig(name, texts, "stored");
@@ -114,8 +109,7 @@ function define(draft: Draft, { name, config, mirrorId, topics }: MirrorChange):
   if (
     before === undefined &&
     !topics.some(({ topicId }) => draft.image.topics.has(topicId)) &&
-    mirror.protocol === "varve" &&
-    draft.image.featureLevel >= featureLevels.mirroredPipelines
+    mirror.protocol === "varve"
   )
     draft.setMirrorKeys("mirror-notes", name, [[stagedNote, ""]]);
 }

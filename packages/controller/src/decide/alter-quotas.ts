@@ -2,15 +2,7 @@
 
 import type { Outcome, QuotaChange } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
-import {
-  ClusterError,
-  featureLevels,
-  type QuotaKey,
-  quotaEntityKey,
-  quotaKeys,
-  quotaProblem,
-  quotasMax,
-} from "@varve/model";
+import { ClusterError, type QuotaKey, quotaEntityKey, quotaKeys, quotaProblem, quotasMax } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
@@ -22,21 +14,14 @@ export function alterQuotas(
   image: MetadataImage,
   changes: readonly QuotaChange[],
   validateOnly: boolean,
-  levelBlockers = "",
 ): Decision<readonly Outcome<void>[]> {
-  checkSecurityRequest(image, changes.length, levelBlockers);
+  checkSecurityRequest(changes.length);
   const { records, response } = decideInOrder(image, changes, alterQuota);
   return { records: validateOnly ? [] : records, response };
 }
 
-function alterQuota({ quotas, featureLevel }: MetadataImage, change: QuotaChange): MetadataRecord | undefined {
+function alterQuota({ quotas }: MetadataImage, change: QuotaChange): MetadataRecord | undefined {
   const { user, clientId, set, unset } = change;
-  if (clientId !== undefined && featureLevel < featureLevels.clientQuotas) {
-    throw new ClusterError(
-      "UNSUPPORTED_VERSION",
-      `quotas for client ids need feature level ${featureLevels.clientQuotas}, but the cluster is at level ${featureLevel}`,
-    );
-  }
   const problem = keysProblem(change) ?? quotaProblem(change, set);
   if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", problem);
   const before = quotas.get(quotaEntityKey(change));

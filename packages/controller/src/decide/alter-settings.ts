@@ -5,31 +5,25 @@ import { hasNode, type MetadataImage, type SettingRecord, settingsOf } from "@va
 import {
   ClusterError,
   checkSettingResource,
-  featureLevels,
   groupConfigOf,
   groupConfigProblem,
   parseSetting,
-  requireFeature,
   type SettingResource,
   settingKeyProblem,
-  settingLevels,
 } from "@varve/model";
 import { configuredGroupsMax, listedProblemsMax } from "../limits.ts";
 import type { Decision } from "./decision.ts";
 import { withPartitionChanges } from "./default-change.ts";
 
 /**
- * Changes the settings of the cluster, a broker or a group. Unsetting a key that is not set succeeds at every
- * feature level.
- * @param blockers names the nodes that hold the feature level back.
+ * Changes the settings of the cluster, a broker or a group.
  * @throws {ClusterError} as `SettingsChanges.alterSettings`.
  */
-export function alterSettings(image: MetadataImage, change: SettingsChange, blockers = ""): Decision<void> {
+export function alterSettings(image: MetadataImage, change: SettingsChange): Decision<void> {
   const { resource } = change;
   checkSettingResource(resource);
   const texts = parseChange(change);
-  if (change.set.size > 0) checkResource(image, resource, blockers);
-  for (const [key, level] of settingLevels) if (change.set.has(key)) requireFeature(key, level, image.featureLevel);
+  if (change.set.size > 0) checkResource(image, resource);
   const stored = settingsOf(image, resource.type, resource.name);
   const conflict = resource.type === "group" && groupConfigProblem(groupConfigOf(new Map([...stored, ...texts])));
   if (conflict) throw new ClusterError("INVALID_CONFIG", conflict);
@@ -60,11 +54,7 @@ function parseChange({ resource: { type }, set, unset }: SettingsChange): Readon
   throw new ClusterError("INVALID_CONFIG", problems.join("; ") + (rest > 0 ? `; and ${rest} more` : ""));
 }
 
-function checkResource(image: MetadataImage, { type, name }: SettingResource, blockers: string): void {
-  if (image.featureLevel < featureLevels.settings) {
-    const problem = `${type} settings need feature level ${featureLevels.settings}, but the cluster is at level ${image.featureLevel}`;
-    throw new ClusterError("UNSUPPORTED_VERSION", `${problem}: ${blockers || "not every node supports it yet"}`);
-  }
+function checkResource(image: MetadataImage, { type, name }: SettingResource): void {
   if (type === "broker" && !hasNode(image, Number(name)))
     throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${name} is registered`);
   const groups = image.settings.group;

@@ -24,10 +24,9 @@ export function alterUsers(
   image: MetadataImage,
   changes: readonly UserChange[],
   userIds: readonly string[],
-  levelBlockers = "",
   nowMs = 0,
 ): Decision<readonly Outcome<void>[]> {
-  checkSecurityRequest(image, changes.length, levelBlockers);
+  checkSecurityRequest(changes.length);
   // Each is compared with the keys of all users.
   if (changes.filter(({ addAccessKey }) => addAccessKey !== undefined).length > 1)
     throw new ClusterError("INVALID_REQUEST", "a request may add only one access key");

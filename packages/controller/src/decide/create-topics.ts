@@ -18,7 +18,7 @@ import { checkAssignments } from "./manual-assignments.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
 import { place, placementOrder, upCount } from "./placement.ts";
 import { checkTieredConfig } from "./tiered-config.ts";
-import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
+import { checkTopicConfig } from "./topic-config.ts";
 
 /**
  * The defaults for new topics from the controller's settings file. They apply where neither the request nor the
@@ -37,8 +37,6 @@ export interface CreateTopicsRequest {
   /** A fresh id for each of `topics`. */
   readonly topicIds: readonly TopicId[];
   readonly defaults: TopicDefaults;
-  /** Names the nodes that hold the feature level back, for the error about a setting that needs a higher one. */
-  readonly levelBlockers?: string;
   /**
    * Whether a mirror is creating the topics. Only a mirror may do so on a standby, a cluster that copies all
    * topics of another.
@@ -98,12 +96,11 @@ function createTopic(
   topic: NewTopic,
   topicId: TopicId,
   up: number,
-  { defaults, validateOnly, levelBlockers, isMirrored }: CreateTopicsRequest,
+  { defaults, validateOnly, isMirrored }: CreateTopicsRequest,
 ): Decision<TopicSummary> {
   const { name, assignments } = topic;
   checkName(image, taken, name);
   if (!isMirrored) rejectOnStandby(image, name);
-  checkConfigGates(image, name, topic.config, levelBlockers);
   const file = { "num.partitions": defaults.partitionCount, "default.replication.factor": defaults.replicationFactor };
   const partitionCount = topic.partitionCount ?? assignments?.length ?? effectiveSetting(image, file, "num.partitions");
   checkPartitionCount(name, partitionCount);

@@ -2,15 +2,7 @@
 // which min ISR holds without it. After a readmission, its leaders add it again.
 
 import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metadata";
-import {
-  ClusterError,
-  type Demotion,
-  featureLevels,
-  type NodeId,
-  nodeOfBroker,
-  requireFeature,
-  type Steps,
-} from "@varve/model";
+import { ClusterError, type Demotion, type NodeId, nodeOfBroker, type Steps } from "@varve/model";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 
@@ -48,7 +40,6 @@ export function* changeDemotions(
  * @throws {ClusterError} as `ControllerApi.setDemoted`.
  */
 export function* setDemoted(image: MetadataImage, nodeId: NodeId, isDemoted: boolean): Steps<Decision<void>> {
-  requireFeature("a demotion", featureLevels.demotions, image.featureLevel);
   const { named = [], others = [] } = Object.groupBy(image.brokers.values(), ({ id }) =>
     id === nodeId || nodeOfBroker(id) === nodeId ? "named" : "others",
   );

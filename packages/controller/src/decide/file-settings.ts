@@ -3,7 +3,7 @@
 // docs/decisions/0030-settings.md.
 
 import { type MetadataImage, type MetadataRecord, replayAll, type SettingRecord, settingsOf } from "@varve/metadata";
-import { ClusterError, featureLevels, type NodeId, parseSetting, requireFeature, topicDefaultKeys } from "@varve/model";
+import { ClusterError, type NodeId, parseSetting, topicDefaultKeys } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { withPartitionChanges } from "./default-change.ts";
 import { replaceNodeSettings } from "./node-settings.ts";
@@ -18,7 +18,6 @@ export function publishSettings(
   brokerEpoch: number,
   file: ReadonlyMap<string, string>,
 ): Decision<void> {
-  requireFeature("a default from the settings file", featureLevels.settings, image.featureLevel);
   if (image.brokers.get(brokerId)?.epoch !== brokerEpoch)
     throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} is not registered in epoch ${brokerEpoch}`);
   const texts = new Map<string, string>();

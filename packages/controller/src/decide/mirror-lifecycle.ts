@@ -15,12 +15,10 @@ import {
 } from "@varve/metadata";
 import {
   ClusterError,
-  featureLevels,
   type MirrorConfig,
   mirrorsMax,
   parseMirrorConfig,
   parseStagedEpochs,
-  requireFeature,
   topicMatcher,
   topicPatternProblem,
 } from "@varve/model";
@@ -66,7 +64,6 @@ export function finishPromotion(draft: Draft, { name }: MirrorConfig): void {
  * @throws {ClusterError}
  */
 export function applyAction(draft: Draft, mirror: MirrorConfig, { kind, topics, newName }: MirrorAction): void {
-  requireFeature(`the action ${kind} on a mirror`, featureLevels.mirrorActions, draft.image.featureLevel);
   // The topics of a promotion that was given up still count as this mirror's.
   for (const other of kind === "split" ? [] : mirrorsOf(draft.image))
     if (other.id === splitIdOf(mirror, other.name) && !other.promoting)

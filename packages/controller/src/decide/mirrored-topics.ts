@@ -13,7 +13,6 @@ import {
   ClusterError,
   countNodes,
   epochMargin,
-  featureLevels,
   formatRestoreOrigins,
   isHistoryKey,
   isManagedTopicKey,
@@ -111,14 +110,12 @@ export function followTopic(
   const isOwn = (key: string) => isManagedTopicKey(key) || key in throttledReplicasTable;
   const unset = [...configTexts.keys()].filter((key) => !config.has(key) && !isOwn(key));
   draft.add(configChanges(draft.image, draft.image.topics.get(topicId)!, checkTopicConfig(name, config), unset));
-  const hasOrigins = image.featureLevel >= featureLevels.restoreOrigins;
   draft.setTopicKeys(topicId, {
     "mirror.name": mirror.name,
     "mirror.source.id": spec.topicId,
     [promotedKey]: promotedEpoch === 0 ? undefined : String(promotedEpoch),
     "mirror.staged.since": parseStagedEpochs(spec.config.get("mirror.staged.since")).join() || undefined,
-    "restore.origins":
-      formatRestoreOrigins(hasOrigins ? parseRestoreOrigins(spec.config.get("restore.origins")) : []) || undefined,
+    "restore.origins": formatRestoreOrigins(parseRestoreOrigins(spec.config.get("restore.origins"))) || undefined,
   });
   if (leaderEpochs.length > partitions.size) {
     const request = { topicName: name, partitionCount: leaderEpochs.length, validateOnly: false };

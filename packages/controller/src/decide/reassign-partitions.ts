@@ -3,7 +3,7 @@
 
 import type { Outcome, Reassignment } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, featureLevels, type NodeId, requireFeature, sharedNodeProblem } from "@varve/model";
+import { ClusterError, type NodeId, sharedNodeProblem } from "@varve/model";
 import { replicasMax } from "../limits.ts";
 import type { Decision } from "./decision.ts";
 import { decideEach, type FoundPartition } from "./each-partition.ts";
@@ -13,7 +13,7 @@ import type { PartitionChange } from "./partition-change.ts";
  * Starts or cancels partition reassignments. A new one replaces any in progress, but keeps that one's complete
  * copies until it ends. Per-partition errors: INVALID_REPLICA_ASSIGNMENT, also if every complete replica would be
  * dropped; NO_REASSIGNMENT_IN_PROGRESS; POLICY_VIOLATION if the move would exceed the replica limit;
- * INVALID_REQUEST or UNSUPPORTED_VERSION for its throttle.
+ * INVALID_REQUEST for its throttle.
  * @throws {ClusterError} INVALID_REQUEST for too many partitions.
  */
 export function reassignPartitions(
@@ -25,7 +25,7 @@ export function reassignPartitions(
     image,
     changes,
     (found, { replicas, throttleBytesPerSecond }) => {
-      const assignment = { ...assignmentFor(image, found, replicas), ...throttleOf(image, throttleBytesPerSecond) };
+      const assignment = { ...assignmentFor(image, found, replicas), ...throttleOf(throttleBytesPerSecond) };
       const count = replicaCount + assignment.replicas.length - found.state.replicas.length;
       if (count > replicasMax && count > replicaCount) {
         throw new ClusterError(
@@ -43,11 +43,10 @@ export function reassignPartitions(
   );
 }
 
-function throttleOf(image: MetadataImage, rate = 0): { readonly throttleBytesPerSecond?: number } {
+function throttleOf(rate = 0): { readonly throttleBytesPerSecond?: number } {
   if (rate === 0) return {};
   if (!Number.isSafeInteger(rate) || rate < 0)
     throw new ClusterError("INVALID_REQUEST", `a throttle must be a whole number of bytes per second, not ${rate}`);
-  requireFeature("a throttled move", featureLevels.moveThrottles, image.featureLevel);
   return { throttleBytesPerSecond: rate };
 }
 
@@ -81,11 +80,9 @@ function assignmentFor(
   // min ISR nor the replicas to which a later cancellation returns.
   const isKept = (node: NodeId) => complete.includes(node) || !targetReplicas.includes(node);
   const abandoned = addingReplicas.filter((node) => !target.includes(node) && isKept(node));
-  // Older nodes reject an added replica that is no target, so for them it is an original one that leaves.
-  const countsAsAdded = image.featureLevel >= featureLevels.abandonedReplicas;
   return {
     replicas: [...original, ...adding, ...abandoned],
     targetReplicas: !isCancelled ? target : abandoned.length > 0 ? original : [],
-    addingReplicas: countsAsAdded ? [...adding, ...abandoned] : adding,
+    addingReplicas: [...adding, ...abandoned],
   };
 }

@@ -1,7 +1,7 @@
 // Stores a node's memory figures, from which brokers estimate what it would have to load while it is down.
 
 import { hasNode, type MetadataImage } from "@varve/metadata";
-import { ClusterError, featureLevels, type NodeId, requireFeature } from "@varve/model";
+import { ClusterError, type NodeId } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { replaceNodeSettings } from "./node-settings.ts";
 
@@ -18,7 +18,6 @@ export function recordMemory(
   nodeId: NodeId,
   figures: ReadonlyMap<string, string>,
 ): Decision<void> {
-  requireFeature("recording a node's memory", featureLevels.nodeMemory, image.featureLevel);
   if (!hasNode(image, nodeId))
     throw new ClusterError("BROKER_ID_NOT_REGISTERED", `node ${nodeId} is neither a registered broker nor a voter`);
   if (

@@ -7,6 +7,7 @@ import {
   type BrokerImage,
   brokerAddressesMax,
   failureDomainLengthMax,
+  listenersProblem,
   type MetadataImage,
   type MetadataRecord,
   type PartitionState,
@@ -26,9 +27,8 @@ import {
 import { brokersMax, lostPartitionsMax } from "../limits.ts";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
-import { storedListeners } from "./named-listeners.ts";
 import { rejectIfRetired } from "./retired-brokers.ts";
-import { isStaleDirectory, storedGeneration } from "./stale-directory.ts";
+import { isStaleDirectory } from "./stale-directory.ts";
 import { wasRelaxed } from "./unclean-recovery.ts";
 
 const brokerIdMax = 2 ** 31 - 1;
@@ -52,13 +52,12 @@ export function* registerBroker(
     clusterId,
     startedClean,
     lostPartitions,
-    listeners,
+    listeners = [],
     generations,
     featureLevels = baseFeatureLevels,
   } = registration;
   const { brokerId, incarnation, directoryId, addresses, clusterAddress, rack, host } = registration;
   const broker = { brokerId, incarnation, directoryId, addresses, clusterAddress, rack, host };
-  const named = storedListeners(image, brokerId, listeners);
   if (clusterId !== image.clusterId) {
     throw new ClusterError(
       "INCONSISTENT_CLUSTER_ID",
@@ -84,13 +83,13 @@ export function* registerBroker(
   }
 
   const isStale = isStaleDirectory(before, registration);
-  const generation = storedGeneration(image, generations?.at(-1));
+  const generation = generations?.at(-1);
   const epoch = image.lastBrokerEpoch + 1;
   const record: MetadataRecord = {
     kind: "broker",
     ...broker,
-    ...named,
-    ...generation,
+    ...(listeners.length > 0 && { listeners }),
+    ...(generation !== undefined && { generation }),
     epoch,
     isFenced: false,
     isDraining: false,
@@ -176,6 +175,8 @@ function check(registration: BrokerRegistration): void {
   checkLength("host", host, 0, failureDomainLengthMax);
   if (lostPartitions.length > lostPartitionsMax)
     reject(`it has lost ${lostPartitions.length} partitions, the limit is ${lostPartitionsMax}`);
+  const problem = listenersProblem(registration.listeners ?? []);
+  if (problem !== undefined) reject(problem);
   checkUuid("incarnation", incarnation);
   checkUuid("directory", directoryId);
 }

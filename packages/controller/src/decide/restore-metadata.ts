@@ -16,7 +16,6 @@ import {
   allocatedProducerIdsMax,
   ClusterError,
   catalogTopicName,
-  featureLevels,
   formatRestoreOrigins,
   holdsKafkaTransactions,
   isHistoryKey,
@@ -25,7 +24,6 @@ import {
   parseTopicConfig,
   printValue,
   quotaEntityKey,
-  requireFeature,
   type TopicConfigKey,
   type TopicId,
 } from "@varve/model";
@@ -53,7 +51,6 @@ export function restoreMetadata(
   request: MetadataRestore,
   freshIds: readonly TopicId[],
 ): Decision<void> {
-  requireFeature("a restore", featureLevels.backups, before.featureLevel);
   const records: MetadataRecord[] = [];
   let image = before;
   const add = (added: readonly MetadataRecord[]) => {
@@ -129,7 +126,7 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
     throw new ClusterError("INVALID_REQUEST", `a partition starts above leader epoch ${firstEpochMax}`);
   const specs = request.topics
     .filter((spec) => !isBegun(image, spec))
-    .map((spec) => withOrigins(image, raiseEpochs(image, spec), request.keepsTopicIds));
+    .map((spec) => withOrigins(raiseEpochs(image, spec), request.keepsTopicIds));
   const topicIds = specs.map(({ topicId }, at) => {
     if (request.keepsTopicIds) return topicId;
     return holdsKafkaTransactions(topicId) ? kafkaCopyTopicId(freshIds[at]!) : freshIds[at]!;
@@ -178,11 +175,11 @@ function raiseEpochs(image: MetadataImage, spec: RestoredTopicSpec): RestoredTop
  * Records a restored topic's old id, if it gets a new one. A stream pipeline recognizes the records that it has
  * counted by the old id.
  */
-function withOrigins({ featureLevel }: MetadataImage, spec: RestoredTopicSpec, keepsId: boolean): RestoredTopicSpec {
+function withOrigins(spec: RestoredTopicSpec, keepsId: boolean): RestoredTopicSpec {
   const config = new Map(spec.config);
   const origins = parseRestoreOrigins(config.get(originsKey));
   if (!keepsId) origins.push({ topicId: spec.topicId, epoch: spec.leaderEpochs[0] ?? 0 });
-  if (origins.length === 0 || featureLevel < featureLevels.restoreOrigins) config.delete(originsKey);
+  if (origins.length === 0) config.delete(originsKey);
   else config.set(originsKey, formatRestoreOrigins(origins));
   return { ...spec, config };
 }

@@ -1,22 +1,16 @@
-// What the changes to users, ACLs and quotas share: the feature level gate and the request limit.
+// What the changes to users, ACLs and quotas share: the request limit, and their order.
 
 import type { Outcome } from "@varve/api";
 import { type MetadataImage, type MetadataRecord, replay } from "@varve/metadata";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import { requestSecurityChangesMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 
 /**
- * Checks the feature level and size of a request that changes users, ACLs or quotas.
- * @param blockers names the nodes that hold the feature level back.
- * @throws {ClusterError} UNSUPPORTED_VERSION below the level that stores security records; INVALID_REQUEST for
- * more than `requestSecurityChangesMax` items.
+ * Checks the size of a request that changes users, ACLs or quotas.
+ * @throws {ClusterError} INVALID_REQUEST for more than `requestSecurityChangesMax` items.
  */
-export function checkSecurityRequest({ featureLevel }: MetadataImage, itemCount: number, blockers: string): void {
-  if (featureLevel < featureLevels.security) {
-    const problem = `users, ACLs and quotas need feature level ${featureLevels.security}, but the cluster is at level ${featureLevel}`;
-    throw new ClusterError("UNSUPPORTED_VERSION", `${problem}: ${blockers || "not every node supports it yet"}`);
-  }
+export function checkSecurityRequest(itemCount: number): void {
   if (itemCount > requestSecurityChangesMax) {
     throw new ClusterError(
       "INVALID_REQUEST",

@@ -2,20 +2,8 @@
 // broker epoch of KIP-966.
 
 import type { BrokerRegistration } from "@varve/api";
-import type { BrokerImage, BrokerRecord, MetadataImage } from "@varve/metadata";
-import { ClusterError, featureLevels, type Generation } from "@varve/model";
-
-/**
- * Returns the id of a broker's current start on its data directory (its generation), to store in the broker's
- * record. Nothing is stored below the feature level for it, since an older node would drop it from its snapshots.
- * Heartbeats repeat it, so it is stored later.
- */
-export function storedGeneration(
-  image: MetadataImage,
-  generation: Generation | undefined,
-): Pick<BrokerRecord, "generation"> {
-  return generation === undefined || image.featureLevel < featureLevels.brokerGenerations ? {} : { generation };
-}
+import type { BrokerImage } from "@varve/metadata";
+import { ClusterError } from "@varve/model";
 
 /**
  * Whether a broker's data directory was replaced by an older copy of itself. Each start on a directory has a

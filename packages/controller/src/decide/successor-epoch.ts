@@ -1,7 +1,7 @@
 // Chooses the first leader epoch of a promoted or restored topic.
 
 import type { MetadataImage } from "@varve/metadata";
-import { catalogTopicName, epochMargin, featureLevels, successorEpochMin } from "@varve/model";
+import { catalogTopicName, epochMargin, successorEpochMin } from "@varve/model";
 
 /**
  * The first leader epoch of a topic that is promoted from a mirror or restored lies a random number of blocks of
@@ -17,8 +17,7 @@ const skippedSpansMax = 200;
  */
 export function successorEpoch(image: MetadataImage, topicName: string, highest: number): number {
   // No client has ids of the catalog's records, and the registry skips a schema id for each of its epochs.
-  if (image.featureLevel < featureLevels.successorEpochs || topicName === catalogTopicName)
-    return highest + epochMargin;
+  if (topicName === catalogTopicName) return highest + epochMargin;
   const draw = drawOf(image);
   const firstSpan = Math.ceil(
     (highest + (highest < successorEpochMin ? successorEpochMin : epochMargin)) / epochMargin,

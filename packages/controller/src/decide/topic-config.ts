@@ -1,10 +1,5 @@
-// Validates and normalizes a topic config, reporting all problems in one error.
-
-import type { MetadataImage } from "@varve/metadata";
 import {
   ClusterError,
-  closedGate,
-  gateError,
   isManagedTopicKey,
   managedKeyProblem,
   parseTopicConfig,
@@ -33,19 +28,4 @@ export function checkTopicConfig(
     throw new ClusterError("INVALID_CONFIG", `${topicName}: ${listed}${rest > 0 ? `; and ${rest} more` : ""}`);
   }
   return "values" in parsed ? Object.entries(parsed.values).map(([key, value]) => [key, printValue(value)]) : [];
-}
-
-/**
- * Checks that the cluster's feature level allows a topic's config.
- * @param blockers names the nodes that hold the feature level back.
- * @throws {ClusterError} UNSUPPORTED_VERSION when `texts` need a higher level than the cluster has.
- */
-export function checkConfigGates(
-  { featureLevel }: MetadataImage,
-  topicName: string,
-  texts: ReadonlyMap<string, string>,
-  blockers?: string,
-): void {
-  const gate = closedGate(texts, featureLevel, topicName);
-  if (gate !== undefined) throw gateError(topicName, gate, featureLevel, blockers || "not every node supports it yet");
 }

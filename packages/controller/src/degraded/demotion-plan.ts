@@ -11,7 +11,7 @@ export interface PlanInput {
   readonly brokers: readonly Pick<BrokerImage, "id" | "isFenced" | "demotion">[];
   readonly suspects: readonly Suspect[];
   /** Why no broker may be demoted automatically, if so. */
-  readonly obstacle: "disabled" | "feature-level" | undefined;
+  readonly obstacle: "disabled" | undefined;
   /**
    * Whether writes may be stalling on more than a minority of the nodes, or were a moment ago. The fault is then
    * not one node's, so no further broker is demoted.

@@ -3,14 +3,7 @@
 
 import type { BrokerHeartbeat, VerdictDescription } from "@varve/api";
 import { effectiveSetting, type MetadataImage } from "@varve/metadata";
-import {
-  countNodes,
-  type Demotion,
-  featureLevels,
-  type NodeId,
-  rethrowInvariantError,
-  roundedDuration,
-} from "@varve/model";
+import { countNodes, type Demotion, type NodeId, rethrowInvariantError, roundedDuration } from "@varve/model";
 import type { Counter, Ports } from "@varve/runtime";
 import { changeDemotions } from "../decide/demote-broker.ts";
 import { deposeSilentLeader, replaceStrandedLeader } from "../decide/depose-leader.ts";
@@ -179,7 +172,6 @@ export class NodeJudge {
   }
 
   #obstacleIn(image: MetadataImage): PlanInput["obstacle"] {
-    if (image.featureLevel < featureLevels.demotions) return "feature-level";
     const key = "auto.demotion.enable";
     return effectiveSetting(image, { [key]: this.#options.autoDemotion ?? true }, key) ? undefined : "disabled";
   }

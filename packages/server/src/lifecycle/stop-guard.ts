@@ -208,8 +208,6 @@ export class StopGuard {
         node.describeNode(signal),
       );
       if (response.kind === "ok") return [nodeId, response.value.phase ?? "running"];
-      // The first release has no such call.
-      if (response.code === "UNSUPPORTED_VERSION") return [nodeId, "running"];
       // Undefined for a node that is only a controller.
       const isFenced = image().brokers.get(nodeId)?.isFenced;
       if (response.code === "REQUEST_TIMED_OUT" && isFenced !== true) return [nodeId, "silent"];

@@ -3,7 +3,7 @@
 import type { BrokerSample, ConnectPeer, NodeDetails, QuorumDescription } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { Monitoring, NodeLayout } from "@varve/gateway-http";
-import { featureLevels, type NodeId, requireFeature, type ServerConfig } from "@varve/model";
+import type { NodeId, ServerConfig } from "@varve/model";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { NodeConnections } from "../peers/node-connections.ts";
 import type { FiguresApi } from "./node-figures.ts";
@@ -72,9 +72,8 @@ export class PeerMonitoring implements Monitoring {
   }
 
   #node(nodeId: NodeId): FiguresApi {
-    const { broker, figures } = this.#sources;
+    const { figures } = this.#sources;
     if (nodeId === this.#config["node.id"]) return figures;
-    requireFeature("reading another node's figures", featureLevels.nodeFigures, broker.image.featureLevel);
     return this.#connections.apiOf(nodeId);
   }
 }

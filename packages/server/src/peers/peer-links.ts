@@ -4,16 +4,7 @@
 import { type LinkPeerApi, linkPayloadBytesMax, unreadOffsetService } from "@varve/api";
 import { attempt } from "@varve/broker";
 import type { LinkHandler, NodeLinks } from "@varve/gateway";
-import {
-  bytesOfSubject,
-  ClusterError,
-  featureLevels,
-  invariant,
-  type NodeId,
-  requireFeature,
-  type ServerConfig,
-  subjectOfBytes,
-} from "@varve/model";
+import { bytesOfSubject, ClusterError, invariant, type NodeId, type ServerConfig, subjectOfBytes } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { type ConnectionSources, NodeConnections } from "./node-connections.ts";
 
@@ -74,7 +65,6 @@ export class PeerLinks implements NodeLinks, LinkPeerApi {
     checkSize(request, "request", service);
     if (nodeId === this.#nodeId)
       return attempt(this.#clock, localCallMsMax, signal, (own) => this.callGateway(nodeId, service, request, own));
-    requireFeature("a call to another node's gateway", featureLevels.protocolGateways, this.#broker.image.featureLevel);
     if (request.length <= directRequestBytesMax) return this.#send(nodeId, service, request, signal);
     this.#tickets += 1;
     // The time tells this process's tickets from those of an earlier one.

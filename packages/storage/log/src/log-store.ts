@@ -115,12 +115,11 @@ export interface LogStore {
   onSyncStall(listener: () => void): void;
   /**
    * Marks the data directory as format 2, which releases without compaction do not open. From then on, `create`
-   * leaves a new log's directory to the background sync. Idempotent; durable when it resolves.
-   * @param featureLevel the cluster's level. If it is high enough, the store may, until it closes, write a marker
-   * file that lets recovery skip the fsyncs of idle logs.
+   * leaves a new log's directory to the background sync. Until it closes, the store may also write a marker file
+   * that lets recovery skip the fsyncs of idle logs. Idempotent; durable when it resolves.
    * @throws {DiskError}
    */
-  raiseFormat(featureLevel?: number): Promise<void>;
+  raiseFormat(): Promise<void>;
   /** Syncs everything, writes the clean-shutdown marker and unlocks the directory. */
   close(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 // Recovery of deferred creations and appends on a disk that has less space than they need.
 
-import { featureLevels, partitionKey } from "@varve/model";
+import { partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test, vi } from "vitest";
@@ -33,7 +33,7 @@ function openMany(ports: MachinePorts, journalFiles = storeOptions.journalFiles)
 /** Writes one large log to its segments, and defers one append to each small log. */
 async function deferAppends(ports: MachinePorts, kind: string, journalFiles?: number): Promise<LogStore> {
   const store = await openMany(ports, journalFiles);
-  await store.raiseFormat(featureLevels.settledMarker);
+  await store.raiseFormat();
   const createSmall = () => Promise.all(small.map((id) => store.create(id, "orders", topicConfig)));
   if (kind === "idle") await createSmall();
   await sleep(ports.clock, syncedAfterMs);
@@ -137,7 +137,7 @@ async function writeBurst(ports: MachinePorts): Promise<LogStore> {
     journalWaitingBytesMax: 2_097_152,
     tuning: { firstFileBytesMax: 4_194_304 },
   });
-  await store.raiseFormat(featureLevels.settledMarker);
+  await store.raiseFormat();
   const logs = await Promise.all(burst.map((id) => store.create(id, "orders", topicConfig)));
   await Promise.all(logs.map((log) => appendDurably(ports, log, batch(1, 9_000))));
   return store;

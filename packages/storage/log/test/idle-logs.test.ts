@@ -1,6 +1,6 @@
 // The disk operations that each further log of a broker with many logs costs, and the safety of skipping the others.
 
-import { featureLevels, partitionKey } from "@varve/model";
+import { partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test, vi } from "vitest";
@@ -22,11 +22,11 @@ async function run<Value>(
   host: DiskOnly,
   use: (store: LogStore, ports: MachinePorts) => Value | Promise<Value>,
   options: Partial<LogStoreOptions> = {},
-  featureLevel: number = featureLevels.settledMarker,
+  isRaised = true,
 ): Promise<Value> {
   const outcome = await host.run(async (ports) => {
     const store = await open(ports, { ...fewFiles, ...options });
-    await store.raiseFormat(featureLevel);
+    if (isRaised) await store.raiseFormat();
     return use(store, ports);
   });
   if (outcome.kind !== "finished") throw new Error("the machine died");
@@ -39,11 +39,11 @@ async function createAndWrite(store: LogStore, ports: MachinePorts, number = 0):
 }
 
 /** Returns a machine whose process crashed after it had synced one log with one record. */
-async function crashedIdle(featureLevel?: number): Promise<DiskOnly> {
+async function crashedIdle(isRaised?: boolean): Promise<DiskOnly> {
   const host = machine();
   const use = (store: LogStore, ports: MachinePorts) =>
     createAndWrite(store, ports).then(() => sleep(ports.clock, syncedAfterMs));
-  await run(host, use, {}, featureLevel);
+  await run(host, use, {}, isRaised);
   return host;
 }
 
@@ -120,8 +120,8 @@ test("a burst of creations on an empty broker makes directories only until the l
   expect(host.disk.root.names().filter((name) => name.startsWith(partition(0).topicId))).toHaveLength(10);
 });
 
-test("below its feature level there is no marker, and recovery takes two fsyncs per log", async () => {
-  const host = await crashedIdle(featureLevels.settledMarker - 1);
+test("until the format is raised there is no marker, and recovery takes two fsyncs per log", async () => {
+  const host = await crashedIdle(false);
   expect(host.disk.root.names()).not.toContain(settledMarkerFile);
   const effects = recordEffects(host);
   await run(host, () => {});
@@ -225,7 +225,7 @@ test("a creation is not deferred while the file system is short of inodes", asyn
   await host.run(async (ports) => {
     vi.spyOn(ports.disk, "space").mockResolvedValue({ totalBytes: 1e12, freeBytes: 1e12, freeFiles: 5 });
     const store = await open(ports, fewFiles);
-    await store.raiseFormat(featureLevels.settledMarker);
+    await store.raiseFormat();
     await store.create(partition(0), "orders", topicConfig);
   });
   expect(host.disk.root.names()).toContain(directory);

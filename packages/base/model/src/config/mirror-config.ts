@@ -2,8 +2,6 @@
 
 import { hostOf } from "../address.ts";
 import { ClusterError } from "../errors.ts";
-import { requireFeature } from "../feature-gates.ts";
-import { featureLevels } from "../feature-levels.ts";
 import { userNameProblem, userOf } from "../security/principal.ts";
 import { topicNameProblem } from "../topic-name.ts";
 import { topicPatternProblem } from "../topic-pattern.ts";
@@ -116,17 +114,6 @@ export interface MirrorConfig extends Stored {
   readonly principalMap: PrincipalMap;
   /** The SASL extensions of an OAuth login (KIP-342). */
   readonly oauthExtensions: ReadonlyMap<string, string>;
-}
-
-/**
- * Checks that the cluster's feature level allows these mirror settings.
- * @throws {ClusterError} UNSUPPORTED_VERSION for a key that some node of the cluster may not know.
- */
-export function requireMirrorKeys(keys: Iterable<string>, clusterLevel: number): void {
-  for (const key of keys) {
-    if (Object.hasOwn(loginTable, key)) requireFeature(`a mirror's ${key}`, featureLevels.mirrorLogins, clusterLevel);
-    if (key === "oauth.audience") requireFeature(`a mirror's ${key}`, featureLevels.mirrorAudiences, clusterLevel);
-  }
 }
 
 /**

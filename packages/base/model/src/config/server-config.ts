@@ -1,5 +1,6 @@
 // Server settings. The file key `node.id` is also `VARVE_NODE_ID` and `--node-id`.
 
+import { supportedFeatureLevels } from "../feature-levels.ts";
 import { balanceConfigTable } from "./balance-config.ts";
 import { coordinatorConfigTable } from "./coordinator-config.ts";
 import { mirrorHostsTable } from "./mirror-config.ts";
@@ -396,7 +397,7 @@ const generalConfigTable = {
   "feature.level.max": {
     type: "count",
     default: 32_767,
-    min: 1,
+    min: supportedFeatureLevels.min as number,
     max: 32_767,
     restart: true,
     about:

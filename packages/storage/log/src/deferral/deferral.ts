@@ -5,7 +5,7 @@
 // defers the creation of a log's directory. Both are journaled and acked as usual. The files get them at the log's
 // next sync, or else from recovery, which replays the journal. Rules: docs/formats/journal.md, "Deferred work".
 
-import { featureLevels, type Generation, invariant, type TopicConfig } from "@varve/model";
+import { type Generation, invariant, type TopicConfig } from "@varve/model";
 import type { Clock, Disk } from "@varve/runtime";
 import { Ballast } from "./ballast.ts";
 import { removeBallast } from "./ballast-file.ts";
@@ -118,11 +118,11 @@ export class Deferral {
   }
 
   /**
-   * Notes the cluster's feature level, which may allow the marker file that lets recovery skip the fsyncs of idle
-   * logs ({@link SettledMarker}). It takes effect at the next `noteLogCount`.
+   * Allows the marker file that lets recovery skip the fsyncs of idle logs ({@link SettledMarker}), which earlier
+   * releases would not keep true. It takes effect at the next `noteLogCount`.
    */
-  noteFeatureLevel(level: number): void {
-    this.#mayWriteMarker ||= level >= featureLevels.settledMarker;
+  allowMarker(): void {
+    this.#mayWriteMarker = true;
   }
 
   /**

@@ -315,8 +315,8 @@ export class JournaledLogStore implements LogStore {
     this.#onSyncStall = listener;
   }
 
-  raiseFormat(featureLevel = 0): Promise<void> {
-    this.#deferral.noteFeatureLevel(featureLevel);
+  raiseFormat(): Promise<void> {
+    this.#deferral.allowMarker();
     this.#deferral.noteLogCount(this.#logs.size);
     this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).then(
       () => {

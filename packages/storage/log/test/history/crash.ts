@@ -2,7 +2,6 @@
 // restart.
 
 import { setImmediate } from "node:timers";
-import { featureLevels } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
 import {
   batchedTurn,
@@ -210,7 +209,7 @@ async function live(
   if (store === "failed") return "failed";
   for (const log of store.logs()) checkRecoveredLength(machine.disk, log as JournaledLog);
   const living = verify(state, store)
-    .then(() => (plan.raisesFormat === true ? store.raiseFormat(featureLevels.settledMarker) : undefined))
+    .then(() => (plan.raisesFormat === true ? store.raiseFormat() : undefined))
     .then(() => goOn(plan, options, machine, state, ports, store));
   return Promise.race([failed, living.catch((error: unknown) => unlessFailed(state, error))]);
 }

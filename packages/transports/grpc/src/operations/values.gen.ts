@@ -312,7 +312,7 @@ return {
 
 export interface ClusterService {
   readonly registerBroker: Rpc<ValueCodec<RegisterBrokerRequestInput, RegisterBrokerRequest, "addresses" | "lostPartitions" | "listeners" | "generations">, ValueCodec<RegisterBrokerResponseInput, RegisterBrokerResponse, never>>;
-  readonly heartbeat: Rpc<ValueCodec<HeartbeatRequestInput, HeartbeatRequest, "listeners" | "overdueBrokers" | "silentBrokers" | "failingLinks" | "followers">, ValueCodec<HeartbeatResponseInput, HeartbeatResponse, never>>;
+  readonly heartbeat: Rpc<ValueCodec<HeartbeatRequestInput, HeartbeatRequest, "overdueBrokers" | "silentBrokers" | "failingLinks" | "followers">, ValueCodec<HeartbeatResponseInput, HeartbeatResponse, never>>;
   readonly removeBroker: Rpc<ValueCodec<RemoveBrokerRequestInput, RemoveBrokerRequest, never>, ValueCodec<RemoveBrokerResponseInput, RemoveBrokerResponse, never>>;
   readonly setDemoted: Rpc<ValueCodec<SetDemotedRequestInput, SetDemotedRequest, never>, ValueCodec<SetDemotedResponseInput, SetDemotedResponse, never>>;
   readonly describeVerdict: Rpc<ValueCodec<DescribeVerdictRequestInput, DescribeVerdictRequest, never>, ValueCodec<DescribeVerdictResponseInput, DescribeVerdictResponse, "suspects" | "recovering">>;
@@ -9555,8 +9555,6 @@ export type HeartbeatRequest = {
   readonly brokerEpoch: number;
   readonly isDraining: boolean;
   readonly problem: string | undefined;
-  readonly listeners?: readonly NamedListener[];
-  readonly generation?: Generation;
   readonly overdueBrokers?: readonly number[];
   readonly silentBrokers?: readonly number[];
   readonly observations?: NodeObservations;
@@ -9567,8 +9565,6 @@ export type HeartbeatRequestInput = {
   readonly brokerEpoch?: number | undefined;
   readonly isDraining?: boolean | undefined;
   readonly problem?: string | undefined;
-  readonly listeners?: readonly NamedListenerInput[] | undefined;
-  readonly generation?: GenerationInput | undefined;
   readonly overdueBrokers?: readonly number[] | undefined;
   readonly silentBrokers?: readonly number[] | undefined;
   readonly observations?: NodeObservationsInput | undefined;
@@ -9580,8 +9576,6 @@ return {
   brokerEpoch: toSafeInteger(message.brokerEpoch, "broker_epoch"),
   isDraining: message.draining,
   problem: message.problem != null ? message.problem : undefined,
-  ...(message.listeners.length > 0 && { listeners: withinBound(message.listeners, "listeners", bounds.listeners).map((item) => toNamedListener(item, bounds)) }),
-  ...(message.generation != null && { generation: toGeneration(message.generation, bounds) }),
   ...(message.overdueBrokers.length > 0 && { overdueBrokers: withinBound(message.overdueBrokers, "overdue_brokers", bounds.overdueBrokers) }),
   ...(message.silentBrokers.length > 0 && { silentBrokers: withinBound(message.silentBrokers, "silent_brokers", bounds.silentBrokers) }),
   ...(message.observations != null && { observations: toNodeObservations(message.observations, bounds) }),
@@ -9594,8 +9588,6 @@ return {
   brokerEpoch: value.brokerEpoch,
   draining: value.isDraining,
   problem: value.problem,
-  listeners: value.listeners === undefined ? undefined : value.listeners.map((item) => fromNamedListener(item)),
-  generation: value.generation === undefined ? undefined : fromGeneration(value.generation),
   overdueBrokers: value.overdueBrokers,
   silentBrokers: value.silentBrokers,
   observations: value.observations === undefined ? undefined : fromNodeObservations(value.observations),
