@@ -3,7 +3,7 @@
 // is copied, a new cut is taken.
 
 import type { ExportedTopic } from "@varve/api";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import { nextBackupId } from "./backup-id.ts";
 import { type Cluster, ClusterView } from "./cluster-view.ts";
 import { Copies } from "./copies.ts";
@@ -156,7 +156,6 @@ async function publish(repository: Repository, manifest: Manifest, lock: Lock, o
  * @returns a warning if that fails, since the backup itself is valid.
  */
 async function record(view: ClusterView, manifest: Manifest, signal: AbortSignal): Promise<string[]> {
-  if (manifest.featureLevel < featureLevels.backupTimes) return [];
   const ageMs = Math.max(0, Math.floor(view.ports.clock.wallMs()) - manifest.timeMs);
   const report = { ageMs, isPartial: manifest.partial !== undefined };
   try {

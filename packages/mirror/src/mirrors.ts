@@ -11,7 +11,7 @@ import type {
 } from "@varve/api";
 import type { MirrorHost, MirrorService } from "@varve/broker";
 import { mirrorOf, mirrorSupervisorOf, mirrorsOf } from "@varve/metadata";
-import { ClusterError, failureOf, featureLevels, type MirrorConfig, requireFeature } from "@varve/model";
+import { ClusterError, failureOf, type MirrorConfig } from "@varve/model";
 import { alterMirror, type MirrorContext, type MirrorPorts } from "./context.ts";
 import { Copier } from "./copying/copier.ts";
 import { OffsetReceiver } from "./group-offsets.ts";
@@ -60,8 +60,6 @@ export class Mirrors implements MirrorService {
     const [host, ports] = [this.#host, this.#ports];
     const mirror = mirrorOf(host.metadata.image, name);
     if (mirror === undefined) throw new ClusterError("RESOURCE_NOT_FOUND", `mirror ${name} has been promoted`);
-    // An older controller would ignore the action.
-    requireFeature("this change of a mirror", featureLevels.mirrorActions, host.metadata.image.featureLevel);
     const context = { host, ports, mirror, source: openSource(host, ports, mirror), signal };
     try {
       await alterMirror(context, { action, validateOnly: true });

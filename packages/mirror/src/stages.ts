@@ -7,7 +7,7 @@
 // that deletion. The changelog may be ahead of those records, since the pipeline can derive them again.
 
 import { type MetadataImage, topicByName } from "@varve/metadata";
-import { catalogTopicName, featureLevels, isStateTopic, type MirrorConfig, queueTopicName } from "@varve/model";
+import { catalogTopicName, isStateTopic, type MirrorConfig, queueTopicName } from "@varve/model";
 
 /**
  * The kinds of topics, in the order in which a mirror copies them: ordinary topics, the cluster's
@@ -34,16 +34,14 @@ export function pipelineOf(topicName: string): string | undefined {
 
 /**
  * Returns the step in which a mirror copies this topic. Ordinary topics ("records") come first, and
- * then the queue and stream pipeline state that refers to them. Older brokers have no steps for a
- * pipeline's topics, and all brokers must agree, so those count as "records" until every broker is
- * upgraded.
+ * then the queue and stream pipeline state that refers to them.
  */
 export function stageOf(image: MetadataImage, mirror: MirrorConfig, topicName: string): Stage {
   const isCompacted = (name: string) => topicByName(image, name)?.config["cleanup.policy"].includes("compact");
   const config = topicByName(image, topicName)?.config;
   if (config !== undefined && isStateTopic(topicName, config))
     return topicName === catalogTopicName ? "catalog" : "queues";
-  if (mirror.protocol !== "varve" || image.featureLevel < featureLevels.mirroredPipelines) return "records";
+  if (mirror.protocol !== "varve") return "records";
   const [, pipelineId, role] = pipelineTopic.exec(topicName) ?? [];
   return role !== undefined && isCompacted(`${pipelineId}.changelog`) ? (`${role}s` as Stage) : "records";
 }

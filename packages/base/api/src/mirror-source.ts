@@ -185,9 +185,9 @@ export interface MirrorSource {
   ): Promise<readonly Outcome<SourceBatches>[]>;
   /**
    * Waits until every transaction that has committed has its markers in all its partitions.
-   * @returns false at once if the source cannot tell. It then lacks the method, or is of an earlier release.
+   * A source that cannot tell lacks the method.
    */
-  awaitCommits?(signal: AbortSignal): Promise<boolean>;
+  awaitCommits?(signal: AbortSignal): Promise<void>;
   /** All consumer groups. A group that could not be read is a failure, whose message names it. */
   describeGroups(signal: AbortSignal): Promise<readonly Outcome<SourceGroup>[]>;
   /** The active schedules that the login may see, if the source has schedules. */

@@ -4,13 +4,12 @@
 
 import type { LogCopy } from "@varve/broker";
 import { isStale, staleNotePrefix, type TornRange, tornRangeOf } from "@varve/metadata";
-import { ClusterError, type Failure, failureOf, featureLevels, type Offset, offsetZero } from "@varve/model";
+import { ClusterError, type Failure, failureOf, type Offset, offsetZero } from "@varve/model";
 import { type Partition, type Truncation, truncationFor } from "@varve/partition";
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf, recordCountOf, walkBatches } from "@varve/record";
 import { alterMirror, type MirrorContext } from "../context.ts";
 import { pipelineOf } from "../stages.ts";
 import { compareKeys } from "./compare-keys.ts";
-import { CopyError } from "./continue-log.ts";
 import type { SourceLog } from "./source-log.ts";
 
 /**
@@ -160,10 +159,6 @@ export class CompactionGuard {
     this.#copy.check();
     const comparedMs = this.#takeComparison(source);
     if (comparedMs > keptFromMs) return this.noteSourceEnd(offsetZero, comparedMs);
-    if (host.metadata.image.featureLevel < featureLevels.mirroredPipelines) {
-      const remedy = "delete the topic here to copy it again, or repeat `varve mirror create` at feature level 7";
-      throw new CopyError(`it may hold keys that the source has deleted; ${remedy}`);
-    }
     await alterMirror(this.#context, { notes: [staleNotePrefix + id.topicId] });
     ports.logger.warn("a copy may hold keys that its source has deleted", { topic: topicName });
   }
@@ -175,7 +170,6 @@ export class CompactionGuard {
    * @throws {ClusterError}
    */
   async openTornRange(sourceEnd: Offset): Promise<void> {
-    if (this.#context.host.metadata.image.featureLevel < featureLevels.mirroredPipelines) return;
     const logEnd = await this.#copy.commit();
     const range = this.tornRange;
     const isOpen = range !== undefined && range.startOffset <= logEnd && logEnd < range.endOffset;

@@ -3,7 +3,7 @@
 import type { GroupRewind, Outcome, SourceGroup, SourceOffset } from "@varve/api";
 import type { LogCopy } from "@varve/broker";
 import { offsetsTopicOf } from "@varve/metadata";
-import { ClusterError, featureLevels, offsetZero } from "@varve/model";
+import { ClusterError, offsetZero } from "@varve/model";
 import type { MirrorContext } from "../context.ts";
 import { unwrap } from "./source-log.ts";
 
@@ -48,7 +48,7 @@ export async function askCoordinators(
 ): Promise<readonly string[]> {
   const { image } = host.metadata;
   const partitions = offsetsTopicOf(image)?.partitions;
-  if (partitions === undefined || image.featureLevel < featureLevels.rewoundGroups) return [];
+  if (partitions === undefined) return [];
   const log = { id: partition.id, leaderEpoch: leadership.leaderEpoch, endOffset: partition.log.logEnd };
   const noCauses = { sourceRedrives: [], discardsTransactions: false, discardedOffset: undefined, abortedWriters: [] };
   const byLeader = Map.groupBy(partitions.keys(), (shard) => partitions.get(shard)!.leader);

@@ -1,7 +1,7 @@
 // Moves back the groups whose output in one partition a former primary is about to discard or abort.
 
 import type { LogCopy } from "@varve/broker";
-import { failureOf, featureLevels, type Offset, offsetZero } from "@varve/model";
+import { failureOf, type Offset, offsetZero } from "@varve/model";
 import { type MirrorContext, slices } from "../context.ts";
 import { askCoordinators } from "./rewind-groups.ts";
 import { findTailWriters, type TailWriters } from "./tail-writers.ts";
@@ -37,7 +37,6 @@ export class WriterRewinds {
    * dead letters back to their queue. Call it before those records are discarded.
    */
   async beforeDiscard(from: Offset): Promise<void> {
-    if (!this.#isSupported) return;
     const context = this.#context;
     if (this.#tail?.from !== from) this.#tail = { from, writers: await findTailWriters(context, this.#copy, from) };
     const { lastTransactions, hasTransactions } = this.#tail.writers;
@@ -65,7 +64,7 @@ export class WriterRewinds {
     const { id, topicName, log } = this.#copy.partition;
     const { host, ports } = this.#context;
     const open = Array.from(log.openTransactions(), (one) => ({ id, producerId: one.id, producerEpoch: one.epoch }));
-    if (!this.#isSupported || open.length === 0) return;
+    if (open.length === 0) return;
     if (patience === "limited") this.#abortDeadlineMs ??= ports.clock.monotonicMs() + abortWaitMsMax;
     const isOverdue = patience === "limited" && ports.clock.monotonicMs() >= this.#abortDeadlineMs!;
     const tolerate = (error: unknown) => {
@@ -82,9 +81,5 @@ export class WriterRewinds {
       await askCoordinators(this.#context, this.#copy, { abortedWriters }).catch(tolerate);
     }
     this.#copy.check();
-  }
-
-  get #isSupported(): boolean {
-    return this.#context.host.metadata.image.featureLevel >= featureLevels.rewoundGroups;
   }
 }

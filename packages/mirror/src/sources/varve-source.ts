@@ -23,12 +23,12 @@ import {
   ClusterError,
   catalogTopicName,
   failureOf,
-  featureLevels,
   type NodeId,
   type Offset,
   offsetsTopicName,
   offsetZero,
   printValue,
+  supportedFeatureLevels,
   type TopicConfig,
   type TopicConfigKey,
   transactionTopicName,
@@ -129,21 +129,16 @@ export class VarveSource implements MirrorSource {
     return results.map((result) => (result.kind === "failed" ? result : { kind: "ok", value: result }));
   }
 
-  /**
-   * Waits until the transactions that are committing in the source cluster have written their markers.
-   * @returns false if the source is too old to support this.
-   */
-  async awaitCommits(signal: AbortSignal): Promise<boolean> {
-    const { cluster, transactionTopic: topic } = this.#snapshot ?? {};
-    if ((cluster?.featureLevel ?? 0) < featureLevels.mirroredPipelines) return false;
-    if (topic === undefined) return true;
+  /** Waits until the transactions that are committing in the source cluster have written their markers. */
+  async awaitCommits(signal: AbortSignal): Promise<void> {
+    const topic = this.#snapshot?.transactionTopic;
+    if (topic === undefined) return;
     const byLeader = Map.groupBy(topic.partitions.keys(), (partition) => topic.partitions[partition]!.leader ?? -1);
     const ask = async ([leader, partitions]: readonly [NodeId, number[]]) => {
       const ids = partitions.map((partition) => ({ topicId: topic.topicId, partition }));
       await this.#brokers.caller(leader).admin.holdCommits("", ids, signal);
     };
     await Promise.all(Array.from(byLeader, ask));
-    return true;
   }
 
   async describeGroups(signal: AbortSignal): Promise<readonly Outcome<SourceGroup>[]> {
@@ -273,6 +268,7 @@ async function takeSnapshot({ admin }: GrpcCaller, version: string, signal: Abor
   do pages.push(await admin.exportMetadata(pages.at(-1)?.next ?? "", signal));
   while (pages.at(-1)!.next !== "");
   const { clusterId, featureLevel, nextProducerId, clusterSettings, deletedTopicIds } = pages.at(-1)!;
+  if (featureLevel < supportedFeatureLevels.min) throw unsupportedSource();
   const exported = pages.flatMap((page) => page.topics);
   const all: SourceTopic[] = [];
   for (const some of slices(exported, entriesMax)) {
@@ -295,12 +291,13 @@ async function takeSnapshot({ admin }: GrpcCaller, version: string, signal: Abor
   };
 }
 
+function unsupportedSource(): ClusterError {
+  const remedy = "upgrade it to 0.5.0 or later without a lower feature.level.max, or use its Kafka listener";
+  return new ClusterError("UNSUPPORTED_VERSION", `it is below feature level ${supportedFeatureLevels.min}; ${remedy}`);
+}
+
 function explainOldRelease(error: unknown): never {
-  if (failureOf(error).details?.reason !== "unknown-method") throw error;
-  throw new ClusterError(
-    "UNSUPPORTED_VERSION",
-    "it runs a release without mirrors; upgrade it, or use its Kafka listener",
-  );
+  throw failureOf(error).details?.reason === "unknown-method" ? unsupportedSource() : error;
 }
 
 function failed(error: unknown): Extract<Outcome<never>, { kind: "failed" }> {

@@ -1,7 +1,7 @@
 // Stores the offsets of the source's groups once the records that they point to are here, and placeholders until then.
 
 import type { GroupHistory, SourceCluster, SourceGroup, SourceOffset } from "@varve/api";
-import { featureLevels, type Offset, offsetZero, type TopicId } from "@varve/model";
+import { type Offset, offsetZero, type TopicId } from "@varve/model";
 import type { MirrorContext } from "../context.ts";
 import { groupIdProblem, sendOffsets } from "../group-offsets.ts";
 import type { End } from "./cut.ts";
@@ -9,9 +9,6 @@ import { GroupDeletions } from "./group-deletions.ts";
 import type { Observations } from "./observations.ts";
 
 const keyOf = ({ topicName, partition }: Pick<SourceOffset, "topicName" | "partition">) => `${partition} ${topicName}`;
-
-const lacksPatternsWarning =
-  "the source's release does not tell its groups' patterns, so after a promotion a group starts a matching topic that it has not read yet at its `from` option; upgrade the source, or run each such group there before you promote";
 
 export class GroupOffsets {
   readonly #context: MirrorContext;
@@ -25,11 +22,6 @@ export class GroupOffsets {
    * because the mirror is still copying the records that they point to.
    */
   readonly #waiting = new Set<string>();
-  /**
-   * Whether the source runs an older release, which does not report the topic patterns that its groups subscribe
-   * to.
-   */
-  #lacksPatterns = false;
 
   constructor(context: MirrorContext, seen: Observations, nextSequence: () => number) {
     this.#context = context;
@@ -40,11 +32,7 @@ export class GroupOffsets {
 
   get warnings(): readonly string[] {
     const effect = "a forced promotion would start it at an earlier offset, or at the first record";
-    const waiting = Array.from(
-      this.#waiting,
-      (groupId) => `the offsets of group ${groupId} wait for the records; ${effect}`,
-    );
-    return this.#lacksPatterns ? [...waiting, lacksPatternsWarning] : waiting;
+    return Array.from(this.#waiting, (groupId) => `the offsets of group ${groupId} wait for the records; ${effect}`);
   }
 
   get hasReadDeletions(): boolean {
@@ -56,8 +44,7 @@ export class GroupOffsets {
    * be called after reading the groups' offsets, so that an old deletion cannot remove a newer offset.
    */
   async readDeletions({ offsetsTopic }: SourceCluster): Promise<void> {
-    const { mirror, host } = this.#context;
-    if (!mirror.isStandby || host.metadata.image.featureLevel < featureLevels.deletedOffsets) return;
+    if (!this.#context.mirror.isStandby) return;
     await this.#seen.attempt("reading deleted groups", () => this.#deletions.read(offsetsTopic));
   }
 
@@ -72,7 +59,6 @@ export class GroupOffsets {
     ends: readonly End[],
     withheld: readonly string[],
   ): Promise<readonly SourceGroup[]> {
-    this.#lacksPatterns = all.some(({ isHistoryInferred }) => isHistoryInferred);
     const isDue = ({ groupId }: SourceGroup) => !withheld.includes(groupId);
     const deleted = this.#select(this.#deletions.pending.filter(isDue), ends, (one) => one);
     const groups = this.#select(all.filter(isDue), ends, (one, { endOffset }) => ({
@@ -102,8 +88,7 @@ export class GroupOffsets {
       .filter(({ offsets }) => offsets.length > 0)
       .map(toProvisional);
     for (const { groupId } of groups) this.#waiting.add(groupId);
-    if (groups.length === 0 || this.#context.host.metadata.image.featureLevel < featureLevels.provisionalOffsets)
-      return;
+    if (groups.length === 0) return;
     await this.#seen.attempt("storing offsets", async () => {
       await sendOffsets(this.#context, groups, this.#nextSequence, "provisional");
       for (const { groupId, offsets } of groups)

@@ -3,7 +3,7 @@
 
 import type { CopyReport, MirrorPoll, MirrorStatus, SourceCluster, SourceGroup, SourceTopic } from "@varve/api";
 import { isStaged, mirroredTopics, stagedNote, topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, featureLevels, invariant, partitionKey, type TopicId } from "@varve/model";
+import { ClusterError, failureOf, invariant, partitionKey, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { abridge, alterMirror, describeSource, type MirrorContext } from "../context.ts";
 import { pipelineOf, stageOf, stages } from "../stages.ts";
@@ -196,7 +196,8 @@ export class Supervisor {
     const { source, signal } = this.#context;
     let isKnown: boolean | undefined;
     await this.seen.attempt("awaiting commits", async () => {
-      isKnown = (await source.awaitCommits?.(signal)) ?? false;
+      await source.awaitCommits?.(signal);
+      isKnown = source.awaitCommits !== undefined;
     });
     return isKnown;
   }
@@ -305,14 +306,13 @@ export class Supervisor {
   /**
    * Records in the cluster's metadata that the mirrored changelogs of stream pipelines are safe to use
    * after a failover. They are safe if none is copied further than its pipeline's other topics, which
-   * brokers of older releases did not ensure. Two calls in a row must find that, since such a broker's
-   * last fetch may still be in flight during the first.
+   * a mirror that was created below feature level 7 did not ensure. Two calls in a row must find that,
+   * since a fetch may still be in flight during the first.
    */
   async #noteIfStaged(cut: Cut, reports: ReadonlyMap<string, CopyReport>): Promise<void> {
     const { host, mirror } = this.#context;
     const { image } = host.metadata;
-    const hasStages = mirror.protocol === "varve" && image.featureLevel >= featureLevels.mirroredPipelines;
-    if (!hasStages || isStaged(image, mirror.name)) return;
+    if (mirror.protocol !== "varve" || isStaged(image, mirror.name)) return;
     const isAhead = ({ id, endOffset }: End) => (reports.get(partitionKey(id))?.endOffset ?? 0) > endOffset;
     this.#stagedCuts = cut.stages[stages.indexOf("changelogs")]!.some(isAhead) ? 0 : this.#stagedCuts + 1;
     if (this.#stagedCuts > 1) await alterMirror(this.#context, { notes: [stagedNote] });

@@ -12,7 +12,6 @@ import {
   topicByName,
 } from "@varve/metadata";
 import {
-  featureLevels,
   internalTopicNames,
   isHistoryKey,
   isManagedTopicKey,
@@ -95,7 +94,7 @@ export interface TopicSpecs {
  * @throws {ClusterError}
  */
 export async function specsOf(
-  { host, source, signal }: MirrorContext,
+  { source, signal }: MirrorContext,
   topics: readonly SourceTopic[],
 ): Promise<TopicSpecs> {
   const found = {
@@ -114,8 +113,6 @@ export async function specsOf(
         found.problems.set(name, "the source does not describe its partitions; may the login read it?");
       else {
         const config = localConfig(outcome.value, found.dropped);
-        if (host.metadata.image.featureLevel < featureLevels.mirroredPipelines) config.delete("mirror.staged.since");
-        if (host.metadata.image.featureLevel < featureLevels.restoreOrigins) config.delete("restore.origins");
         found.specs.push({ topicId, name, config, leaderEpochs });
       }
     }

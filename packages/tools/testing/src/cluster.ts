@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ConnectOptions, connect, type Varve } from "@varve/client";
 import {
-  featureLevels,
   type ProtocolName,
   principalOf,
   protocolNames,
@@ -79,16 +78,11 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     throw new RangeError("kafka: true needs the real clock, on which Kafka clients run");
   if (options.http && clock === "virtual")
     throw new RangeError("http: true needs the real clock, on which HTTP clients run");
-  if (kafka && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.namedListeners) {
-    throw new RangeError(`kafka: true needs a feature.level.max of at least ${featureLevels.namedListeners}`);
-  }
   const { enable = [] } = options;
   if (!Array.isArray(enable) || enable.some((name) => !protocolNames.includes(name)))
     throw new RangeError(`enable is an array of ${protocolNames.join(", ")}, not ${JSON.stringify(enable)}`);
   if (enable.length > 0 && clock === "virtual")
     throw new RangeError("enable needs the real clock, on which the protocols' clients run");
-  if (enable.length > 0 && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.protocolGateways)
-    throw new RangeError(`enable needs a feature.level.max of at least ${featureLevels.protocolGateways}`);
   const [routeProblem] = routeProblems(config?.["gateway.routes"] ?? []);
   if (routeProblem !== undefined) throw new RangeError(routeProblem);
   if (!Array.isArray(config?.["stomp.server.names"] ?? []))
@@ -97,9 +91,6 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     throw new RangeError(`startTime is a Date or milliseconds since the Unix epoch, not ${options.startTime}`);
   const problem = superUser && userNameProblem(superUser.username);
   if (problem !== undefined) throw new RangeError(`superUser: ${problem}`);
-  if (superUser && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.security) {
-    throw new RangeError(`superUser needs a feature.level.max of at least ${featureLevels.security}`);
-  }
   const protocols = enable.length > 0 ? await loadProtocolModules(enable, config) : undefined;
   const directory = disk === "folder" ? await mkdtemp(join(tmpdir(), "varve-")) : undefined;
   const cluster = new ClusterInProcess(options, {
@@ -227,8 +218,6 @@ class ClusterInProcess implements TestCluster {
     await this.run(Promise.all(this.#nodes.map((node) => node.start())));
     // Kafka clients cache their first Metadata response, so it should list every broker.
     while (this.#nodes.some((node) => node.kafkaBrokerCount < this.kafkaBootstrap.length))
-      await this.run(this.pass(metadataPollMs));
-    while (this.#real.protocols && this.#nodes.some((node) => node.featureLevel < featureLevels.protocolGateways))
       await this.run(this.pass(metadataPollMs));
     while (this.#options.superUser && !this.#nodes.every((node) => node.knowsUsers))
       await this.run(this.pass(metadataPollMs));

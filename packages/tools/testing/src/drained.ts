@@ -69,8 +69,8 @@ export async function waitUntilDrained(
   let busySinceMs = time.now();
   let emptyAt: string | undefined;
   for (;;) {
-    // Virtual time skips the interval at no cost. Version 0.4.0 of the SDK lacks this call.
-    if (!time.isVirtual) for (const { raw } of clients) for (const name of names) raw.hurryCommits?.(name);
+    // Virtual time skips the interval at no cost.
+    if (!time.isVirtual) for (const { raw } of clients) for (const name of names) raw.hurryCommits(name);
     const backlogs = await look(varve, names, ignoreDelayed, time, deadlineMs);
     const busy = backlogs.filter(({ left }) => left.length > 0);
     // One group may have passed work to another between their two readings, so an empty state must repeat.

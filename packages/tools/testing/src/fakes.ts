@@ -137,10 +137,7 @@ export async function fakeJob(
   return Object.assign(typeof target === "string" ? job : await target.decode(job), controls);
 }
 
-/**
- * The object that encodes and decodes a queue's jobs. Version 0.4.0 of the SDK has these members on the queue
- * definition itself.
- */
+/** The object that encodes and decodes a queue's jobs. */
 type QueueSource = Queue["definition"];
 type AnyJobFields = FakeQueueJobFields<JobDefinitions>;
 

@@ -76,10 +76,6 @@ export class TestNode {
     return [...brokers].filter(({ listeners }) => listeners !== undefined).length;
   }
 
-  get featureLevel(): number {
-    return this.#incarnation?.running?.view.broker?.metadata.image.featureLevel ?? 0;
-  }
-
   get knowsUsers(): boolean {
     return (this.#incarnation?.running?.view.broker?.metadata.image.users.size ?? 0) > 0;
   }

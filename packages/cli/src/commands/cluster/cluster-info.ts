@@ -1,7 +1,6 @@
 // `varve cluster info`: shows the cluster's id, active controller, size and health.
 
 import { healthProblems } from "@varve/client/tooling";
-import { featureLevels } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
@@ -13,7 +12,7 @@ export async function run(
   const [health, topics] = await withCluster(invocation, ({ admin }) =>
     Promise.all([admin.describeHealth({ signal }), admin.listTopics({ signal })]),
   );
-  const { clusterId, controllerId, brokers, partitionCount, featureLevel = featureLevels.base } = health;
+  const { clusterId, controllerId, brokers, partitionCount, featureLevel } = health;
   const problems = healthProblems(health).length;
   const up = brokers.filter(({ isFenced }) => !isFenced).length;
   if (flags.format === "json") {

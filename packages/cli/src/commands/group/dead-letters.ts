@@ -2,7 +2,7 @@
 // cannot: only the records of a dead-letter topic tell which group they belong to.
 
 import { ClusterError, type ClusterHealth, type GroupSummary, type HealthFinding, type Varve } from "@varve/client";
-import { commandAdvice, featureLevels } from "@varve/model";
+import { commandAdvice } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { counted } from "../../terminal/table.ts";
 
@@ -39,7 +39,7 @@ export async function lettersOf(varve: Varve, group: Group, signal: AbortSignal)
 /** A warning for each group or queue with dead letters that can be counted in time, the most first. */
 export async function deadLetterFindings(
   varve: Varve,
-  { featureLevel = 0, leaderless, view }: ClusterHealth,
+  { leaderless, view }: ClusterHealth,
   signal: AbortSignal,
 ): Promise<readonly HealthFinding[]> {
   // A partition without a leader could hold up each check for the whole time limit.
@@ -58,7 +58,7 @@ export async function deadLetterFindings(
       };
       await Promise.all(Array.from({ length: concurrentCounts }, countRest));
     });
-  await Promise.all([featureLevel >= featureLevels.groupDeadLetters && countAll("group"), countAll("queue")]);
+  await Promise.all([countAll("group"), countAll("queue")]);
   found.sort((one, other) => other.count! - one.count! || (one.groupId < other.groupId ? -1 : 1));
   return found.slice(0, findingsMax).map(({ noun, groupId, ...letters }) => ({
     kind: `${noun}-dead-letters`,

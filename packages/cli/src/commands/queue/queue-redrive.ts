@@ -35,7 +35,7 @@ export async function run(
   if (flags.format === "json") output.json({ groupId: args[0], dryRun, ...result, groups });
   else output.print(printable(`${parts.join(", ")}${more ? "; more are left" : ""}`));
   if (flags.format !== "json" && redriven > 0 && groups?.length) {
-    const skipping = "SDK members from 0.3 on skip the copies; Kafka clients and older SDKs get them as new records";
+    const skipping = "SDK members skip the copies; Kafka clients get them as new records";
     output.print(printable(`These consumer groups read the same topics: ${groups.join(", ")}. ${skipping}.`));
   }
   if (letters !== undefined && !more) await requireOutstanding(letters, redriven + orphans, output);

@@ -5,7 +5,6 @@ import {
   brokerIdOf,
   enabledProtocols,
   extraBrokersDirectory,
-  featureLevels,
   hostOf,
   isWildcard,
   multiBrokerNodeIdMax,
@@ -87,8 +86,6 @@ export function multiBrokerProblems(node: ServerConfig, positions: readonly numb
 function* nodeProblems(node: ServerConfig): Generator<string> {
   if (!node.roles.includes("broker")) yield "roles must include broker";
   if (node["node.id"] > multiBrokerNodeIdMax) yield `node.id must be at most ${multiBrokerNodeIdMax}`;
-  if (node["feature.level.max"] < featureLevels.extraBrokers)
-    yield `feature.level.max must be at least ${featureLevels.extraBrokers}`;
   if (node["tls.cert.file"] !== "" && node["tls.ca.file"] === "")
     yield `the brokers verify each other over TLS, so set tls.ca.file, and use a certificate from \`varve cert node ${node["node.id"]}\` as tls.cert.file or tls.cluster.cert.file`;
   const isStandalone = node["controller.quorum.voters"].length === 0;

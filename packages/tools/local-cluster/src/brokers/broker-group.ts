@@ -1,8 +1,5 @@
-// Starts, restarts, retires and stops the broker processes of one node, and serves their calls.
-
-import { setTimeout as delay } from "node:timers/promises";
-import { featureLevels, type NodeId } from "@varve/model";
-import { type Logger, untilAborted } from "@varve/runtime";
+import type { NodeId } from "@varve/model";
+import type { Logger } from "@varve/runtime";
 import { exitCodes } from "@varve/server";
 import type { Program } from "../supervisor/node-process.ts";
 import type { ProcessExit } from "../supervisor/restart-policy.ts";
@@ -14,11 +11,6 @@ import type { Assignment, BrokerReport, Probe, ProbeResults, SupervisorCalls, Su
 import { StopOrder } from "./stop-order.ts";
 import { watchForHang } from "./watchdog.ts";
 
-/**
- * How long a node's start waits for the feature level that extra brokers need. A new cluster reaches it within
- * this time; one that is being upgraded may take days.
- */
-const upgradeWaitMs = 5_000;
 /** How long a broker may take to close its logs after its shutdown grace period, before it is killed. */
 const closingMsMax = 180_000;
 
@@ -49,9 +41,8 @@ export class BrokerGroup {
   readonly #reports = new Map<NodeId, BrokerReport>();
   /** The node's second and later brokers, which its health probes cover. */
   readonly #extras: Set<NodeId>;
-  /** The brokers that the node's start does not wait for, since they can join only once the cluster is upgraded. */
+  /** The brokers that start again without data after their retirement, and that the node does not wait for. */
   readonly #deferred = new Set<NodeId>();
-  readonly #upgraded = Promise.withResolvers<true>();
   readonly #failure = new AbortController();
   readonly #retirements: Promise<void>[] = [];
   /** The brokers that were serving when the shutdown began. */
@@ -75,24 +66,16 @@ export class BrokerGroup {
   }
 
   /**
-   * Starts the node's brokers, and resolves once they serve, except for new ones that wait for the cluster's
-   * upgrade.
+   * Starts the node's brokers, and resolves once they serve.
    * @param signal must abort with `failed`.
    * @throws the signal's reason.
    */
   async start(signal: AbortSignal): Promise<readonly BrokerReport[]> {
-    const { members, logger } = this.#options;
+    const { members } = this.#options;
     const added = members.filter(({ isNew }) => isNew).map(({ brokerId }) => brokerId);
     this.#supervisor.start(members.filter(({ isNew }) => !isNew).map(({ brokerId }) => brokerId));
     await this.#supervisor.whenServing(signal, [this.#first.brokerId]);
-    void this.#upgraded.promise.then(() => this.#startUnlessStopping(added));
-    const isUpgraded = () => Promise.race([this.#upgraded.promise, delay(upgradeWaitMs, false, { ref: false })]);
-    if (added.length > 0 && !(await untilAborted(isUpgraded(), signal))) {
-      for (const id of added) this.#deferred.add(id);
-      logger.info(
-        `the other brokers start once all nodes are up and the cluster reaches feature level ${featureLevels.extraBrokers}`,
-      );
-    }
+    this.#startUnlessStopping(added);
     const hasServed = (id: NodeId) => this.#reports.has(id) || this.#deferred.has(id);
     await this.#supervisor.until(() => [...this.#extras].every(hasServed), signal);
     const { surplus } = this.#first.assignment;
@@ -165,7 +148,6 @@ export class BrokerGroup {
     return {
       join: async () => member.assignment,
       survey: (probe) => this.#survey(probe),
-      reportUpgraded: async () => this.#upgraded.resolve(true),
       reportRetired: async () => {
         if (this.#stopping === undefined && this.#extras.delete(member.brokerId))
           this.#retirements.push(this.#retire(member));

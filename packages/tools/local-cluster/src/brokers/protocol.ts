@@ -49,8 +49,6 @@ export interface SupervisorCalls {
   join(): Promise<Assignment>;
   /** Runs a health or metrics probe on each of the node's extra brokers. */
   survey<Name extends Probe>(probe: Name): Promise<Survey<ProbeResults[Name]>>;
-  /** Reports that the cluster has reached the feature level that extra brokers need. */
-  reportUpgraded(): Promise<void>;
   /** Reports that the calling broker has no replicas left, and the cluster has removed it. */
   reportRetired(): Promise<void>;
   /** Resolves once the gateways of all of the node's brokers are drained. The caller's own must be. */

@@ -1,7 +1,7 @@
 // Makes this process one of the brokers of a supervised node.
 
 import process from "node:process";
-import { featureLevels, nodeOfBroker, type ServerConfig } from "@varve/model";
+import { nodeOfBroker, type ServerConfig } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import type { Observed, ServingBroker, Siblings } from "@varve/server";
 import { shutdownMessage } from "../../supervisor/child-shutdown.ts";
@@ -71,10 +71,7 @@ function siblingsOf(
   const isFirst = nodeOfBroker(brokerId) === brokerId;
   const sharing = (address: string) => ({ reusePort: assignment.sharedAddresses.includes(address) });
   async function watch(serving: ServingBroker): Promise<void> {
-    if (isFirst) {
-      while (serving.broker.image.featureLevel < featureLevels.extraBrokers) await serving.broker.nextImage(signal);
-      await supervisor.reportUpgraded();
-    } else if (await retireIfSurplus(assignment, serving, signal)) await supervisor.reportRetired();
+    if (!isFirst && (await retireIfSurplus(assignment, serving, signal))) await supervisor.reportRetired();
   }
   return {
     brokerCount: assignment.brokerCount,

@@ -1,7 +1,7 @@
 // Combines the probes and metrics of a node's brokers, for the first broker's HTTP listener.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { featureLevels, type NodeId } from "@varve/model";
+import type { NodeId } from "@varve/model";
 import type { Observed, ReadinessCheck } from "@varve/server";
 import type { Probe, ProbeResults, SupervisorCalls, Survey } from "../protocol.ts";
 import { mergeMetrics } from "./merge-metrics.ts";
@@ -77,10 +77,7 @@ function presenceCheck(survey: Survey<unknown>): ReadinessCheck {
         kind === "silent" || kind === "absent" ? `broker ${brokerId} ${missing[kind]}` : [],
       ),
     ),
-    note:
-      deferred.length === 0
-        ? undefined
-        : `new brokers that have yet to join, which needs feature level ${featureLevels.extraBrokers}: ${deferred.join(", ")}`,
+    note: deferred.length === 0 ? undefined : `new brokers that have yet to join: ${deferred.join(", ")}`,
   };
 }
 
