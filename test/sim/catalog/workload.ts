@@ -28,7 +28,7 @@ const registers: CatalogTable = { name: "registers", ...limits };
 const leases: CatalogTable = { name: "leases", ...limits };
 const keyGroups = ["a", "b"].map((group) => ["x", "y"].map((name) => `${group}\0${name}`));
 const pollMs = 200;
-/** Faults, shutdowns and a feature level that is still rising explain these. */
+/** Faults and shutdowns explain these. */
 const expectedCodes: readonly ErrorCode[] = [
   "BROKER_NOT_AVAILABLE",
   "COORDINATOR_NOT_AVAILABLE",

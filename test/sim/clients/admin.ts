@@ -172,8 +172,8 @@ class Administrator {
     await this.#change(operation, async () => {
       const { shared, random } = this.#context;
       const inherits = mayInherit(shared.configuration, topic.plan) && random.chance(0.7);
-      if (!inherits || !(await inheritDurability(this.#varve, topic.plan.name, durability)))
-        await this.#varve.admin.alterConfigs(topic.plan.name, { set: { durability } });
+      if (inherits) await inheritDurability(this.#varve, topic.plan.name, durability);
+      else await this.#varve.admin.alterConfigs(topic.plan.name, { set: { durability } });
       // An isolated leader keeps the old durability until it receives the change.
       while (!this.#context.shared.isAppliedEverywhere(topic, durability)) await sleep(this.#context.ports.clock, 100);
       if (before !== "unknown") topic.durability = durability;

@@ -5,7 +5,7 @@ import type { Server } from "node:http";
 import { Duplex } from "node:stream";
 import { Gateway } from "@varve/gateway";
 import { loadGrpcGateway } from "@varve/gateway-grpc";
-import { featureLevels, protocolNames, protocols } from "@varve/model";
+import { protocolNames, protocols } from "@varve/model";
 import type { HttpPost, MessageNetwork, TcpNetwork, TcpSocket } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import type { OidcLogins } from "@varve/security";
@@ -100,10 +100,7 @@ export async function startCluster(seed: number): Promise<Cluster> {
   };
   const all = { ...ports, network, ...modules, security, post, loadNetwork: async () => network };
   const { view } = await world.run(startServer(config, all, hooks, new AbortController().signal), 60_000);
-  await world.runUntil(() => {
-    const { featureLevel, users } = view.broker!.metadata.image;
-    return users.size > 0 && featureLevel === Math.max(...Object.values(featureLevels));
-  }, 60_000);
+  await world.runUntil(() => view.broker!.metadata.image.users.size > 0, 60_000);
 
   const restRoutes: string[] = [];
   let server!: Server;

@@ -1,6 +1,6 @@
 // Draws a gray failure, its victim, and the placement of the canary's partitions.
 
-import { featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
+import { type NodeId, nodeOfBroker } from "@varve/model";
 import type { Random } from "@varve/sim";
 import type { ClusterObserver } from "../cluster-observer.ts";
 import type { GrayFailure } from "../faults/gray-failures.ts";
@@ -15,7 +15,7 @@ export interface EpisodePlan {
   readonly assignments: readonly (readonly NodeId[])[];
   /** Another server, which crashes while the victim is still sick. */
   readonly secondVictim: SupervisedServer | undefined;
-  /** False if its feature level or settings keep the cluster from reacting. It must still lose nothing, and recover. */
+  /** False if its settings keep the cluster from reacting. It must still lose nothing, and recover. */
   readonly hasTargets: boolean;
 }
 
@@ -33,8 +33,6 @@ export function failureKindOf(seed: number, kinds = grayFailureKinds): GrayFailu
 /** Requires a healthy cluster. */
 export function drawEpisode(observer: ClusterObserver, seed: number, random: Random): EpisodePlan {
   const { image } = observer.committed!;
-  const isMixed = image.featureLevel < featureLevels.demotions;
-  const kinds = isMixed ? kindsWithRightClock : grayFailureKinds;
   const brokers = observer.servers.filter(({ nodeId }) => image.brokers.has(nodeId));
   const controller = observer.activeController!;
   const role = random.pick(roles);
@@ -47,7 +45,7 @@ export function drawEpisode(observer: ClusterObserver, seed: number, random: Ran
     .filter(([leader]) => role !== "follower" || leader !== victim.nodeId);
   // A cut link to the active controller ends in fencing, so the other links are the harder case.
   const bystanders = peers.filter((peer) => peer !== controller);
-  const kind = failureKindOf(seed, kinds);
+  const kind = failureKindOf(seed);
   // Without a silence timeout, the operator has asked that short outages demote no node.
   const isTolerated = kind === "flapping" && victim.config["broker.silence.timeout.ms"] === 0;
   return {
@@ -56,7 +54,7 @@ export function drawEpisode(observer: ClusterObserver, seed: number, random: Ran
     role,
     assignments,
     secondVictim: random.chance(0.3) ? random.pick(peers) : undefined,
-    hasTargets: !isMixed && !isTolerated,
+    hasTargets: !isTolerated,
   };
 }
 

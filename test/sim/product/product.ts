@@ -23,7 +23,7 @@ const requestTimeoutMs = 10_000;
 /** What the clusters of a seed must allow for an event. */
 export interface EventNeeds {
   readonly name: string;
-  /** The lowest feature level at which it works, if that is above 5. */
+  /** The lowest feature level at which it works, if that is above the floor. */
   readonly featureLevel?: number;
   /** Settings for every node of every cluster. */
   readonly config?: Partial<ServerConfig>;

@@ -66,8 +66,8 @@ export interface WorkloadRun {
 export interface Workload {
   readonly name: string;
   readonly guarantee: string;
-  /** The lowest feature level at which it works. */
-  readonly featureLevel: number;
+  /** The lowest feature level at which it works, if that is above the floor. */
+  readonly featureLevel?: number;
   /** Settings for every node of a cluster. `random` gives the same draws for all nodes of one cluster. */
   config?(host: string, random: Random): Partial<ServerConfig>;
   start(context: RunContext): WorkloadRun;

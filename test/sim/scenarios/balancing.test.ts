@@ -250,13 +250,3 @@ test("a balance elects a restarted broker only after its hold, and a decommissio
   };
   return inGrowingCluster(12, scenario, { "auto.leader.rebalance.enable": false });
 });
-
-test("below its feature level, balancing names the level and changes nothing", () =>
-  inGrowingCluster(
-    7,
-    async (cluster) => {
-      await expect(cluster.world.run(cluster.varve.admin.balancing.balance())).rejects.toThrow("needs feature level 5");
-      expect(await statusOf(cluster)).toBeUndefined();
-    },
-    { "feature.level.max": 4 },
-  ));

@@ -1,6 +1,5 @@
 // Jobs that a transaction or a pipeline cancels.
 
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { queueWorld } from "./queue-world.ts";
 
@@ -122,11 +121,6 @@ test.each([
 ])("a cancel in a transaction rejects %s", async (_, cancel, message) => {
   await using world = await cancelWorld();
   await expect(world.transact((tx) => cancel(world.queue, tx))).rejects.toThrow(message);
-});
-
-test("a cluster that would run the record as a job rejects the cancel", async () => {
-  await using world = await cancelWorld({ config: { "feature.level.max": featureLevels.cancelRecords - 1 } });
-  await expect(world.transact((tx) => world.queue.job("x").cancel({ tx }))).rejects.toThrow("needs feature level 8");
 });
 
 test("a pipeline waits for a queue that is unreachable for many of its transactions", async () => {

@@ -164,14 +164,6 @@ test("a watch continues through a failover, and starts again after the topic is 
     ]);
   }));
 
-test("below its feature level the catalog is empty and rejects writes", () =>
-  inCluster({ "feature.level.max": 4 }, async ({ servers, on }) => {
-    await expect(on(servers[0]!, (catalog) => catalog.write(table, [put("a")], signal))).rejects.toThrow(
-      /storing things needs feature level 5/,
-    );
-    expect(await on(servers[0]!, (catalog) => catalog.get(table, "a", signal))).toBeUndefined();
-  }));
-
 test.each([
   ["off", 1],
   ["permissive", "TOPIC_AUTHORIZATION_FAILED"],

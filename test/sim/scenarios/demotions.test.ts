@@ -73,28 +73,22 @@ test("a flapping node is demoted even if it is fenced before it counts as silent
     },
   ));
 
-test.each([7, 8])(
-  "at feature level %i, a backlog is read although its leader's reads hang and its appends do not",
-  (level) =>
-    inHangCluster(
-      { config: { "tail.bytes": 16_384, "feature.level.max": level }, recordBytes: 1_000 },
-      async (cluster) => {
-        const { world, varve, bystander } = cluster;
-        await cluster.writeFor(8_000);
-        degrade(cluster, bystander, { kind: "hung-reads" });
-        const reading = Array.fromAsync(varve.consume("t", { from: "earliest", until: "end" }));
-        expect(await longestWait(cluster, 12_000)).toBeLessThan(1_000);
-        expect((await world.run(reading, 1)).length).toBeGreaterThanOrEqual(270);
-        await world.runFor(15_000);
-        expect(await nodeFindings(cluster)).toMatchObject([
-          {
-            brokerId: bystander.nodeId,
-            what: expect.stringContaining("has a stalled disk: a read of a segment hangs"),
-          },
-        ]);
+test("a backlog is read although its leader's reads hang and its appends do not", () =>
+  inHangCluster({ config: { "tail.bytes": 16_384 }, recordBytes: 1_000 }, async (cluster) => {
+    const { world, varve, bystander } = cluster;
+    await cluster.writeFor(8_000);
+    degrade(cluster, bystander, { kind: "hung-reads" });
+    const reading = Array.fromAsync(varve.consume("t", { from: "earliest", until: "end" }));
+    expect(await longestWait(cluster, 12_000)).toBeLessThan(1_000);
+    expect((await world.run(reading, 1)).length).toBeGreaterThanOrEqual(270);
+    await world.runFor(15_000);
+    expect(await nodeFindings(cluster)).toMatchObject([
+      {
+        brokerId: bystander.nodeId,
+        what: expect.stringContaining("has a stalled disk: a read of a segment hangs"),
       },
-    ),
-);
+    ]);
+  }));
 
 test("a node with a wrong clock leads nothing, and leaves the ISRs only while it has another fault too", () =>
   inHangCluster({}, async (cluster) => {
@@ -339,14 +333,4 @@ test("an operator's demotion outlasts a restart, until the operator ends it", ()
     expect(await nodeFindings(cluster)).toMatchObject([{ kind: "node-demoted", severity: "warning" }]);
     await world.run(varve.admin.setDemoted(server.nodeId, false));
     await world.runUntil(() => seatsOf(cluster, server.nodeId) === 3, 1_000);
-  }));
-
-test("below feature level 8, health names a slow node that nothing can demote", () =>
-  inHangCluster({ config: { "feature.level.max": 7 } }, async (cluster) => {
-    degrade(cluster, cluster.bystander, slowDisk);
-    await cluster.writeFor(12_000);
-    expect(await nodeFindings(cluster)).toMatchObject([{ what: expect.stringContaining("need feature level 8") }]);
-    await expect(cluster.world.run(cluster.varve.admin.setDemoted(1, true))).rejects.toMatchObject({
-      code: "UNSUPPORTED_VERSION",
-    });
   }));

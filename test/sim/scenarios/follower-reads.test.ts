@@ -102,15 +102,6 @@ test("the leader serves its own rack and an unknown one", () =>
     expect([servedBy(other), servedBy(follower)]).toEqual([0, 0]);
   }));
 
-test("the leader serves every rack while older brokers may be running", () =>
-  inRacks(
-    async ({ consume, follower }) => {
-      expect(await consume()).toEqual(["first"]);
-      expect(servedBy(follower)).toBe(0);
-    },
-    { "feature.level.max": 4 },
-  ));
-
 test("a follower withholds uncommitted records", () =>
   inRacks(async ({ world, varve, consume, other, kafkaFetch, follower }) => {
     const values = await consume({ isolation: "read-uncommitted" });

@@ -25,13 +25,6 @@ test("a group keeps the topic of the latest member that named one, without membe
   ]);
 });
 
-test("below feature level 8 the topic is not stored", async () => {
-  await using world = await queueWorld({ config: { "feature.level.max": 7 } });
-  await world.run(world.varve.admin.createTopic({ name: "orders" }));
-  await world.run(world.varve.run("orders", { group: "g", deadLetter: "orders.dlq", until: "end" }, () => {}));
-  expect((await world.run(world.varve.admin.groups.describe("g"))).deadLetterTopic).toBeUndefined();
-});
-
 test("a user who may not describe the topic does not see its name", async () => {
   const superUser = { username: "root", password: "root-password-1" };
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", superUser });

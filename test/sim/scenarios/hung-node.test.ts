@@ -125,8 +125,6 @@ describe("no ISR or leader changes", () => {
   test("where min ISR would not hold", () => inHangCluster({ topicConfig: { "min.insync.replicas": 3 } }, hangFor3s));
 
   test("with the timeout set to 0", () => inHangCluster({ config: { "broker.silence.timeout.ms": 0 } }, hangFor3s));
-
-  test("below feature level 5", () => inHangCluster({ config: { "feature.level.max": 4 } }, hangFor3s));
 });
 
 test("repeated pauses above the timeout stop changing the ISR, until they have ceased for a minute", () =>

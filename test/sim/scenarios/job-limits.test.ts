@@ -1,7 +1,6 @@
 // What users see when a coordinator is full of job ids or of results.
 
 import { ledgerLimits, queueLimits } from "@varve/coordinators";
-import { featureLevels } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { inJobWorld } from "./job-world.ts";
 
@@ -24,38 +23,6 @@ test("a queue with more ids than the limit runs its jobs, and still drops their 
       await cluster.pass(12_000);
     }
     expect(ran).toEqual(ids);
-  }));
-
-test("below the level that spills ids, a queue with too many waits and says why, until its window is lowered", () =>
-  inJobWorld({}, async ({ cluster, varve, run, work, ran, warnings }) => {
-    vi.spyOn(featureLevels, "packedJobs", "get").mockReturnValue(Number.MAX_SAFE_INTEGER);
-    vi.spyOn(ledgerLimits, "entryBytesMax", "get").mockReturnValue(3_000);
-    vi.spyOn(ledgerLimits, "guaranteedBytes", "get").mockReturnValue(0);
-    await work();
-    const ids = Array.from({ length: 100 }, (_, at) => `a${at}`);
-    await run(
-      varve.send(
-        "t",
-        ids.map((jobId) => ({ value: jobId, partition: 0, jobOptions: { jobId } })),
-      ),
-    );
-    await cluster.pass(500);
-    await run(varve.send("t", { value: "b", partition: 0 }, { jobId: "b" }));
-    await run(varve.send("t", { value: "no id", partition: 1 }));
-    await cluster.pass(12_000);
-
-    expect(ran).toEqual([...ids, "no id"]);
-    const what = expect.stringContaining(
-      "queue g reads no more jobs from t-0, because its coordinator is full of job ids",
-    );
-    const { partitions } = await run(varve.admin.queues.describe("g"));
-    expect(partitions[0]!.status!.problems).toMatchObject([{ kind: "job-ids", what }]);
-    expect(warnings).toEqual([what]);
-    expect(await run(varve.job("g", "b").status())).toMatchObject({ state: "ready", position: { offset: 100 } });
-
-    await run(varve.admin.queues.configure("g", { set: { "share.deduplication.window.ms": 0 } }));
-    await cluster.pass(7_000);
-    expect(ran.slice(101)).toEqual(["b"]);
   }));
 
 test("too many results push out the oldest, with a warning, and stall no job", () =>

@@ -234,15 +234,3 @@ test("more senders than fit into one request each get their own result", () =>
     await work((job) => Number(job.text()));
     expect(await run(results)).toEqual(numbers);
   }));
-
-test("below the feature level, a lookup fails and progress warns", () =>
-  inJobWorld({ config: { "feature.level.max": 4 } }, async ({ cluster, varve, run, work, ran, warnings }) => {
-    await work((job) => job.progress(1));
-    const receipt = await run(varve.send("t", { value: "x" }));
-    await cluster.pass(1_000);
-    for (const call of ["status", "result"] as const)
-      await expect(run<unknown>(varve.job("g", receipt)[call]())).rejects.toMatchObject({
-        code: "UNSUPPORTED_VERSION",
-      });
-    expect([ran, warnings]).toEqual([["x"], [expect.stringContaining("job.progress has no effect")]]);
-  }));

@@ -9,12 +9,11 @@ import { settings } from "./small-world.ts";
 import { numbered, readAll, sendAll } from "./steps.ts";
 
 test.each([
-  ["at feature level 1", 1, 0],
-  ["at feature level 2", 2, 0],
-  ["when the new log is already longer", 2, 30],
-])("a broker turns read-only after the controllers are wiped, %s", async (_, level, newTopics) => {
+  ["while the new log is shorter", 0],
+  ["when the new log is already longer", 30],
+])("a broker turns read-only after the controllers are wiped, %s", async (_, newTopics) => {
   using world = bareWorld(1);
-  const config = { ...settings, "feature.level.max": level, "http.listener": "localhost:9644" };
+  const config = { ...settings, "http.listener": "localhost:9644" };
   const plans = planServers(
     [["controller"], ["controller"], ["controller"], ["broker"], ["broker"]],
     "dmFydmUtc21hbGwtd29ybA",

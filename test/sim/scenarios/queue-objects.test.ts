@@ -268,11 +268,6 @@ test("a bad option is rejected with its cause, and adds nothing", async () => {
   expect(await run(queue.counts())).toMatchObject({ depth: 0 });
 });
 
-test("a queue object is rejected below its feature level", async () => {
-  await using world = await queueWorld({ config: { "feature.level.max": 5 } });
-  await expect(world.run(world.varve.queue("q").add("a"))).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });
-});
-
 test("closing the client waits for the adds in progress", async () => {
   await using world = await queueWorld();
   const sender = await world.connect();

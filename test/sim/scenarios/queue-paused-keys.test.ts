@@ -77,19 +77,6 @@ test("at the limit of paused keys a handler's job still waits, and resuming a ke
   expect(await world.run(queue.pausedKeys())).toMatchObject([{ key: "a" }]);
 });
 
-test("paused keys and a longest wait are rejected below their feature level", async () => {
-  await using world = await queueWorld({ config: { "feature.level.max": 6 } });
-  const queue = world.varve.queue("q");
-  const options = { deduplication: { id: "a", mode: "debounce", maxWaitMs: 9 }, delayMs: 1 };
-  const calls = [
-    () => queue.pauseKey("a"),
-    () => queue.add("call", 1, options),
-    () => world.varve.transaction((tx) => queue.add("call", 1, { ...options, tx })),
-  ];
-  for (const call of calls) await expect(world.run(call())).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });
-  expect(await world.run(queue.counts())).toMatchObject({ depth: 0 });
-});
-
 test("resuming a key that waits for another with the same hash names that key", async () => {
   await using world = await queueWorld();
   const queue = world.varve.queue("q");

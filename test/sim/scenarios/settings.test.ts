@@ -1,6 +1,6 @@
 // Cluster-wide settings through failovers, restarts and snapshots, and settings files that disagree.
 
-import { featureLevels, type ServerConfig } from "@varve/model";
+import type { ServerConfig } from "@varve/model";
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { bothRoles, planServers } from "../server-plans.ts";
@@ -150,39 +150,6 @@ test("a file that a value set for the cluster overrides is listed, with a warnin
     await set(cluster, { "log.retention.ms": -1 });
     await world.runFor(1_000);
     expect(await warnings(cluster)).toEqual([]);
-  });
-});
-
-test("below the feature level, a broker keeps what its file retains", () => {
-  const plans = plan(1, {
-    "log.retention.ms": -1,
-    "feature.level.max": featureLevels.settings - 1,
-  });
-  return inPlannedCluster(4, plans, noFaults, async (cluster) => {
-    const { world, varve, servers } = cluster;
-    await world.run(varve.admin.createTopic({ name: "archive" }), 60_000);
-    await expect(set(cluster, { "log.level": "warn" })).rejects.toThrow(/need feature level 5.*node 1/);
-    await world.run(
-      varve.admin.settings.alter({ unset: ["leader.replication.throttled.rate"] }, { broker: 1 }),
-      60_000,
-    );
-    expect(await warnings(cluster)).toEqual([expect.stringContaining("need feature level 5")]);
-    await sendAll(cluster, "archive", ["old"]);
-    await world.run(varve.close(), 60_000);
-    await stop(cluster, servers[0]!);
-    await world.runFor(8 * 86_400_000);
-    const logStart = async (file: Partial<ServerConfig>) => {
-      Object.assign(plans[0]!.config, quickRetention, file);
-      await start(cluster, servers[0]!);
-      await world.runFor(5_000);
-      const [partition] = servers[0]!.view!.broker!.partitions();
-      const first = partition!.log.logStart;
-      await stop(cluster, servers[0]!);
-      return first;
-    };
-    expect(await logStart({})).toBe(0);
-    expect(await logStart({ "feature.level.max": featureLevels.settings })).toBe(0);
-    expect(await logStart({ "log.retention.ms": settings["log.retention.ms"] })).toBe(1);
   });
 });
 

@@ -1,11 +1,9 @@
 // One node's data directory is replaced by an older copy, while the cluster has moved on.
 
-import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
-import { bothRoles, planServers } from "../server-plans.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
 import { type ColdCopy, copyOf, restore } from "./cold-copy.ts";
-import { inPlannedCluster, inSmallCluster, type SmallCluster, settings } from "./small-world.ts";
+import { inSmallCluster, type SmallCluster } from "./small-world.ts";
 import { numbered, readAll, sendAll, start, stop } from "./steps.ts";
 
 const [early, late] = [numbered("early", 30), numbered("late", 30)];
@@ -65,29 +63,6 @@ test.each([
     expect(serverErrors).toEqual([]);
   }),
 );
-
-test("a copy from before an upgrade is detected, although the node last registered at level 1", () => {
-  const plans = planServers([bothRoles, bothRoles, bothRoles], "AAAAAAAAAAAAAAAAAAAAAQ", () => ({
-    ...settings,
-    "feature.level.max": 1,
-  }));
-  return inPlannedCluster(1, plans, noFaults, async (cluster) => {
-    const { world, varve, servers } = cluster;
-    await world.run(varve.admin.createTopic(topic));
-    await sendAll(cluster, "t", early);
-    const copies = await backUp(cluster);
-    for (const [at, server] of servers.entries()) {
-      Object.assign(plans[at]!.config, { "feature.level.max": settings["feature.level.max"] });
-      await stop(cluster, server);
-      await start(cluster, server);
-    }
-    await world.runFor(15_000);
-    await sendAll(cluster, "t", late);
-    await restoreOne(cluster, 0, copies[0]!);
-    expect((await readAll(cluster, "t")).sort()).toEqual(all);
-    expect(servers.map(warnings)).toEqual([1, 0, 0]);
-  });
-});
 
 test("a partition whose only replica is on the restored node comes up", () =>
   inSmallCluster(1, 3, async (cluster) => {

@@ -7,8 +7,7 @@ import { inExchangesWorld } from "../../../packages/gateways/exchanges/test/scen
 import { numbered } from "./steps.ts";
 
 test("a broadcast to 40 temporary queues decodes each copy a few times, not once per queue", () =>
-  // From level 6 the queues would share their records.
-  inExchangesWorld({ ...single, config: { "feature.level.max": 5 } }, async ({ open, run, pass, varve }) => {
+  inExchangesWorld(single, async ({ open, run, pass, varve }) => {
     const client = await open(1);
     await run(client.exchange("all", "fanout"));
     const join = async (queue: string) => {
@@ -24,7 +23,7 @@ test("a broadcast to 40 temporary queues decodes each copy a few times, not once
     for (const consumer of consumers) expect(consumer.texts).toEqual(texts);
     expect(decodes.mock.calls.length).toBeLessThan(4 * 400);
     const [{ groupId }] = (await run(varve.admin.queues.list())) as [{ groupId: string; memberCount: number }];
-    expect((await run(varve.admin.queues.describe(groupId))).counts).toMatchObject({ accepted: 10, filtered: 390 });
+    expect((await run(varve.admin.queues.describe(groupId))).counts).toMatchObject({ accepted: 10, filtered: 0 });
   }));
 
 test("a temporary queue finds its urgent message behind other queues' records", () =>

@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { type AclSpec, connect, type Varve } from "@varve/client";
 import { Gateway } from "@varve/gateway";
-import { featureLevels, type ProtocolName, protocols, type ServerConfig } from "@varve/model";
+import { type ProtocolName, protocols, type ServerConfig } from "@varve/model";
 import { type Hashing, type HttpPost, sleep } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { loadProtocolModules, type RunningServer, startServer } from "@varve/server";
@@ -83,13 +83,8 @@ export class Stage implements Time {
     afterAll(() => world[Symbol.dispose]());
     await stage.run(Promise.all(stage.#plans.map((_, at) => stage.boot(at + 1))));
     const isSecure = stage.#plans[0]!.config["access.control"] === "enforce";
-    const isReady = ({ view }: RunningServer) => {
-      if (view.broker === undefined) return true;
-      const { featureLevel, users } = view.broker.metadata.image;
-      return (
-        featureLevel >= (config["feature.level.max"] ?? featureLevels.protocolGateways) && (users.size > 0 || !isSecure)
-      );
-    };
+    const isReady = ({ view }: RunningServer) =>
+      !isSecure || view.broker === undefined || view.broker.metadata.image.users.size > 0;
     await world.runUntil(() => [...stage.#running.values()].every(isReady), 60_000);
     const ports = { ...world.node("sdk").ports, hashing: simulatedHashing };
     const auth = isSecure ? superUser : undefined;

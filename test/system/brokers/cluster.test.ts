@@ -30,12 +30,7 @@ test("a rolling restart changes the brokers of each node, and every node keeps o
     await passes(node, "/readyz");
   }
 
-  // Node 3 stands for one that is not upgraded yet.
-  await Promise.all([one.start({ brokers: 2 }), two.start({ brokers: 2 }), three.start({ "feature.level.max": 5 })]);
-  expect(Object.keys(one.brokerPids())).toEqual(["1"]);
-  await passes(one, "/readyz");
-  expect((await one.get("/readyz")).body).toContain("needs feature level 6: 47000102");
-  await restart(three, 2);
+  await Promise.all([one, two, three].map((node) => node.start({ brokers: 2 })));
   await using varve = await connect(one.address, { requestTimeoutMs: patiently.timeout });
   const brokers = async () => (await varve.admin.describeHealth()).brokers;
   await expect.poll(brokers, patiently).toHaveLength(6);

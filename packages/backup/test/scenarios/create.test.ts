@@ -376,12 +376,3 @@ test("health warns of an overdue backup, also after a restart, but not before th
   await source.backUp({ topics: "orders" });
   expect(await findings()).toEqual([]);
 });
-
-test("at feature level 6 a backup succeeds, and the cluster stores nothing about it", async () => {
-  await using source = await withOrders(new MemoryStore(), { config: { "feature.level.max": 6 } });
-  const { admin, run } = source;
-  expect((await source.backUp()).warnings).toEqual([]);
-  const record = (api) => api.recordBackup({ ageMs: 0, isPartial: false }, signal);
-  await expect(run(admin.backupCalls.onAnyBroker("recording", record, signal))).rejects.toThrow("feature level 7");
-  await expect(run(admin.settings.alter({ set: { "backup.max.age.ms": "1h" } }))).rejects.toThrow("feature level 7");
-});

@@ -349,11 +349,6 @@ test("a restore locks its backup, or warns if the store is read-only", async () 
   expect(await target.read("copy")).toEqual(records);
 });
 
-test("a backup is rejected below its feature level", async () => {
-  await using source = await site(new MemoryStore(), { config: { "feature.level.max": 5 } });
-  await expect(source.backUp()).rejects.toThrow("needs feature level 6");
-});
-
 test("a log that starts beyond 2^32 continues there, also after a restart and in its next backup", async () => {
   const store = new MemoryStore();
   await backedUpOrders(store);

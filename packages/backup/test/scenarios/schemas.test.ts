@@ -108,8 +108,8 @@ test("a restored registry that is empty, and so may have been lost, starts above
   expect((await target.run(target.admin.schemas.register("S", schemaOf("S")))).id).toBeGreaterThan(100_000_000);
 });
 
-test.each([6, 7])("at level %i, a second restore reuses no id of the first restored cluster", async (level) => {
-  const config = { ...options.config, "feature.level.max": level };
+test("a second restore reuses no id of the first restored cluster", async () => {
+  const { config } = options;
   const stores = [new MemoryStore(), new MemoryStore()];
   await using source = await sourceWithOrders(stores[0], config);
   await source.run(source.sendWithSchema());

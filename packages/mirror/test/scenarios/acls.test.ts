@@ -56,12 +56,6 @@ test("a topic whose only rule is withheld does not become open to everyone", asy
   await expect(m.run(eve.send("orders", { value: "v" }))).rejects.toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED" });
 });
 
-test("a map of principals waits for feature level 7", async () => {
-  using m = await mirroredAcls({ "feature.level.max": 6 });
-  await expect(m.create({ principals: { [hr]: "User:hr" } })).rejects.toThrow("needs feature level 7");
-  await m.create();
-});
-
 const secrets = {
   principal: "User:ada",
   permission: "deny",

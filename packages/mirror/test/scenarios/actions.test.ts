@@ -98,12 +98,6 @@ test("a standby is neither split nor removed", async () => {
   await expect(m.run(m.target.mirrors.remove("m"))).rejects.toThrow("empty their data directories");
 });
 
-test("below feature level 7, a promotion of one topic promotes none", async () => {
-  using m = await mirrored(undefined, { "feature.level.max": 6 });
-  await expect(m.run(m.target.mirrors.promote("m", { topics: "orders" }))).rejects.toThrow("needs feature level 7");
-  expect(await m.target.status()).toMatchObject({ topicCount: 2, isPromoting: false });
-});
-
 test.each([
   ["promote", ["logs", "orders"]],
   ["remove", []],

@@ -1,6 +1,6 @@
 // A pipeline on a standby that was promoted while it was behind either has exact totals, or stops and says why.
 
-import { aggregate, rebuildState } from "@varve/client/state";
+import { aggregate } from "@varve/client/state";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CopyError } from "../../src/copying/continue-log.ts";
 import { PartitionCopy } from "../../src/copying/partition-copy.ts";
@@ -31,11 +31,10 @@ function limitAppends(limit: (topic: string, below: number) => number): void {
  * The source runs a pipeline that counts the records of each key, and has counted one `a` and one `b`. An expected
  * total is that, plus what the test sends, plus one `a` and one `b` for each `resume` or `failOver`.
  */
-async function counting({ groupBy = undefined, compacts = false, nodes = 1, level = 7 }) {
-  const targetConfig = { ...config, "feature.level.max": level };
+async function counting({ groupBy = undefined, compacts = false, nodes = 1 }) {
   const sites = twoSiteWorld();
   const { run, world } = sites;
-  const [source, target] = [await sites.site("a", { config }), await sites.site("b", { config: targetConfig, nodes })];
+  const [source, target] = [await sites.site("a", { config }), await sites.site("b", { config, nodes })];
   for (const name of ["in", "out"]) await run(source.admin.createTopic({ name, partitions: 1 }));
   if (compacts) await run(source.admin.createTopic({ name: "count.changelog", partitions: 1, config: eager }));
   const start = ({ varve }) =>
@@ -54,15 +53,6 @@ async function counting({ groupBy = undefined, compacts = false, nodes = 1, leve
     await run(target.mirrors.promote("dr", { force: true }));
     return resume();
   }
-  async function raiseLevel() {
-    targetConfig["feature.level.max"] = 7;
-    // The supervisor is on the first node. It restarts first, and so has a cut on its way when the level rises.
-    for (const id of target.ids) {
-      target.machine(id).kill("process");
-      await target.start(id);
-      await world.runFor(8_000);
-    }
-  }
   /** Starts the pipeline and sends `a` and `b`. @returns the last total of each key, or the error that stopped it. */
   async function resume(site = target) {
     let failure: unknown;
@@ -75,7 +65,7 @@ async function counting({ groupBy = undefined, compacts = false, nodes = 1, leve
   await send(source, "ab");
   /** Creates the mirror, or resumes a paused one, and gives it time to copy. */
   const follow = () => run(target.mirrors.create({ name: "dr", from: source.url })).then(() => world.runFor(8_000));
-  return { ...sites, source, target, start, send, follow, failOver, resume, raiseLevel };
+  return { ...sites, source, target, start, send, follow, failOver, resume };
 }
 
 test.each(["count.changelog", "count.repartition"])(
@@ -141,33 +131,6 @@ test("a groupBy pipeline whose state includes records that its paused input lack
   });
   await m.send(m.source, "abab");
   expect(await m.failOver()).toMatchObject(stopped("rewound", "in-0 lacks records below offset 6"));
-});
-
-test.each([false, true])("a state that level 6 copied ahead of its output stops (level rises: %s)", async (rises) => {
-  using m = await counting({ level: 6 });
-  await m.follow();
-  limitAppends((topic, below) => (topic === "out" ? 0 : below));
-  await m.send(m.source, "c");
-  if (rises) await m.raiseLevel();
-  expect(await m.failOver()).toMatchObject(stopped("rewound", "the output for offsets 2 to 2 of in-0"));
-  await m.run(rebuildState(m.target.varve, "count"));
-  expect(await m.resume()).toEqual({ a: 3, b: 3, c: 1 });
-});
-
-test("a cut that is on its way when the level rises is replaced, and later state is trusted", async () => {
-  using m = await counting({ level: 6, nodes: 3, groupBy: byKey });
-  let stalled = "count.changelog";
-  limitAppends((topic, below) => (topic === stalled ? 0 : below));
-  await m.follow();
-  await m.raiseLevel();
-  stalled = "";
-  await m.world.runFor(8_000);
-  expect(await m.target.status()).toMatchObject({ lag: 0 });
-  stalled = "count.repartition";
-  await m.run(m.target.mirrors.pause("dr"));
-  await m.send(m.source, "aa");
-  await m.follow();
-  expect(await m.failOver()).toEqual({ a: 4, b: 2 });
 });
 
 test.each(pipelineKinds)(
@@ -266,16 +229,6 @@ test("a pipeline without offsets has exact totals if its state includes the expi
   await m.send(m.target, "aa");
   await m.run(m.target.admin.deleteRecords("in", [{ partition: 0, before: 1 }]));
   expect(await m.resume()).toEqual({ a: 4, b: 2 });
-});
-
-test("a pipeline with neither offsets nor state, whose input has expired, stops until it is rebuilt", async () => {
-  using m = await counting({ level: 6 });
-  await m.run(m.source.admin.deleteRecords("in", [{ partition: 0, before: 1 }]));
-  limitAppends((topic, below) => (topic === "count.changelog" ? 0 : below));
-  await m.follow();
-  expect(await m.failOver()).toMatchObject(stopped("rewound", "in-0 lacks its records from offset 0"));
-  await m.run(rebuildState(m.target.varve, "count", { from: "earliest" }));
-  expect(await m.resume()).toEqual({ a: 2, b: 3 });
 });
 
 test("a groupBy pipeline restarts after an instance that began before the promotion has committed", async () => {

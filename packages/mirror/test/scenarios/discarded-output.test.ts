@@ -102,14 +102,6 @@ test("an unreadable tail is discarded in few reads, and its writers go back", as
   expect(await m.old.offsetsOf("copy")).toMatchObject([{ offset: 0 }]);
 });
 
-test("a discard at feature level 6 does not read the tail", async () => {
-  using m = await afterFailover({ config: { "feature.level.max": 6 } });
-  await copy(m.old);
-  const read = failOutputReads();
-  await m.switchBack();
-  expect(read).not.toHaveBeenCalled();
-});
-
 test("a return that waits for an offline input names it and its group", async () => {
   using m = await afterFailover({ nodes: 3 });
   await m.run(m.old.admin.createTopic({ name: "single", partitions: 1, replicationFactor: 1 }));

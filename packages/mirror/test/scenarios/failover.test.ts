@@ -1,9 +1,10 @@
 // What the features find after a forced promotion: pipelines with state, groups, queues and compacted topics.
 
 import { keyedState, rebuildState } from "@varve/client/state";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { CopyError } from "../../src/copying/continue-log.ts";
 import { PartitionCopy } from "../../src/copying/partition-copy.ts";
+import { VarveSource } from "../../src/sources/varve-source.ts";
 import { twoSiteWorld, values } from "./world.ts";
 
 const count = (varve) =>
@@ -117,7 +118,11 @@ test.each(["empty", "delete"])("a standby that has missed a queue's %s() runs on
 test("a standby keeps a topic that its source lacks without a record of its deletion", async () => {
   using sites = twoSiteWorld();
   const { run, eventually } = sites;
-  const [source, target] = [await sites.site("a", { config: { "feature.level.max": 6 } }), await sites.site("b")];
+  const [source, target] = [await sites.site("a"), await sites.site("b")];
+  const { describe } = VarveSource.prototype;
+  using _forgetful = vi.spyOn(VarveSource.prototype, "describe").mockImplementation(async function (signal) {
+    return { ...(await describe.call(this, signal)), deletedTopicIds: [] };
+  });
   await run(source.admin.createTopic({ name: "orders", partitions: 1 }));
   await run(source.varve.send("orders", values(3)));
   await run(target.mirrors.create({ name: "dr", from: source.url }));

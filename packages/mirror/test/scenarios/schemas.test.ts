@@ -4,8 +4,9 @@ import { createBackup, Repository, Restore } from "@varve/backup";
 import { nodeMetrics } from "@varve/runtime/node";
 import { loadProtocolModules } from "@varve/server";
 import { noFaults } from "@varve/sim";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { MemoryStore, signal } from "../../../backup/test/scenarios/world.ts";
+import { CallerApi } from "../../../gateways/schema-registry/src/api.ts";
 import { VarveBrokers } from "../../src/sources/varve-brokers.ts";
 import { twoSiteWorld } from "./world.ts";
 
@@ -92,24 +93,21 @@ test("permanent deletions are followed, also across a restart, and spare this cl
   await m.run(target.mirrors.promote("pay"));
 });
 
-test.each([6, 7])(
-  "at level %i, the restore of a mirroring cluster registers schemas, with unused ids",
-  async (level) => {
-    using m = await registries({ config: { "feature.level.max": level } });
-    await m.source.register("pay-value", "Pay");
-    await m.create("pay");
-    await m.arrives("pay-value", 1);
-    const restored = await m.restoreOf(m.target, "c");
-    const id = await restored.register("own", "Own");
-    expect(id).toBeGreaterThan(10_001);
-    expect(await restored.register("next", "Next")).toBe(id + 1);
-    expect(await restored.idOf("pay-value")).toBe(1);
-    await expect(m.target.register("own", "Own")).rejects.toThrow(/import/i);
-  },
-);
+test("the restore of a mirroring cluster registers schemas, with unused ids", async () => {
+  using m = await registries();
+  await m.source.register("pay-value", "Pay");
+  await m.create("pay");
+  await m.arrives("pay-value", 1);
+  const restored = await m.restoreOf(m.target, "c");
+  const id = await restored.register("own", "Own");
+  expect(id).toBeGreaterThan(10_001);
+  expect(await restored.register("next", "Next")).toBe(id + 1);
+  expect(await restored.idOf("pay-value")).toBe(1);
+  await expect(m.target.register("own", "Own")).rejects.toThrow(/import/i);
+});
 
-test.each([6, 7])("at level %i, an operator's mode IMPORT holds on a restored cluster", async (level) => {
-  using m = await registries({ config: { "feature.level.max": level } });
+test("an operator's mode IMPORT holds on a restored cluster", async () => {
+  using m = await registries();
   await m.target.register("own", "Own");
   const restored = await m.restoreOf(m.target, "c");
   await restored.setImportMode();
@@ -247,9 +245,20 @@ test("a later wave follows the deletion of what an earlier one imported, unless 
   expect((await target.status()).warnings).toEqual(Array(2).fill(expect.stringContaining("a promoted topic may need")));
 });
 
+/** Has imports stored without their source, as they were at feature level 6. */
+function importWithoutSources(): Disposable {
+  const { importVersion } = CallerApi.prototype;
+  const spies = new DisposableStack();
+  spies.use(vi.spyOn(CallerApi.prototype, "markImported").mockResolvedValue());
+  spies.use(vi.spyOn(CallerApi.prototype, "importVersion")).mockImplementation(function (schema, _, signal) {
+    return importVersion.call(this, schema, undefined, signal);
+  });
+  return spies;
+}
+
 test("versions that were imported at level 6 follow deletions before, during and after the upgrade", async () => {
-  const config = { "feature.level.max": 6 };
-  using m = await registries({ config });
+  using level6 = importWithoutSources();
+  using m = await registries();
   const { source, target, world } = m;
   for (const [at, subject] of ["before", "pay-value", "after"].entries()) await source.register(subject, `R${at}`);
   await m.create("pay");
@@ -257,22 +266,10 @@ test("versions that were imported at level 6 follow deletions before, during and
   await source.purge("before");
   await world.runFor(12_000);
   expect(await target.idOf("before")).toBe("RESOURCE_NOT_FOUND");
-  config["feature.level.max"] = 7;
+  level6[Symbol.dispose]();
   await m.restartTarget(() => source.purge("pay-value"));
   await m.arrives("pay-value", "RESOURCE_NOT_FOUND");
   await world.runFor(12_000);
   await m.restartTarget(() => source.purge("after"));
   await m.arrives("after", "RESOURCE_NOT_FOUND");
-});
-
-test("at level 6, a restored registry with very high ids skips some once, and leaves the mode IMPORT", async () => {
-  using m = await registries({ config: { "feature.level.max": 6 } });
-  await m.source.setImportMode();
-  await m.source.importSchema("pay-value", "Pay", 500_000_000);
-  await m.create("pay");
-  await m.arrives("pay-value", 500_000_000);
-  const restored = await m.restoreOf(m.target, "c");
-  const id = await restored.register("own", "Own");
-  expect(id).toBeGreaterThan(500_010_000);
-  expect(await restored.register("next", "Next")).toBe(id + 1);
 });

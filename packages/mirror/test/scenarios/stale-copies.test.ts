@@ -18,14 +18,14 @@ const rows = {
 const outageMs = 15_000;
 
 /** A mirror that has copied the keys `first` and `second` of the topic `rows`. */
-async function mirroredRows({ from = "url", topics = "rows", nodes = 1, level = 7 } = {}) {
+async function mirroredRows({ from = "url", topics = "rows", nodes = 1 } = {}) {
   const sites = twoSiteWorld();
   const { run, eventually, world } = sites;
   const source = await sites.site("a", {
     config: { "log.cleaner.backoff.ms": 1_000 },
     kafka: true,
   });
-  const target = await sites.site("b", { config: { "feature.level.max": level }, nodes });
+  const target = await sites.site("b", { nodes });
   const send = (key: string, value: string | null) => run(source.varve.send("rows", { key, value }));
   const create = (more = {}) => run(target.mirrors.create({ name: "dr", from: source[from], topics, ...more }));
   const keys = async () => (await target.read("rows")).map(({ key }) => key);
@@ -90,15 +90,6 @@ test("health reports a stale copy until it has been copied again", async () => {
   await m.deleteCopy();
   await m.eventually(async () => expect(await m.keys()).toEqual(["second", "later"]));
   expect(await m.staleFindings()).toEqual([]);
-});
-
-test("at feature level 6, a missed tombstone pauses the topic, which keeps its records", async () => {
-  using m = await mirroredRows({ level: 6 });
-  await m.missTombstone();
-  expect((await m.target.status()).topics).toMatchObject([
-    { state: "paused", problem: expect.stringContaining("may hold keys") },
-  ]);
-  expect(await m.keys()).toEqual(["first", "second"]);
 });
 
 test.each([

@@ -75,7 +75,6 @@ test("an extra broker has its own id, directory and client ports, and shares the
 test.each<[Partial<ServerConfig>, string]>([
   [{ roles: ["controller"] }, "roles must include broker"],
   [{ "node.id": 10_000 }, "node.id must be at most 9999"],
-  [{ "feature.level.max": 5 }, "feature.level.max must be at least 6"],
   [{ "mqtt.listener": "127.0.0.1:0" }, "mqtt.listener needs a fixed port"],
   [{ "cluster.listener": "127.0.0.1:0" }, "cluster.listener needs a fixed port"],
   [{ "access.control": "enforce", "super.users": ["User:admin"] }, "could bypass access.control"],

@@ -158,27 +158,6 @@ test("after the queue topic is deleted, a queue runs every stored job again, unl
   expect(await work()).toEqual(["new"]);
 });
 
-test("below level 8, a queue's redrive and purge say how to start it in its recreated topic", async () => {
-  const level7 = { ...config, "feature.level.max": 7 };
-  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config: level7 });
-  await startQueue(cluster);
-  const warnings: string[] = [];
-  const varve = await cluster.connect({ onWarning: (warning) => warnings.push(String(warning)) });
-  const { admin } = varve;
-  await cluster.run(varve.send("dead", deadLetter("a")));
-  await cluster.run(admin.deleteTopic("mail"));
-  await cluster.run(admin.createTopic({ name: "mail", partitions: 1 }));
-  await cluster.run(varve.send("mail", { value: "old" }));
-  await expect(cluster.run(admin.queues.redrive("mailer"))).rejects.toThrow(
-    "recreated or restored, first start a worker",
-  );
-  expect(await cluster.run(admin.queues.purge("mailer"))).toEqual([]);
-  expect(warnings).toEqual([expect.stringContaining("varve queue create mailer TOPIC --from end")]);
-  await cluster.run(admin.queues.create("mailer", { topics: "mail", from: "end" }));
-  expect(await cluster.run(admin.queues.redrive("mailer"))).toMatchObject({ redriven: 1 });
-  expect((await cluster.run(admin.queues.describe("mailer"))).counts).toMatchObject({ depth: 1 });
-});
-
 test.each<[string, (queues: QueueAdmin) => Promise<unknown>]>([
   ["a purge", (queues: Queues) => queues.purge("q")],
   ["a purge by state", (queues: Queues) => queues.purge("q", { states: ["ready"] })],
@@ -225,23 +204,6 @@ test.each([
     expect(await admin.queues.list()).toEqual([]);
   };
   await cluster.run(scenario());
-});
-
-test("below level 8, a purge names the topics that it covers, since a recreated one is not among them", async () => {
-  const level7 = { ...config, "feature.level.max": 7 };
-  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config: level7 });
-  const warnings: string[] = [];
-  const { admin } = await cluster.connect({ onWarning: (warning) => warnings.push(String(warning)) });
-  const topics = ["kept", "renewed"];
-  await cluster.run(admin.createTopics(topics.map((name) => ({ name, partitions: 1 }))));
-  await cluster.run(admin.queues.create("q", { topics }));
-  await cluster.run(admin.deleteTopic("renewed"));
-  await cluster.run(admin.createTopic({ name: "renewed", partitions: 1 }));
-  await cluster.run(admin.queues.purge("q", { topics: ["kept"] }));
-  expect(warnings).toEqual([]);
-  await cluster.run(admin.queues.empty("q", { force: true }));
-  await cluster.run(admin.queues.purge("q"));
-  expect(warnings).toEqual(Array(2).fill(expect.stringContaining("queue q drops jobs only in kept")));
 });
 
 test("a purge warns once its queue has more deleted topics than it remembers", async () => {

@@ -224,11 +224,3 @@ test("a virtual day passes with every tick on time, through a change of clocks",
     expect(ticksOf(records.filter((one) => one.header("varve.schedule") === "local"))).toEqual([changeMs]);
     expect(Math.max(...records.map((one) => one.timestamp - ticksOf([one])[0]!))).toBeLessThan(100);
   }));
-
-test("a cluster below the feature level rejects schedules", () =>
-  withCluster(
-    async ({ schedules }) => {
-      await expect(schedules.upsert("s", { ...base, cron: "@daily" })).rejects.toThrow(/needs feature level 5/);
-    },
-    { config: { "feature.level.max": 4 } },
-  ));

@@ -1,7 +1,7 @@
 // An operator demotes a node, perhaps restarts it, and readmits it. Faults go on meanwhile.
 
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
-import { featureLevels, type NodeId, nodeOfBroker, toFailure } from "@varve/model";
+import { type NodeId, nodeOfBroker, toFailure } from "@varve/model";
 import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
 import type { Product } from "../product.ts";
@@ -17,7 +17,6 @@ async function demoteAndReadmit(product: Product, random: Random): Promise<void>
   const { site } = product;
   const server = random.pick(site.servers);
   const nodeId = nodeOfBroker(server.nodeId);
-  if (site.image.featureLevel < featureLevels.demotions) return expectRejection(product, nodeId, "UNSUPPORTED_VERSION");
   if (site.bootstrap.length === 1) return expectRejection(product, nodeId, "INVALID_REQUEST");
   await product.administer("demoting a node", (admin) => admin.setDemoted(nodeId, true));
   if (random.chance(0.3)) await restart(product, server);

@@ -1,6 +1,6 @@
 // Events that move replicas: to other brokers, and to the second broker of each node.
 
-import { featureLevels, nodeOfBroker } from "@varve/model";
+import { nodeOfBroker } from "@varve/model";
 import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
 import type { Product } from "../product.ts";
@@ -21,7 +21,6 @@ export const moves: ProductEvent = {
 export const secondBrokers: ProductEvent = {
   name: "second-brokers",
   cost: "nothing",
-  featureLevel: featureLevels.extraBrokers,
   start: (product, random) => ({
     run: () =>
       product.operate(async () => {

@@ -1,6 +1,5 @@
 // Deletes the topics, groups and queues of each workload, which then starts again under the same names.
 
-import { supportedFeatureLevels } from "@varve/model";
 import type { ProductEvent } from "../event.ts";
 
 export const recreation: ProductEvent = {
@@ -8,8 +7,6 @@ export const recreation: ProductEvent = {
   cost: "the whole history of each workload, of which nothing may come back",
   start: (product, random) => ({
     async run() {
-      // Only at the latest level does a standby know a deletion from a loss.
-      await product.until("the feature level has risen", () => product.featureLevelMax === supportedFeatureLevels.max);
       await product.operate(async () => {
         const { signal } = new AbortController();
         const owner = await product.persist("connecting", () => product.connect(product.operator, random, signal));

@@ -2,13 +2,11 @@
 
 import { createBackup, Repository, Restore } from "@varve/backup";
 import type { Admin } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import type { ProductEvent } from "../event.ts";
 
 export const restore: ProductEvent = {
   name: "restore",
   cost: "what was acknowledged since the last backup began",
-  featureLevel: featureLevels.backups,
   start(product, random) {
     const { signal } = new AbortController();
     const { ports, objectStore } = product.operator;

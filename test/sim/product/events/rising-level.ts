@@ -1,21 +1,16 @@
-// The cluster starts at an earlier feature level, and a rolling restart raises it.
+// The cluster starts at the last release's feature level, and a rolling restart raises it to this release's.
 
 import { supportedFeatureLevels } from "@varve/model";
 import type { ProductEvent } from "../event.ts";
 import { restart } from "./restart.ts";
 
-/** The first level with the catalog, and so with gateways, schedules and the registry. */
-const levelMin = 5;
-
 export const risingLevel: ProductEvent = {
   name: "rising-level",
   cost: "the delays of its restarts",
-  start(product, random) {
-    const { max } = supportedFeatureLevels;
-    const needed = [...product.plan.workloads, ...product.plan.events].map(
-      ({ featureLevel = levelMin }) => featureLevel,
-    );
-    product.featureLevelMax = Math.max(random.integer(levelMin, max - 1), ...needed);
+  start(product) {
+    const { min, max } = supportedFeatureLevels;
+    const needed = [...product.plan.workloads, ...product.plan.events].map(({ featureLevel = min }) => featureLevel);
+    product.featureLevelMax = Math.max(min, ...needed);
     return {
       run: () =>
         product.operate(async () => {

@@ -2,7 +2,6 @@
 
 import type { Admin } from "@varve/client";
 import { isStaged, topicByName } from "@varve/metadata";
-import { featureLevels } from "@varve/model";
 import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
 import type { Product } from "../product.ts";
@@ -23,7 +22,7 @@ export const forcedPromotion: ProductEvent = standbyEvent("forced-promotion", la
 });
 
 export const returning: ProductEvent = standbyEvent("return", lastSeconds, async (product, random) => {
-  const hasStrays = product.site.image.featureLevel >= featureLevels.rewoundGroups && product.world.seed % 2 === 0;
+  const hasStrays = product.world.seed % 2 === 0;
   if (hasStrays) await prepareStrayGroups(product);
   const old = await handOver(product, random, random.chance(0.5));
   await product.sleep(random.below(6_000));
@@ -46,7 +45,7 @@ function standbyEvent(name: string, cost: string, run: (product: Product, random
   const start: ProductEvent["start"] = (product, random) => ({
     run: () => product.succeed(() => run(product, random)),
   });
-  return { name, cost, featureLevel: featureLevels.mirrors, start };
+  return { name, cost, start };
 }
 
 /** @param returned a cluster that was in service before, in place of an empty one. @returns the old cluster. */

@@ -1,7 +1,6 @@
 // Rewrites a few keys of a compacted topic, and reads the topic whole or through `varve.table`.
 
 import type { Table } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
 import { closeAtShutdown, createTopics, read, removeAll } from "./resources.ts";
@@ -15,7 +14,6 @@ const countOf = (value: string) => Number(value.split("-")[1]);
 export const compaction: Workload = {
   name: "compaction",
   guarantee: "each key keeps its latest value, and all its values for the compaction lag that the topic began with",
-  featureLevel: featureLevels.compaction,
   config: (_, random) => ({ "log.cleaner.min.compaction.lag.ms": random.pick([0, dayMs]) }),
   start(context) {
     const { name } = context;
@@ -40,7 +38,6 @@ export const compaction: Workload = {
 export const table: Workload = {
   name: "table",
   guarantee: "a table that follows its topic has the latest committed value of each key",
-  featureLevel: featureLevels.transactions,
   start(context) {
     const ledger = new Ledger(context);
     let current: Table<string> | undefined;

@@ -1,7 +1,6 @@
 // A queue object whose worker rejects jobs, and whose owner redrives their dead letters now and then.
 
 import type { QueueJob, Varve } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { closeAtShutdown, queuePolicy } from "./resources.ts";
@@ -9,7 +8,6 @@ import { closeAtShutdown, queuePolicy } from "./resources.ts";
 export const deadLetters: Workload = {
   name: "dead-letters",
   guarantee: "a rejected job is kept as a dead letter, until a redrive makes it run again",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const { name, random } = context;
     const ledger = new Ledger(context);

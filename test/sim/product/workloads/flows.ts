@@ -1,7 +1,6 @@
 // A queue object whose jobs are flows: a parent that runs after its two children, and reads their results.
 
 import type { QueueJob, Varve } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { closeAtShutdown, queuePolicy } from "./resources.ts";
@@ -11,7 +10,6 @@ const childrenOf = (value: string) => [`${value}/1`, `${value}/2`];
 export const flows: Workload = {
   name: "flows",
   guarantee: "every parent runs, and only with the results of its own children",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const ledger = new Ledger(context);
     const wrongResults = new Set<string>();

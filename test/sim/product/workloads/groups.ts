@@ -2,7 +2,6 @@
 // In half of the seeds one member is a `run`, with outages and a dead-letter topic. Half use `createClient`.
 
 import type { ConsumerRecord } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, Workload } from "../workload.ts";
 import { flakyService } from "./outages.ts";
@@ -14,7 +13,6 @@ const isBad = (value: string) => value.endsWith("7");
 export const groups: Workload = {
   name: "groups",
   guarantee: "a group skips no record of its topic, and another cluster repeats none that the group has committed",
-  featureLevel: featureLevels.compaction,
   start(context) {
     const { name, costs, random, nowMs } = context;
     const ledger = new Ledger(context);

@@ -1,7 +1,6 @@
 // A queue object with a rate limit. Each job's `ref` is saved as JSON, and another process asks for its result.
 
 import { JobError, type Varve } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { closeAtShutdown, queuePolicy } from "./resources.ts";
@@ -13,7 +12,6 @@ const checkedKeptMax = 20;
 export const jobRefs: Workload = {
   name: "job-refs",
   guarantee: "a saved ref gives its own job's result, and never that of a job which has taken a lost one's offset",
-  featureLevel: featureLevels.cursorEpochs,
   start(context) {
     const ledger = new Ledger(context);
     const refs = new Map<string, string>();

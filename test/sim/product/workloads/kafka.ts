@@ -1,6 +1,6 @@
 // Clients of the Kafka protocol: an idempotent producer with a consumer that commits, and a transactional producer.
 
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import { BatchBuilder, leaderEpochOf, readRecords, walkBatches } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { KafkaConnections, kafkaPort, requestTimeoutMs } from "../../kafka/connections.ts";
@@ -34,7 +34,6 @@ export const kafka: Workload = {
   name: "kafka",
   guarantee:
     "a retried record is stored once, also by another cluster, and a consumer's committed position stays valid",
-  featureLevel: featureLevels.namedListeners,
   config,
   start: produceAndConsume,
 };

@@ -1,7 +1,6 @@
 // A steady load on every partition of a topic, which readers of several kinds follow. In half of the seeds the topic
 // has one replica, so that an outage takes down only some of its partitions.
 
-import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Deadlines, enforce, perProcess } from "../deadlines.ts";
 import { Ledger } from "../ledger.ts";
@@ -18,7 +17,6 @@ const restartMs = 100;
 export const liveReaders: Workload = {
   name: "live-readers",
   guarantee: "while the writes go on, each record of a healthy partition reaches each reader within a bound",
-  featureLevel: featureLevels.transactions,
   start(context) {
     const { name: topic, random, nowMs } = context;
     const ledger = new Ledger(context);

@@ -1,6 +1,5 @@
 // Appends records with the default producer, and reads them back.
 
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { createTopics, read, removeAll } from "./resources.ts";
@@ -8,7 +7,6 @@ import { createTopics, read, removeAll } from "./resources.ts";
 export const log: Workload = {
   name: "log",
   guarantee: "an acknowledged record is stored once, at the offset of its receipt",
-  featureLevel: featureLevels.base,
   start(context) {
     const { name } = context;
     const ledger = new Ledger(context);

@@ -1,6 +1,5 @@
 // A monitor that polls a broker's traffic through the SDK, and the controller quorum through Kafka's protocol.
 
-import { featureLevels } from "@varve/model";
 import { KafkaConnections, kafkaPort } from "../../kafka/connections.ts";
 import type { Workload } from "../workload.ts";
 
@@ -9,7 +8,6 @@ const request = { topics: [{ topicName: "__cluster_metadata", partitions: [{ par
 export const monitoring: Workload = {
   name: "monitoring",
   guarantee: "every broker reports its traffic, and the quorum's leader is one of its voters",
-  featureLevel: featureLevels.nodeFigures,
   config: (host) => ({ "kafka.listener": [`${host}:${kafkaPort}`] }),
   start() {
     const problems = new Set<string>();

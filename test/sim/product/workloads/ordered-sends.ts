@@ -1,7 +1,6 @@
 // Bursts of sends to one key, each with options of its own, made concurrently or in a transaction.
 
 import type { ConsumerRecord, SendOptions, VarveSendOptions } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import type { Random } from "@varve/sim";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, Workload } from "../workload.ts";
@@ -15,7 +14,6 @@ const drawJobOptions = (random: Random, jobId: string): SendOptions =>
 export const orderedSends: Workload = {
   name: "ordered-sends",
   guarantee: "one client's acknowledged sends to a key are stored in call order, whatever their options",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const { name, random } = context;
     /** A leader's own ack does not promise that the record lasts, or that it is stored once. */

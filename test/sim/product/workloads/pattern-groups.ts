@@ -1,6 +1,5 @@
 // A group with the default `from` subscribes to a pattern, and is mostly stopped. Meanwhile its topics grow, and new ones appear.
 
-import { supportedFeatureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Ledger } from "../ledger.ts";
 import type { Client, Workload } from "../workload.ts";
@@ -13,7 +12,6 @@ const visitMs = 1_500;
 export const patternGroups: Workload = {
   name: "pattern-groups",
   guarantee: "a group skips no record of a partition or a matching topic that was added while it had no member",
-  featureLevel: supportedFeatureLevels.max,
   start(context) {
     const { name, random } = context;
     // A stopped group receives nothing, which must not count as a stall.

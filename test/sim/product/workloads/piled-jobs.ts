@@ -2,7 +2,7 @@
 // scale those limits down far enough.
 
 import type { QueueJob, Varve } from "@varve/client";
-import { featureLevels, toFailure } from "@varve/model";
+import { toFailure } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { closeAtShutdown, queuePolicy } from "./resources.ts";
@@ -20,7 +20,6 @@ function ifFull(error: unknown): void {
 export const piledJobs: Workload = {
   name: "piled-jobs",
   guarantee: "an accepted job runs when it is due, however many delayed or blocked jobs are ahead of it",
-  featureLevel: featureLevels.packedJobs,
   start(context) {
     const due = new Ledger(context);
     const blocked = new Ledger({ ...context, tag: `${context.tag}-blocked` });

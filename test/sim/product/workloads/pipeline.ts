@@ -1,7 +1,6 @@
 // A pipeline without state, and the comparison of any pipeline's output with a model's.
 
 import type { ConsumerRecord } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import type { Costs } from "../costs.ts";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
@@ -11,7 +10,6 @@ import { createTopics, read, readValues, removeAll } from "./resources.ts";
 export const pipeline: Workload = {
   name: "pipeline",
   guarantee: "each input record has exactly one output record",
-  featureLevel: featureLevels.transactions,
   start(context) {
     const { name, costs } = context;
     const [input, output] = [`${name}.in`, `${name}.out`];

@@ -1,6 +1,5 @@
 // A named queue of SQS, SNS, Pub/Sub or Pulsar, through a raw client of its protocol.
 
-import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { types } from "../../../../packages/gateways/pulsar/test/connection.ts";
 import { expectFrame, PulsarClient } from "../../../../packages/gateways/pulsar/test/driver.ts";
@@ -19,14 +18,13 @@ const stayMs = 4_000;
 const workloadOf = (driver: QueueDriver): Workload => ({
   name: driver.protocol,
   guarantee: "every confirmed message is delivered, and another cluster repeats none that was acknowledged",
-  featureLevel: featureLevels.protocolGateways,
   config: (host) => listenerOf(driver, host),
   start: (context) => runOf(driver, context),
 });
 
 export const queueGateways: readonly Workload[] = [
   ...queueDrivers.map(workloadOf),
-  { ...workloadOf(sns), name: "sns", featureLevel: featureLevels.snsTopics },
+  { ...workloadOf(sns), name: "sns" },
 ];
 
 function unsubscribeFromPulsar(client: Client, topic: string): Promise<void> {

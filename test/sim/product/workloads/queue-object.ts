@@ -1,7 +1,6 @@
 // A queue object with jobs that run at once, and jobs that wait for the end of the seed unless `empty()` drops them.
 
 import type { Varve } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { closeAtShutdown, queuePolicy } from "./resources.ts";
@@ -9,7 +8,6 @@ import { closeAtShutdown, queuePolicy } from "./resources.ts";
 export const queueObject: Workload = {
   name: "queue-object",
   guarantee: "every job runs, unless empty() has dropped it, and then it never does",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const { name, costs, random, nowMs } = context;
     const [running, waiting] = [new Ledger(context), new Ledger(context)];

@@ -1,6 +1,5 @@
 // Takes jobs without a worker, as the gateways do, and rejects some of them.
 
-import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, Workload } from "../workload.ts";
@@ -11,7 +10,6 @@ const takeOptions = { limit: 4, waitMs: 1_000, from: "earliest", lockMs: queuePo
 export const rawJobs: Workload = {
   name: "raw-jobs",
   guarantee: "every job is delivered, and one whose rejection was confirmed has a dead letter",
-  featureLevel: featureLevels.jobs,
   start(context) {
     const { name, costs, nowMs } = context;
     const ledger = new Ledger(context);

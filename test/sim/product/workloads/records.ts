@@ -2,8 +2,6 @@
 
 import { Buffer } from "node:buffer";
 import type { ServiceDefinition } from "@grpc/proto-loader";
-import { decodeCursor } from "@varve/gateway";
-import { featureLevels } from "@varve/model";
 import { loadPackageDefinition } from "@varve/proto";
 import { type StreamStatus, sleep } from "@varve/runtime";
 import { secureNetwork } from "@varve/transport-grpc";
@@ -26,31 +24,20 @@ export const records: Workload = {
   name: "records",
   guarantee: "an acknowledged record is stored once, and a cursor skips no record that the last cluster holds",
   // The service was released together with queues.
-  featureLevel: featureLevels.queues,
   start(context) {
-    const { name, costs } = context;
+    const { name } = context;
     const ledger = new Ledger(context);
-    let stored: { readonly cursor: string; readonly atMs: number } | undefined;
-    /** Whether the run began at a feature level whose cursors hold no leader epochs. */
-    let mayLackEpochs = false;
+    let cursor: string | undefined;
 
-    /** A cursor without epochs cannot reveal a lost tail. The documented remedy is to read again. */
-    function usableCursor(): string | undefined {
-      if (stored === undefined) return undefined;
-      const lacksEpochs = mayLackEpochs && decodeCursor(stored.cursor).epochs === undefined;
-      return lacksEpochs && costs.hasSwitchedSince(stored.atMs) ? undefined : stored.cursor;
-    }
-    function receive({ records: received, cursor }: SubscribeResponse): void {
-      stored = { cursor, atMs: context.nowMs() };
+    function receive({ records: received, cursor: next }: SubscribeResponse): void {
+      cursor = next;
       for (const { value } of received) {
         ledger.delivered(value);
-        if (!mayLackEpochs) ledger.finished(value);
+        ledger.finished(value);
       }
     }
     return {
       async setUp(client) {
-        const { featureLevel = featureLevels.base } = await client.varve.admin.describeHealth();
-        mayLackEpochs = featureLevel < featureLevels.cursorEpochs;
         await createTopics(client, [name]);
       },
       write: (client) =>
@@ -58,7 +45,7 @@ export const records: Workload = {
       async serve(client) {
         const { ports, random, signal } = client;
         while (!signal.aborted) {
-          const request = { topics: [name], start: "start", cursor: usableCursor(), limit: random.pick([0, 0, 5]) };
+          const request = { topics: [name], start: "start", cursor, limit: random.pick([0, 0, 5]) };
           await sleep(ports.clock, random.below(awayMsMax), signal)
             .then(() => call(client, "Subscribe", request, receive))
             // A fault explains a failed call. One that keeps failing leaves records undelivered.

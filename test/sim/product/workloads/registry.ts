@@ -1,6 +1,5 @@
 // Registers a new schema in each step, and looks all of them up by their ids.
 
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 
@@ -12,7 +11,6 @@ const schemaOf = (value: string) =>
 export const registry: Workload = {
   name: "registry",
   guarantee: "a registered schema keeps its id, and no id that was ever issued stands for another schema",
-  featureLevel: featureLevels.catalog,
   start(context) {
     const { name } = context;
     const ledger = new Ledger(context);

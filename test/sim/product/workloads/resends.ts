@@ -3,7 +3,6 @@
 // so that only the broker can reject a record, and a call is stored in part.
 
 import { DeliveryError, type ProducerRecord, type VarveSendOptions } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, Workload } from "../workload.ts";
 import { createTopics, read, removeAll } from "./resources.ts";
@@ -32,7 +31,6 @@ type Outcome = "stored" | "refused" | "unknown";
 export const resends: Workload = {
   name: "resends",
   guarantee: "a record that an error calls refused is not stored, so a resend stores none twice",
-  featureLevel: featureLevels.base,
   start(context) {
     const { name, tag, random } = context;
     /** A leader's own ack does not promise that the record lasts, or that one attempt stores it once. */

@@ -1,7 +1,6 @@
 // Creates, reads and deletes the topics and groups of a workload, and ties its consumers to the client's lifetime.
 
 import type { ConsumerRecord } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import type { Client } from "../workload.ts";
 
 export const partitions = 2;
@@ -22,10 +21,9 @@ export async function createUnreplicatedTopic({ varve }: Client, name: string): 
 /** Deletes the groups, queues and topics that have the workload's name, or start with it and a dot. */
 export async function removeAll({ varve: { admin } }: Pick<Client, "varve">, workload: string): Promise<void> {
   const isOwn = (name: string) => [workload, `dlq.${workload}`].some((own) => `${name}.`.startsWith(`${own}.`));
-  const { featureLevel = featureLevels.base } = await admin.describeHealth();
-  const queues = featureLevel < featureLevels.queues ? [] : await admin.queues.list();
+  const queues = await admin.queues.list();
   for (const { groupId } of queues) if (isOwn(groupId)) await admin.queues.delete(groupId);
-  const groups = featureLevel < featureLevels.compaction ? [] : await admin.groups.list();
+  const groups = await admin.groups.list();
   for (const { groupId } of groups) if (isOwn(groupId)) await admin.groups.delete(groupId);
   for (const { name } of await admin.listTopics()) if (isOwn(name)) await admin.deleteTopic(name);
 }

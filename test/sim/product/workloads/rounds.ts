@@ -1,7 +1,6 @@
 // Runs a procedure of several steps a few times, each time on new resources. Each write of the workload is one step.
 // A step that fails or is killed is repeated, also on the next cluster, as an operator would repeat a command.
 
-import { supportedFeatureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Random } from "@varve/sim";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
@@ -35,7 +34,7 @@ const pollMs = 100;
 export function inRounds(procedure: Procedure): Workload {
   const { name, guarantee } = procedure;
   // Only at the latest level does a standby know a deletion from a loss.
-  return { name, guarantee, featureLevel: supportedFeatureLevels.max, start: (context) => runOf(procedure, context) };
+  return { name, guarantee, start: (context) => runOf(procedure, context) };
 }
 
 function runOf({ stepsOf, hasFixedTopics }: Procedure, context: RunContext): WorkloadRun {

@@ -1,6 +1,5 @@
 // A schedule that writes a record at a fixed interval.
 
-import { featureLevels } from "@varve/model";
 import { problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { createTopics, read, removeAll } from "./resources.ts";
@@ -11,7 +10,6 @@ const everyMs = 5_000;
 export const schedules: Workload = {
   name: "schedules",
   guarantee: "each tick is written exactly once",
-  featureLevel: featureLevels.schedules,
   start({ name, tag, nowMs }) {
     let [fromMs, untilMs] = [0, 0];
     return {

@@ -2,7 +2,6 @@
 // stuck, the client sends it more than its buffer holds. Sends through `varve.send` also mix `acks` and `compression`.
 
 import type { ProducerRecord, VarveSendOptions } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import type { Random } from "@varve/sim";
 import type { Place } from "../costs.ts";
 import { Deadlines, enforce, perProcess } from "../deadlines.ts";
@@ -27,7 +26,6 @@ export const drawSendOptions = (random: Random): VarveSendOptions => ({
 export const sharedBuffer: Workload = {
   name: "shared-buffer",
   guarantee: "a healthy partition acknowledges promptly, whatever the same client has sent to a stuck one",
-  featureLevel: featureLevels.base,
   start(context) {
     const { name, tag, random, costs, nowMs } = context;
     const [replicated, fragile] = [`${name}.replicated`, `${name}.fragile`];

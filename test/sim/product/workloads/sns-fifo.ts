@@ -1,6 +1,6 @@
 // Two publishers share one group of an SNS FIFO topic. It feeds two queues, and a third whose policy denies sending.
 
-import { featureLevels, queueHeaders } from "@varve/model";
+import { queueHeaders } from "@varve/model";
 import { SqsClient, sqs } from "../../../../packages/gateways/sqs/test/driver.ts";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
@@ -15,7 +15,6 @@ const Policy = JSON.stringify({
 export const snsFifo: Workload = {
   name: "sns-fifo",
   guarantee: "both queues have each confirmed message once, in the order of the sequence numbers, and a deny holds",
-  featureLevel: featureLevels.snsOutbox,
   config: (host) => listenerOf(sqs, host),
   start: runOf,
 };

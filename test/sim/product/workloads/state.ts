@@ -1,7 +1,6 @@
 // Feeds a pipeline with state, and compares its output with the model of its kind.
 
 import { tombstone } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger } from "../ledger.ts";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
 import { serveInstances } from "./instances.ts";
@@ -16,7 +15,6 @@ const dayMs = 86_400_000;
 export const statefulPipelines: readonly Workload[] = stateKinds.map((kind) => ({
   name: kind.name,
   guarantee: "the results are those of a plain model over the input that the cluster holds, each exactly once",
-  featureLevel: featureLevels.transactions,
   start: (context) => runOf(kind, context),
 }));
 

@@ -1,6 +1,5 @@
 // Subscriptions that keep messages while their client is away: an MQTT session, and a queue that is bound to an exchange.
 
-import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { mqtt5 } from "../../../../packages/gateways/mqtt/test/driver.ts";
 import { stomp } from "../../../../packages/gateways/stomp/test/driver.ts";
@@ -24,7 +23,6 @@ async function comeAndGo({ signal, ports, random }: Client, stay: () => Promise<
 export const mqttSession: Workload = {
   name: "mqtt-session",
   guarantee,
-  featureLevel: featureLevels.protocolGateways,
   config(host) {
     return { ...listenerOf(mqtt5, host), "gateway.routes": [`${this.name}/#=${this.name}`] };
   },
@@ -76,7 +74,6 @@ export const mqttSession: Workload = {
 export const boundQueue: Workload = {
   name: "bound-queue",
   guarantee,
-  featureLevel: featureLevels.protocolGateways,
   config: (host) => listenerOf(stomp, host),
   start(context) {
     const { name } = context;

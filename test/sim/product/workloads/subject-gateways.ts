@@ -1,6 +1,5 @@
 // A publisher and a subscriber of a protocol with subjects, on two nodes, through raw clients.
 
-import { featureLevels } from "@varve/model";
 import { drivers } from "../../../support/protocols/drivers.ts";
 import { type Driver, demand } from "../../../support/protocols/raw-client.ts";
 import { Ledger } from "../ledger.ts";
@@ -14,7 +13,6 @@ export const subjectGateways: readonly Workload[] = drivers.map((driver) => {
     name,
     guarantee:
       "a message that was confirmed or read from its topic is stored, and subscribers get new messages after every event",
-    featureLevel: featureLevels.protocolGateways,
     config(host) {
       return { ...listenerOf(driver, host), "gateway.routes": [`${this.name}/#=${this.name}`] };
     },

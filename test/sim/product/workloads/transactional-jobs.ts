@@ -1,7 +1,6 @@
 // Jobs and flows that are added in a transaction, beside a record, or by a pipeline.
 
 import { defineQueue, type JobTransaction, type QueueJob } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, RunContext, Workload } from "../workload.ts";
 import { serveInstances } from "./instances.ts";
@@ -11,7 +10,6 @@ import { closeAtShutdown, createTopics, queuePolicy, read, readValues, removeAll
 export const jobTransactions: Workload = {
   name: "job-transactions",
   guarantee: "a transaction stores its record and its job, or neither, and only committed jobs run",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const { costs, random, nowMs } = context;
     const { ledger, topic, add, storedJobs, checkRuns, ...run } = queueAndTopic(context);
@@ -58,7 +56,6 @@ export const jobTransactions: Workload = {
 export const jobPipeline: Workload = {
   name: "job-pipeline",
   guarantee: "each input record has exactly one job, which runs",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const { ledger, topic, add, storedJobs, checkRuns, ...run } = queueAndTopic(context);
     const servePipeline = (client: Client) =>

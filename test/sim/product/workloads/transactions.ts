@@ -1,6 +1,5 @@
 // Transactions across two topics, which commit or abort at once, or stay open for longer than a seed's events.
 
-import { featureLevels } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
@@ -13,14 +12,12 @@ const openMsMax = 600_000;
 export const transactions: Workload = {
   name: "transactions",
   guarantee,
-  featureLevel: featureLevels.transactions,
   start: transfers,
 };
 
 export const longTransaction: Workload = {
   name: "long-transaction",
   guarantee,
-  featureLevel: featureLevels.transactions,
   start(context) {
     const run = transfers(context);
     const topic = `${context.name}.open`;

@@ -1,24 +1,13 @@
 // Jobs that a rule keeps waiting: those of a paused key, and debounced ones with a longest wait.
-// Both workloads start below the feature level of their rule, where their calls must fail and not be ignored.
 
 import type { QueueJob, Varve } from "@varve/client";
-import { featureLevels, toFailure } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
 import { closeAtShutdown, queuePolicy } from "./resources.ts";
 
-/** Returns a handler that passes over the rejection of a call, but only while the cluster is below `level`. */
-function ifBelow(level: number, varve: Varve): (error: unknown) => Promise<void> {
-  return async (error) => {
-    if (toFailure(error).code !== "UNSUPPORTED_VERSION") throw error;
-    if (((await varve.admin.describeHealth()).featureLevel ?? level) >= level) throw error;
-  };
-}
-
 export const pausedKeys: Workload = {
   name: "paused-keys",
   guarantee: "no job runs while its key is paused, and every job runs afterwards",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const { name, costs, random, nowMs } = context;
     const ledger = new Ledger(context);
@@ -42,8 +31,8 @@ export const pausedKeys: Workload = {
         await ledger.write(async (value) => {
           const queue = queueOf(varve);
           const key = random.chance(0.5) ? value : "shared";
-          if (key === value)
-            await queue.pauseKey(key).then(() => pausedMs.set(key, nowMs()), ifBelow(featureLevels.pausedKeys, varve));
+          if (key === value) await queue.pauseKey(key);
+          pausedMs.set(key, nowMs());
           await queue.add("job", value, { key });
         });
         const [oldest] = pausedMs.keys();
@@ -70,7 +59,6 @@ const burstUpdates = 8;
 export const longestWait: Workload = {
   name: "longest-wait",
   guarantee: "a debounced burst leaves one job, which is due by the longest wait of its first update",
-  featureLevel: featureLevels.jobRules,
   start(context) {
     const ledger = new Ledger(context);
     const queueOf = (varve: Varve) => varve.queue(context.name, queuePolicy);
@@ -79,17 +67,15 @@ export const longestWait: Workload = {
     return {
       setUp: ({ varve }) => queueOf(varve).ready(),
       write: ({ varve }) =>
-        ledger
-          .write((value, count) => {
-            const id = `burst-${Math.floor(count / burstUpdates)}`;
-            const waitMs = (count % burstUpdates === 0 ? 1 : 3) * dayMs;
-            updates.set(value, { id, waitMs });
-            return queueOf(varve).add("job", value, {
-              delayMs: waitMs,
-              deduplication: { id, mode: "debounce", maxWaitMs: waitMs },
-            });
-          })
-          .catch(ifBelow(featureLevels.inheritedWaits, varve)),
+        ledger.write((value, count) => {
+          const id = `burst-${Math.floor(count / burstUpdates)}`;
+          const waitMs = (count % burstUpdates === 0 ? 1 : 3) * dayMs;
+          updates.set(value, { id, waitMs });
+          return queueOf(varve).add("job", value, {
+            delayMs: waitMs,
+            deduplication: { id, mode: "debounce", maxWaitMs: waitMs },
+          });
+        }),
       serve(client) {
         const worker = queueOf(client.varve).work({ job: ({ data }) => void early.add(data) });
         return closeAtShutdown(client, worker, worker);

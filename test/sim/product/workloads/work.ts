@@ -2,7 +2,6 @@
 // Half of the seeds use `varve.workBatches`, half have outages in the handler, and half use `createClient`.
 
 import type { Job } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Ledger } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
@@ -12,7 +11,6 @@ import { closeAtShutdown, createTopics, queuePolicy, readValues, removeAll } fro
 export const work: Workload = {
   name: "work",
   guarantee: "every job is delivered, and another cluster repeats none that was accepted",
-  featureLevel: featureLevels.jobs,
   start(context) {
     const { name } = context;
     const ledger = new Ledger(context);

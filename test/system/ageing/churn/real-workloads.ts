@@ -1,7 +1,6 @@
 // The churn that the product seeds lack: state that clients abandon, and the APIs that need a real HTTP client.
 
 import { once } from "node:events";
-import { featureLevels } from "@varve/model";
 import { mqtt311 } from "../../../../packages/gateways/mqtt/test/driver.ts";
 import type { Client, Workload } from "../../../sim/product/workload.ts";
 import { publish, visitRaw } from "../../../sim/product/workloads/raw-clients.ts";
@@ -23,7 +22,6 @@ function workloadOf(
   return {
     name,
     guarantee: "every call succeeds",
-    featureLevel: featureLevels.protocolGateways,
     config: () => (listener === undefined ? {} : { [`${listener}.listener`]: "" }),
     start(context) {
       let count = 0;
