@@ -107,12 +107,13 @@ const sharedLeases = {
 
 export function inputOptions({ directory, kind, shares, subpaths = [] }) {
   const entry = kind === "library" ? "index" : "main";
+  const { exports } = [...workspace.values()].find((one) => one.directory === directory);
   const isBundled = (specifier) => isAbsolute(specifier) || /^(?:\.|@varve\/|@oxc-project\/)/.test(specifier);
   return {
     cwd: join(root, directory),
     input: {
       [entry]: join(root, directory, "src", `${entry}.ts`),
-      ...Object.fromEntries(subpaths.map((name) => [name, join(root, directory, "src", name, "index.ts")])),
+      ...Object.fromEntries(subpaths.map((name) => [name, join(root, directory, exports[`./${name}`])])),
     },
     platform: "node",
     external: (specifier, _importer, isResolved) =>

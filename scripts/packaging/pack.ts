@@ -17,7 +17,6 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { type OutputChunk, rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
-import * as tooling from "../../packages/client/src/tooling.ts";
 import { buildPackage, inlinedLibraries, inputOptions, type PackageSource } from "./build.mjs";
 import { repositoryUrl } from "./repository.ts";
 
@@ -25,7 +24,7 @@ const root = join(import.meta.dirname, "../..");
 const repository = repositoryUrl(root);
 
 const packages: Readonly<Record<string, PackageSource>> = {
-  "@varve/client": { directory: "packages/client", kind: "library", shares: [], subpaths: ["state"] },
+  "@varve/client": { directory: "packages/client", kind: "library", shares: [], subpaths: ["state", "tooling"] },
   "@varve/testing": { directory: "packages/tools/testing", kind: "library", shares: ["@varve/client"] },
   "@varve/replay": { directory: "packages/replay", kind: "library", shares: ["@varve/client"] },
   "@varve/nestjs": {
@@ -104,7 +103,7 @@ function manifestOf(name: string, source: PackageSource, chunks: readonly Output
     engines,
     type: "commonjs",
     ...entryFields[kind],
-    ...(subpaths && subpathFields(name === "@varve/client" ? [...subpaths, "tooling"] : subpaths)),
+    ...(subpaths && subpathFields(subpaths)),
     sideEffects: kind === "command",
     files: ["dist", "proto"],
     dependencies: Object.fromEntries(Object.entries(dependenciesOf(chunks)).filter(([name]) => !(name in peers))),
@@ -133,28 +132,6 @@ async function writeLibraryEntries(source: PackageSource, chunks: readonly Outpu
   }
 }
 
-/** The root still exports these names, so the subpath takes them from there, without their deprecation. */
-function writeToolingEntries(dist: string): void {
-  const names = Object.keys(tooling);
-  const write = (extension: string, ...lines: string[]) =>
-    writeFileSync(join(dist, `tooling.${extension}`), `${lines.join("\n")}\n`);
-  write(
-    "cjs",
-    '"use strict";',
-    'const root = require("./index.cjs");',
-    ...names.map((name) => `exports.${name} = root.${name};`),
-  );
-  write("mjs", `export { ${names.join(", ")} } from "./index.cjs";`);
-  const declarations = names.map((name) => `export declare const ${name}: typeof root.${name};`);
-  write(
-    "d.cts",
-    'import type * as root from "./index.cjs";',
-    ...declarations,
-    "export type SchemaCache = root.SchemaCache;",
-  );
-  write("d.mts", 'export * from "./tooling.cjs";');
-}
-
 function writeCommandEntry(dist: string): void {
   const versionCheck = readFileSync(join(import.meta.dirname, "node-version.cjs"), "utf8");
   writeFileSync(join(dist, "varve.cjs"), `#!/usr/bin/env node\n${versionCheck}require("./main.cjs");\n`, {
@@ -178,7 +155,6 @@ async function pack(name: string, source: PackageSource, destination: string): P
     const chunks = await buildPackage(source, dist);
     if (source.kind === "library") await writeLibraryEntries(source, chunks, dist);
     else writeCommandEntry(dist);
-    if (name === "@varve/client") writeToolingEntries(dist);
     writeInlinedLicenses(chunks, dist);
     writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifestOf(name, source, chunks), undefined, 2)}\n`);
     copyFileSync(join(root, source.directory, "README.md"), join(stage, "README.md"));

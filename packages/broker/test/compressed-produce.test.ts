@@ -20,7 +20,7 @@ import { FakeController } from "./fake-controller.ts";
 function compressed(records: readonly (readonly [key: string | null, sizeBytes: number])[]): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, nodeCompression);
   for (const [key, sizeBytes] of records) builder.append(100, key, new Uint8Array(sizeBytes));
-  return builder.finish({ codec: "zstd", uncompressedBytesMax: 0 });
+  return builder.finish({ codec: "zstd" });
 }
 
 const smallSegments = { kind: "topic-config", topicId: orders, key: "segment.bytes", value: "1048576" };

@@ -1,5 +1,5 @@
 import { emptyImage, type MetadataImage, replayAll } from "@varve/metadata";
-import { defaults, featureLevels, serverConfigTable } from "@varve/model";
+import { defaults, serverConfigTable } from "@varve/model";
 import { expect, test, vi } from "vitest";
 import { FilePublisher, type FilePublisherOptions } from "../src/settings/file-publisher.ts";
 
@@ -12,7 +12,7 @@ test("a file value that the cluster overrides is logged once per process", () =>
     logger: { warn },
     link: { publishSettings: async () => {} },
   } as unknown as FilePublisherOptions);
-  const image = replayAll({ ...emptyImage, featureLevel: featureLevels.settings }, [
+  const image = replayAll({ ...emptyImage, featureLevel: 8 }, [
     { kind: "setting", resourceType: "cluster", resourceName: "", key: "log.retention.ms", value: "259200000" },
   ]);
   for (const epoch of [1, 2])

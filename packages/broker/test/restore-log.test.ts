@@ -1,6 +1,6 @@
 // What the leader of a restored partition does with a backup's batches.
 
-import { featureLevels, transactionalProducerId } from "@varve/model";
+import { transactionalProducerId } from "@varve/model";
 import { BatchBuilder, stampBatch } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
@@ -10,8 +10,7 @@ import { FakeController } from "./fake-controller.ts";
 const restoring = { kind: "topic-config", topicId: orders, key: "restore.id", value: "backup" } as const;
 
 function restoringController(): FakeController {
-  const level = { kind: "feature-level", level: featureLevels.backups } as const;
-  return new FakeController([level, ...topicRecords(orders, "orders", 1, 1), restoring]);
+  return new FakeController([...topicRecords(orders, "orders", 1, 1), restoring]);
 }
 
 test("a restore does not continue a log that has lost its uncommitted batches", () =>

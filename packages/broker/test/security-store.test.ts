@@ -24,10 +24,9 @@ const acl: Acl = {
   resourceName: "orders",
   patternType: "literal",
 };
-const level3 = () => new FakeController([{ kind: "feature-level", level: 3 }]);
 
 test("listings wait for what the controller has committed, are sorted, and omit keys", () =>
-  withBroker(machine(), level3(), async ({ broker: { security }, controller, sleep }) => {
+  withBroker(machine(), new FakeController(), async ({ broker: { security }, controller, sleep }) => {
     const index = controller.index + 1;
     controller.api.committedIndex = async () => index;
     const listings = Promise.all([
@@ -53,7 +52,7 @@ test("listings wait for what the controller has committed, are sorted, and omit 
   }));
 
 test("a change resolves once the broker has applied it", () =>
-  withBroker(machine(), level3(), async ({ broker, controller }) => {
+  withBroker(machine(), new FakeController(), async ({ broker, controller }) => {
     controller.api.createAcls = async () => {
       controller.commit({ kind: "acl", acl });
       return [{ kind: "ok", value: undefined }];
@@ -63,7 +62,7 @@ test("a change resolves once the broker has applied it", () =>
   }));
 
 test("a change with an unknown outcome is not sent again", () =>
-  withBroker(machine(), level3(), async ({ broker, controller }) => {
+  withBroker(machine(), new FakeController(), async ({ broker, controller }) => {
     let calls = 0;
     controller.api.deleteAcls = async () => {
       throw new ClusterError(++calls === 1 ? "NOT_CONTROLLER" : "REQUEST_TIMED_OUT", "lost leadership");
@@ -73,20 +72,20 @@ test("a change with an unknown outcome is not sent again", () =>
   }));
 
 test("without a controller, syncAccess fails and no stale list is served", () =>
-  withBroker(machine(), level3(), async ({ broker: { security }, controller }) => {
+  withBroker(machine(), new FakeController(), async ({ broker: { security }, controller }) => {
     controller.api.committedIndex = () => new Promise(() => {});
     await expect(security.syncAccess(signal)).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
     await expect(security.listUsers(signal)).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
   }));
 
 test("a filter with an unknown value is rejected", () =>
-  withBroker(machine(), level3(), async ({ broker }) => {
+  withBroker(machine(), new FakeController(), async ({ broker }) => {
     const filter = { operation: "any" } as unknown as AclFilter;
     await expect(broker.security.listAcls(filter, signal)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   }));
 
 test("an older image from a lagging controller does not reach access control", () => {
-  const controller = level3();
+  const controller = new FakeController();
   let deliver: MetadataListener = () => {};
   const metadata = (listener: MetadataListener) => {
     deliver = listener;

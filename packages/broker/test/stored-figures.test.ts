@@ -1,11 +1,10 @@
 import { emptyImage, type MetadataImage } from "@varve/metadata";
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { FigureTracker } from "../src/budget/stored-figures.ts";
 import { isUntouched, settingsFootprint } from "../src/controller-link/footprints.ts";
 
 const figures = { budget: "1000 2000", segments: "0 0", producers: "0 0", "catalog schemas": "300 0" };
-const bare: MetadataImage = { ...emptyImage, featureLevel: featureLevels.nodeMemory };
+const bare: MetadataImage = { ...emptyImage, featureLevel: 8 };
 const image: MetadataImage = {
   ...bare,
   settings: {

@@ -265,15 +265,11 @@ test("with durability=replicated, a protocol 1 abort is fsynced before the next 
   expect(await ends).toEqual({ durableEnd: 2, logEnd: 2 });
 });
 
-test.each([
-  [4, 1],
-  [5, 0],
-])("at feature level %i, a repeated first init with a producer key returns epoch %i", (level, producerEpoch) =>
-  withBroker(machine(), new FakeController([...topics, { kind: "feature-level", level }]), async ({ broker }) => {
+test("a repeated first init with a producer key keeps its epoch", () =>
+  withBroker(machine(), new FakeController(topics), async ({ broker }) => {
     const init = () =>
       broker
         .transactionApi(0)
         .initTransactions({ transactionalId: "id", timeoutMs: 60_000, producerKey: "key" }, signal);
-    expect({ ...(await init()), producerEpoch }).toEqual(await init());
-  }),
-);
+    expect({ ...(await init()), producerEpoch: 0 }).toEqual(await init());
+  }));

@@ -76,9 +76,6 @@ export type { ClientPorts } from "./connection/client-context.ts";
 export type { TopicPartition } from "./connection/routing/leader-calls.ts";
 export type { PartitionOffset, Position } from "./connection/routing/list-positions.ts";
 export type { WaitDetails, Waiter, WaitReporter } from "./connection/waits/wait-reporter.ts";
-export * from "./deprecated.ts";
-// Named, because the types of mirror-admin.ts include this name too.
-export { isSplitFrom } from "./deprecated.ts";
 export { Admin } from "./facade/admin.ts";
 export { defaultPort } from "./facade/bootstrap.ts";
 export { connect } from "./facade/connect.ts";

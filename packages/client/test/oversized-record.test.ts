@@ -8,7 +8,7 @@ import { ConsumedBatch } from "../src/log/consumer/consumed-batch.ts";
 test("only that record is reported, and its neighbours are delivered", () => {
   const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, compression);
   for (const value of ["before", new Uint8Array(decompressedBytesMax), "after"]) builder.append(5, null, value);
-  const bytes = builder.finish({ codec: "zstd", uncompressedBytesMax: 0 });
+  const bytes = builder.finish({ codec: "zstd" });
   const read = (from: number) => {
     const corruption: number[][] = [];
     const onDamage = (error) => corruption.push([error.from, error.resumeAt]);

@@ -36,12 +36,3 @@ test("one fetch is delivered in parts of bounded size, without the aborted recor
     { from: 25, nextOffset: 30, records: 4 },
   ]);
 });
-
-test("below feature level 5, the producer writes no batch that an older broker could not read", async () => {
-  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config: { "feature.level.max": 4 } });
-  const varve = await cluster.connect();
-  await cluster.run(varve.admin.createTopic({ name: "t" }));
-  await expect(cluster.run(varve.send("t", { value }, options))).rejects.toThrow(
-    /max.message.bytes is 1048588.*older readers/,
-  );
-});

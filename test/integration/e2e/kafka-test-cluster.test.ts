@@ -91,9 +91,6 @@ test("auto-creation can be turned off", patiently, async () => {
 
 test("options that Kafka clients cannot work with are rejected", async () => {
   await expect(startCluster({ kafka: true, clock: "virtual" })).rejects.toThrow("needs the real clock");
-  await expect(startCluster({ kafka: true, config: { "feature.level.max": 1 } })).rejects.toThrow(
-    "feature.level.max of at least 2",
-  );
 });
 
 test(

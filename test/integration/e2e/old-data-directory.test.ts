@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { varve as cli } from "../../support/processes/server-process.ts";
 import { VersionedNode } from "../../support/processes/versioned-node.ts";
 
-test("a level 1 directory opens whole, and keeps its format until the level is raised", async () => {
+test("a level 1 directory opens whole, and gets the current format", async () => {
   const directory = mkdtempSync(join(tmpdir(), "varve-upgrade-"));
   cpSync(join(import.meta.dirname, "../../support/fixtures/level-1"), directory, { recursive: true });
   const node = new VersionedNode({ "data-dir": directory, listener: "127.0.0.1:0" });
@@ -22,19 +22,17 @@ test("a level 1 directory opens whole, and keeps its format until the level is r
     `value ${at}`.padEnd(100, "."),
   ]);
 
-  for (const level of [1, 2]) {
+  for (const start of [1, 2]) {
     {
-      await using varve = await connect(await node.start(cli, { "feature-level-max": level }));
+      await using varve = await connect(await node.start(cli));
       const records = varve.consume("orders", { from: "earliest", until: { offset: 60 } });
       expect(await Array.fromAsync(records, (record) => [record.offset, record.keyText(), record.text()])).toEqual(
         written,
       );
-      expect(await varve.send("orders", { key: "new", value: "new" })).toMatchObject({ offset: 59 + level });
-      const altered = varve.admin.alterConfigs("orders", { set: { "cleanup.policy": "compact" } });
-      if (level === 1) await expect(altered).rejects.toThrow("feature.level.max");
-      else await altered;
+      expect(await varve.send("orders", { key: "new", value: "new" })).toMatchObject({ offset: 59 + start });
+      await varve.admin.alterConfigs("orders", { set: { "cleanup.policy": "compact" } });
     }
     await node.stop("SIGTERM");
-    expect(readFileSync(join(directory, "meta.properties"), "utf8")).toContain(`version=${level}\n`);
+    expect(readFileSync(join(directory, "meta.properties"), "utf8")).toContain("version=2\n");
   }
 });

@@ -146,12 +146,6 @@ test("a join of streams stops at a restored side", async () => {
   await expect(join()).rejects.toMatchObject(stopped("archive-0"));
 });
 
-test("where the cluster cannot mark a restored topic, the first record stops the pipeline", async () => {
-  const stage = await counted("keyed", { config: { "feature.level.max": 7 } });
-  await stage.restore({ topic: "clicks" });
-  await expect(stage.count()).rejects.toMatchObject(stopped("is a copy of a record"));
-});
-
 test.each(["keyed", "grouped"] as const)("a %s pipeline stops at a replay into its recreated input", async (kind) => {
   const stage = await counted(kind);
   await stage.create();

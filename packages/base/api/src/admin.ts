@@ -91,8 +91,7 @@ export interface HealthFinding {
 export interface ClusterHealth {
   readonly clusterId: string;
   /**
-   * The cluster's feature level, like Kafka's `metadata.version`. Absent from a broker that
-   * predates feature levels, which implies level 1.
+   * The cluster's feature level, like Kafka's `metadata.version`.
    */
   readonly featureLevel?: number | undefined;
   /** The active controller; undefined if none responds. */
@@ -111,13 +110,13 @@ export interface ClusterHealth {
   readonly belowMinInSync: AffectedPartitions;
   /**
    * Up to 100 problems and warnings that individual brokers report, problems first. A broker that
-   * is down, slow or of an older release reports none.
+   * is down or slow reports none.
    */
   readonly findings?: readonly HealthFinding[] | undefined;
   /**
    * The responding broker, and the time since its metadata was last known to be current. A report from a stale
    * view says nothing reliable about other nodes. With `isCutOff` the fault is probably that broker's own, so
-   * controllers that it cannot reach may be running. Older brokers omit this field.
+   * controllers that it cannot reach may be running.
    */
   readonly view?:
     | { readonly brokerId: NodeId; readonly ageMs: number; readonly isStale: boolean; readonly isCutOff: boolean }
@@ -231,7 +230,7 @@ export interface MetadataVersion {
   readonly brokerId: NodeId;
 }
 
-/** The result of looking up, creating or deleting a topic. An older broker, and feature level 1, give no version. */
+/** The result of looking up, creating or deleting a topic. A denied or invalid request may have no version. */
 export type TopicOutcome<T> = Outcome<T> & {
   readonly metadataVersion?: MetadataVersion | undefined;
   /** Set by a lookup that has found the topic. */
@@ -253,7 +252,7 @@ export interface RecordLimits {
 
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };
 
-/** The replicas of each new partition, preferred leader first. Needs feature level 2. */
+/** The replicas of each new partition, preferred leader first. */
 export type ReplicaAssignments = readonly (readonly NodeId[])[];
 
 /** A topic's new partition count, optionally with the replicas of the added partitions. */

@@ -71,8 +71,7 @@ export interface BatchQuery {
   readonly bytesMax: number;
   /**
    * Lets the leader send cached pages of its file without verifying them again, as for a fetch. Inside the broker
-   * the result is then `mapped` memory (see `ReadMemory`), which can only be passed to a socket. Earlier releases
-   * ignore this.
+   * the result is then `mapped` memory (see `ReadMemory`), which can only be passed to a socket.
    */
   readonly mayMap?: boolean | undefined;
 }
@@ -125,7 +124,7 @@ export interface BatchRestore {
   readonly half: number;
   /**
    * The log end offset that the previous restore request for this partition returned. The leader then waits only
-   * until the log is committed up to there, unless `startOffset` is set. Earlier releases ignore this.
+   * until the log is committed up to there, unless `startOffset` is set.
    */
   readonly previousEndOffset?: Offset | undefined;
 }
@@ -140,7 +139,7 @@ export interface BackupReport {
 }
 
 export interface BackupReports {
-  /** Stores the time of a finished backup, for the cluster's metrics and health. It needs feature level 7. */
+  /** Stores the time of a finished backup, for the cluster's metrics and health. */
   recordBackup(report: BackupReport, signal: AbortSignal): Promise<void>;
 }
 
@@ -154,8 +153,7 @@ export interface MetadataRestores {
 }
 
 /**
- * The calls that back up and restore a cluster. Each needs feature level 6, and those about partitions go to their
- * leader.
+ * The calls that back up and restore a cluster. Those about partitions go to their leader.
  */
 export interface BackupApi extends BackupReports, MetadataRestores {
   /**
@@ -173,7 +171,7 @@ export interface BackupApi extends BackupReports, MetadataRestores {
   /**
    * Stops the broker's transaction coordinators from committing transactions, until `releaseCommits` or for at
    * most `commitHoldMsMax`. Resolves once all earlier commits have their markers.
-   * @param holdId empty, from feature level 7, to stop nothing and only wait for those markers.
+   * @param holdId empty to stop nothing and only wait for those markers.
    * @param partitions the partitions of the transaction topic whose coordinators stop.
    */
   holdCommits(holdId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;

@@ -89,7 +89,6 @@ export interface BalanceChange {
 
 /**
  * The calls that balance a cluster and decommission brokers. Any broker forwards them to the active controller.
- * They need `featureLevels.balancing`.
  */
 export interface BalancingApi {
   /**

@@ -133,7 +133,7 @@ export interface CatalogApi {
    * equal up to their first separator.
    * @throws {ClusterError} REQUEST_TIMED_OUT if the outcome is unknown, as it is once `signal` aborts.
    * Any other error means that nothing changed: INVALID_REQUEST, MESSAGE_TOO_LARGE, POLICY_VIOLATION
-   * (the table is full), STALE_BROKER_EPOCH (an owner is fenced), UNSUPPORTED_VERSION (feature level).
+   * (the table is full), STALE_BROKER_EPOCH (an owner is fenced).
    */
   write(table: CatalogTable, changes: readonly CatalogChange[], signal: AbortSignal): Promise<CatalogWriteResult>;
   /**

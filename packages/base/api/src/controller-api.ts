@@ -81,7 +81,7 @@ export interface BrokerHeartbeatResult {
   readonly isFenced: boolean;
   /** The number of partitions the broker still leads. */
   readonly leaderCount: number;
-  /** The index of the last committed metadata entry. Older controllers omit it. */
+  /** The index of the last committed metadata entry. */
   readonly metadataIndex?: number | undefined;
 }
 
@@ -130,7 +130,7 @@ export interface ProducerIdBlock {
 /**
  * The message of the REQUEST_TIMED_OUT with which a deposed controller fails a request that it has
  * proposed. Unlike after a real timeout, the next read barrier is past the request's entry, if that
- * is ever committed. Brokers match the text, which older releases send too, so it must not change.
+ * is ever committed. Brokers match the text, which 0.5.0 sends too, so it must not change.
  */
 export const lostLeadershipMessage =
   "this controller lost leadership before it could respond; whether the request took effect is unknown";
@@ -167,13 +167,11 @@ export interface ControllerApi
   /**
    * Demotes a node's brokers, which moves leaderships and ISR membership away from them until this is reversed, or
    * ends any demotion of them.
-   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over;
-   * UNSUPPORTED_VERSION below `featureLevels.demotions`.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over.
    */
   setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;
   /**
    * Lists the brokers that seem degraded or are recovering.
-   * @throws {ClusterError} UNSUPPORTED_VERSION from an older release.
    */
   describeVerdict(signal: AbortSignal): Promise<VerdictDescription>;
 
@@ -206,7 +204,7 @@ export interface ControllerApi
   alterConfigs(change: ConfigChange, signal: AbortSignal): Promise<void>;
   /**
    * Replaces the metadata's copy of the broker's settings file. Idempotent.
-   * @throws {ClusterError} STALE_BROKER_EPOCH; INVALID_CONFIG; UNSUPPORTED_VERSION below `featureLevels.settings`.
+   * @throws {ClusterError} STALE_BROKER_EPOCH; INVALID_CONFIG.
    */
   publishSettings(
     brokerId: NodeId,
@@ -216,8 +214,7 @@ export interface ControllerApi
   ): Promise<void>;
   /**
    * Replaces the metadata's figures of a node's memory, which docs/formats/metadata.md describes. Idempotent.
-   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST; UNSUPPORTED_VERSION below
-   * `featureLevels.nodeMemory`.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST.
    */
   recordMemory(nodeId: NodeId, figures: ReadonlyMap<string, string>, signal: AbortSignal): Promise<void>;
   /** Confirms that the broker has durably deleted its logs of these deleted topics. */
@@ -271,7 +268,6 @@ export interface ControllerApi
   committedIndex(signal: AbortSignal): Promise<number>;
   /**
    * Describes the controllers' Raft state.
-   * @throws {ClusterError} UNSUPPORTED_VERSION from a controller that predates feature levels.
    */
   describeQuorum(signal: AbortSignal): Promise<QuorumDescription>;
 }

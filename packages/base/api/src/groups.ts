@@ -113,7 +113,7 @@ export interface GroupHeartbeatRequest {
   readonly restores?: readonly PartitionRestore[] | undefined;
   /**
    * Where the member writes dead letters. The group stores it if the member is joining, or if it has
-   * none yet. Ignored below feature level 8.
+   * none yet.
    */
   readonly deadLetterTopic?: string | undefined;
 }
@@ -148,7 +148,6 @@ export interface CommitOffsetsRequest {
   /**
    * The partitions to which a redrive (sending dead letters back to their topic) has copied the letters that this
    * commit counts as done. The commit must have a single offset, of the group that records the redrive's progress.
-   * Ignored below feature level 7.
    */
   readonly redriveTargets?: readonly RedriveTarget[] | undefined;
   /** For an administrative commit that copies another group: that group's history, which is added to this one's. */
@@ -188,8 +187,8 @@ export interface GroupHistory {
 /** Everything that decides which records a group reads next. */
 export interface ExportedGroup {
   readonly offsets: readonly CommittedOffset[];
-  /** What the group has subscribed to. Undefined if the coordinator's release cannot export that. */
-  readonly history: GroupHistory | undefined;
+  /** What the group has subscribed to. */
+  readonly history: GroupHistory;
 }
 
 export interface GroupSummary {
@@ -203,7 +202,7 @@ export interface GroupSummary {
   readonly pipeline?: PipelineSummary | undefined;
   /**
    * The topic to which the group's SDK consumers or pipeline write records that fail (the `deadLetter` option).
-   * Absent without one, below feature level 8, and if the caller may not describe the topic.
+   * Absent without one, and if the caller may not describe the topic.
    */
   readonly deadLetterTopic?: string | undefined;
 }
@@ -276,7 +275,7 @@ export interface GroupDescription {
   readonly pipeline?: PipelineStatus | undefined;
   /**
    * The topic to which the group's SDK consumers or pipeline write records that fail (the `deadLetter` option).
-   * Absent without one, below feature level 8, and if the caller may not describe the topic.
+   * Absent without one, and if the caller may not describe the topic.
    */
   readonly deadLetterTopic?: string | undefined;
   /** What the members report to be stuck on, the oldest first. Absent if there is nothing. */

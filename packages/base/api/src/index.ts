@@ -14,7 +14,6 @@ export * from "./coordinator-api.ts";
 export * from "./data.ts";
 export * from "./entity-limits.ts";
 export * from "./exchanges.ts";
-export * from "./group-export.ts";
 export * from "./groups.ts";
 export * from "./inspection-api.ts";
 export * from "./job-delivery.ts";

@@ -17,7 +17,7 @@ export interface AcquireRequest {
   readonly from: QueueStart;
   /**
    * The most jobs to acquire. A request with 0 and no partitions ends the wait of the member's other requests
-   * at this broker, unless the broker runs an older release.
+   * at this broker.
    */
   readonly maxRecords: number;
   /** The most bytes of records in the response. The first record may exceed the limit. */
@@ -59,18 +59,18 @@ export interface AcquireRequest {
   readonly ignoresLaterLocks?: boolean | undefined;
   /**
    * Jobs that the member holds. If set, the request acquires only later jobs with the same keys. The worker
-   * must run each key's jobs in order. A broker without `featureLevels.queueOwners` ignores it.
+   * must run each key's jobs in order.
    */
   readonly follows?: readonly FollowedJob[] | undefined;
   /**
    * The retry number, from 1, of a request that failed or got no response. The lost response may have locked
    * jobs, so the leader first requeues all of the member's jobs in these partitions, and ends its requests
-   * with a lower number. A broker of an older release ignores the field.
+   * with a lower number.
    */
   readonly retry?: number | undefined;
   /**
    * Makes the request fail with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`, so that
-   * the request cannot create it. A broker without `featureLevels.queueOwners` ignores it.
+   * the request cannot create it.
    */
   readonly ifOwner?: string | undefined;
 }
@@ -119,7 +119,7 @@ export interface AcquiredJobs {
    * no job expiry.
    */
   readonly timeMs?: number | undefined;
-  /** The group's `share.delivery.count.limit`. Absent from a broker of an older release. */
+  /** The group's `share.delivery.count.limit`. */
   readonly deliveryLimit?: number | undefined;
   /**
    * Whether checksums can be skipped, because the log has verified these batches in this same process. Never
@@ -132,7 +132,7 @@ export type JobAction = JobVerb & JobReport;
 
 type JobVerb =
   /**
-   * The job is done. With `isInOrder`, which needs `featureLevels.jobHandovers`, it stays locked until the
+   * The job is done. With `isInOrder`, it stays locked until the
    * earlier locked jobs of its key are finished, and returns to the queue if one of them does.
    */
   | { readonly kind: "accept"; readonly isInOrder?: boolean | undefined }
@@ -147,8 +147,8 @@ type JobVerb =
       readonly stack?: string | undefined;
       /**
        * Whether a gateway's shutdown has ended the delivery. That uses up no attempt, but unlike after
-       * "return", the next delivery's count is always above 1. An older server does count an attempt, and so
-       * does a group that counts expired locks.
+       * "return", the next delivery's count is always above 1. A group that counts expired locks
+       * does count an attempt.
        */
       readonly isInterrupted?: boolean | undefined;
     }
@@ -173,8 +173,7 @@ type JobVerb =
   | { readonly kind: "return"; readonly isUnstarted?: boolean | undefined }
   /**
    * The job cannot go on yet. It returns after `delayMs`, and the delivery uses up no attempt. With
-   * `isUnstarted`, no handler saw the job, so it does not count against the rate limit either. An older server
-   * counts it.
+   * `isUnstarted`, no handler saw the job, so it does not count against the rate limit either.
    */
   | { readonly kind: "postpone"; readonly delayMs: number; readonly isUnstarted?: boolean | undefined };
 
@@ -188,7 +187,7 @@ export interface Acknowledgement extends OffsetRange {
   readonly deliveryCount: number | undefined;
   /**
    * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has
-   * lost them and other records have their offsets. A broker of an older release ignores it.
+   * lost them and other records have their offsets.
    */
   readonly leaderEpoch?: number | undefined;
 }

@@ -60,14 +60,14 @@ export interface JobChange {
   readonly result: JobResult | undefined;
   /** The job's latest progress report, as JSON. Empty if it is unchanged. */
   readonly progress: Uint8Array;
-  /** Makes the coordinator start to track a job without an id. Needs `featureLevels.jobRules`. */
+  /** Makes the coordinator start to track a job without an id. */
   readonly entry?: JobEntry | undefined;
   /**
    * The offset of the job that runs in this job's place: the original of a duplicate, a replacement, or the copy
-   * of a dead letter that was sent back to the queue. Needs `featureLevels.jobRules`.
+   * of a dead letter that was sent back to the queue.
    */
   readonly nextOffset?: Offset | undefined;
-  /** The lines to append to the job's log. Needs `featureLevels.jobRules`. */
+  /** The lines to append to the job's log. */
   readonly log?: string | undefined;
 }
 

@@ -21,11 +21,6 @@ export interface HoldRequest extends Pick<AcquireRequest, "groupId" | "memberId"
    * the subscription. Any worker may send this repeatedly, with a rising `generation`.
    */
   readonly onlyReturns?: boolean | undefined;
-  /**
-   * Whether a response with jobs may have been lost. It is not sent: it makes the client search for such jobs'
-   * locks at a broker of an older release.
-   */
-  readonly isInDoubt?: boolean | undefined;
 }
 
 /**
@@ -50,10 +45,9 @@ export interface JobSubscription {
    * not in `received` return to the queue. The subscription ends when the broker stops serving one of the
    * partitions. Call it at most once. A member that still has locks in a partition may hold it whatever the
    * group's `share.owner`.
-   * @returns one outcome per partition; undefined from a broker of an older release, whose locks must be
-   *   renewed.
+   * @returns one outcome per partition.
    */
-  hold(request: HoldRequest): Promise<readonly Outcome<void>[] | undefined>;
+  hold(request: HoldRequest): Promise<readonly Outcome<void>[]>;
   /** Ends the subscription. Jobs in responses that are still in flight stay locked. */
   close(): void;
 }

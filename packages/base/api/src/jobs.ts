@@ -107,8 +107,7 @@ export interface AwaitJobsRequest {
   readonly jobs: readonly AwaitedJob[];
   readonly maxWaitMs: number;
   /**
-   * Whether to wait only until the queue has read the jobs' records, and not until they end. Needs
-   * `featureLevels.jobRules`.
+   * Whether to wait only until the queue has read the jobs' records, and not until they end.
    */
   readonly untilRead?: boolean | undefined;
 }
@@ -132,8 +131,7 @@ export interface AwaitJobsResponse {
 }
 
 /**
- * Looks up and awaits single jobs. Calls reject with UNSUPPORTED_VERSION below `featureLevels.jobs`, and may
- * fail with COORDINATOR_NOT_AVAILABLE.
+ * Looks up and awaits single jobs. Calls may fail with COORDINATOR_NOT_AVAILABLE.
  */
 export interface JobApi {
   /**

@@ -108,7 +108,7 @@ export interface MirrorActionRequest extends MirrorAction {
   readonly validateOnly: boolean;
 }
 
-/** The calls that define, watch and promote mirrors of other clusters. Each needs feature level 6. */
+/** The calls that define, watch and promote mirrors of other clusters. */
 export interface MirrorApi extends MirrorSupervision {
   /**
    * Checks the source, and then creates the mirror. For an existing one it replaces the definition, and resumes
@@ -116,7 +116,7 @@ export interface MirrorApi extends MirrorSupervision {
    */
   saveMirror(definition: MirrorDefinition, signal: AbortSignal): Promise<MirrorPlan>;
   /**
-   * Pauses, resumes, splits or removes a mirror. It needs feature level 7, and may be repeated.
+   * Pauses, resumes, splits or removes a mirror. It may be repeated.
    * @throws {ClusterError} RESOURCE_NOT_FOUND, also during a promotion.
    */
   changeMirror(request: MirrorActionRequest, signal: AbortSignal): Promise<void>;
@@ -190,8 +190,7 @@ export interface MirrorChange {
     readonly endOffset: Offset;
   }[];
   /**
-   * Keys to add to the mirror's notes, which are facts about its progress that the metadata keeps. From feature
-   * level 7.
+   * Keys to add to the mirror's notes, which are facts about its progress that the metadata keeps.
    */
   readonly notes: readonly string[];
   readonly action: MirrorAction | undefined;
@@ -310,7 +309,7 @@ export interface MirrorPeerApi extends MirrorSupervision {
   storeMirroredOffsets(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]>;
   /**
    * Rewinds the consumer groups whose progress depends on records that a mirrored partition is about to discard,
-   * and removes their members. Needs feature level 7.
+   * and removes their members.
    * @returns the ids of the groups that record how far the partition's dead letters have been sent back.
    */
   rewindGroups(request: GroupRewind, signal: AbortSignal): Promise<readonly string[]>;

@@ -66,9 +66,9 @@ export interface NodeDescription {
   readonly incarnation: string;
   /** The feature levels that the node supports, capped by its `feature.level.max`. */
   readonly featureLevels: FeatureLevelRange;
-  /** Whether the node is starting, running or stopping. Older releases omit this. */
+  /** Whether the node is starting, running or stopping. */
   readonly phase?: NodePhase | undefined;
-  /** The wall clock of the node's machine, without the node's correction. Older releases omit it. */
+  /** The wall clock of the node's machine, without the node's correction. */
   readonly machineTimeMs?: number | undefined;
   /** The index of a broker's metadata, while an active controller responds to its heartbeats. */
   readonly metadataIndex?: number | undefined;
@@ -79,7 +79,7 @@ export interface LogBounds {
   readonly logStart: Offset;
   /** The partition's high watermark, less any transaction markers just below it. */
   readonly highWatermark: Offset;
-  /** Where the log ends for read-committed consumers, without trailing markers. Older brokers omit it. */
+  /** Where the log ends for read-committed consumers, without trailing markers. */
   readonly stableEnd?: Offset | undefined;
 }
 
@@ -113,7 +113,7 @@ export interface NodeDetails {
   readonly logBytes: number;
   /** The addresses on which the node's protocol gateways listen. */
   readonly protocolListeners: readonly { readonly protocol: string; readonly address: string }[];
-  /** The broker's memory budget and its use. Absent from a node that is no broker, and from an older release. */
+  /** The broker's memory budget and its use. Absent from a node that is no broker. */
   readonly memory?: MemorySummary;
 }
 
@@ -203,8 +203,7 @@ export interface BrokerSample {
 export interface NodeApi extends MirrorPeerApi {
   describeNode(signal: AbortSignal): Promise<NodeDescription>;
   /**
-   * Tests the network link by echoing `padding`, on a connection that carries nothing else. An older release
-   * rejects the call.
+   * Tests the network link by echoing `padding`, on a connection that carries nothing else.
    */
   probeLink(padding: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /**
@@ -218,53 +217,47 @@ export interface NodeApi extends MirrorPeerApi {
    * disk.
    */
   logPositions(queries: readonly LogPositionQuery[], signal: AbortSignal): Promise<readonly LogPosition[]>;
-  /** Returns the sizes of local logs, and the spare disk space. Brokers serve it from `featureLevels.balancing`. */
+  /** Returns the sizes of local logs, and the spare disk space. */
   logSizes(partitions: readonly PartitionId[], signal: AbortSignal): Promise<LogSizes>;
   /**
-   * Returns the producer state at an offset, for a follower with an empty log. A partition's leader serves it from
-   * `featureLevels.tieredStorage`.
+   * Returns the producer state at an offset, for a follower with an empty log. A partition's leader serves it.
    */
   producerState(query: ProducerStateQuery, signal: AbortSignal): Promise<ReplicaStart>;
   /**
    * Reads intact batches, committed or not, with which another replica repairs its log. A replica in any role
-   * serves it. An older release rejects the call.
+   * serves it.
    */
   readIntactBatches(query: IntactBatchesQuery, signal: AbortSignal): Promise<IntactCopies>;
   /**
    * Checks the next few MiB of a replica on its disk, and makes them durable. Rejects with
-   * KAFKA_STORAGE_ERROR at a corrupt range that another replica may have, and starts its repair. An
-   * older release rejects the call.
+   * KAFKA_STORAGE_ERROR at a corrupt range that another replica may have, and starts its repair.
    */
   verifyLog(query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange>;
-  /** The cluster addresses that the metadata has for a node. An older release rejects the call. */
+  /** The cluster addresses that the metadata has for a node. */
   locateNode(nodeId: NodeId, signal: AbortSignal): Promise<readonly string[]>;
   /**
-   * Tells a broker that a second process with its node id is exiting, so that its health can report that. An older
-   * release rejects the call.
+   * Tells a broker that a second process with its node id is exiting, so that its health can report that.
    */
   reportDuplicate(report: DuplicateReport, signal: AbortSignal): Promise<void>;
-  /** Returns the broker's own health findings. An older release rejects the call. */
+  /** Returns the broker's own health findings. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
-  /** Gives a node the caller's memory report, and returns its own. An older release rejects the call. */
+  /** Gives a node the caller's memory report, and returns its own. */
   exchangeMemory(report: MemoryReport, signal: AbortSignal): Promise<MemoryReport>;
   /**
-   * Returns the node's release, disk use, listeners and memory. This and `brokerSample` are served from
-   * `featureLevels.nodeFigures`.
+   * Returns the node's release, disk use, listeners and memory.
    */
   nodeDetails(signal: AbortSignal): Promise<NodeDetails>;
   brokerSample(signal: AbortSignal): Promise<BrokerSample>;
   /**
-   * The calls between brokers that transactions need. They are served from feature level 4, as are those of
-   * `queues`.
+   * The calls between brokers that transactions need.
    */
   readonly transactions: TransactionPeerApi;
   readonly queues: QueuePeerApi;
   /**
-   * The calls to the partitions that a broker leads of the catalog, the cluster's internal key-value store. They
-   * are served from `featureLevels.catalog`.
+   * The calls to the partitions that a broker leads of the catalog, the cluster's internal key-value store.
    */
   readonly catalog: CatalogPeerApi;
-  /** The call between two brokers' protocol gateways. It is served from `featureLevels.protocolGateways`. */
+  /** The call between two brokers' protocol gateways. */
   readonly links: LinkPeerApi;
 }
 

@@ -48,8 +48,7 @@ export interface QueueStateQuery {
 export interface WrittenQueueState {
   readonly config: QueueConfig;
   /**
-   * How full the coordinator is for this queue, as a ratio to its limits. See `queueFills` for the thresholds. 0
-   * from an older node.
+   * How full the coordinator is for this queue, as a ratio to its limits. See `queueFills` for the thresholds.
    */
   readonly fill: number;
 }
@@ -74,8 +73,7 @@ export interface QueueStateWrite {
    */
   readonly blocks: readonly QueueStateBlock[];
   /**
-   * Changes of single jobs, such as results, to store with the blocks. At most one per job. Needs
-   * `featureLevels.jobs`.
+   * Changes of single jobs, such as results, to store with the blocks. At most one per job.
    */
   readonly changes?: readonly JobChange[];
   /**
@@ -157,13 +155,11 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
     signal: AbortSignal,
   ): Promise<readonly Outcome<WrittenQueueState>[]>;
   /**
-   * Sends many members' heartbeats at once. The broker skips groups that it does not coordinate. Needs
-   * `featureLevels.queueOwners`.
+   * Sends many members' heartbeats at once. The broker skips groups that it does not coordinate.
    */
   queueHeartbeats(heartbeats: readonly QueueHeartbeatRequest[], signal: AbortSignal): Promise<void>;
   /**
    * Asks the group's rate limit for up to `wanted` deliveries. Responds once the permits are stored as used.
-   * From `featureLevels.jobs`.
    */
   takeQueuePermits(
     groupId: string,
@@ -178,9 +174,8 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
   /**
    * Lists the share groups that read the topic of `id`, among those stored in partition `shard` of the
-   * internal queue topic. The call goes to that partition's leader, and needs feature level 5.
-   * @param includesStrict also lists groups that retention ignores. A broker without
-   *   `featureLevels.queueOwners` omits them.
+   * internal queue topic. The call goes to that partition's leader.
+   * @param includesStrict also lists groups that retention ignores.
    */
   queueReaders(
     shard: number,
@@ -195,13 +190,8 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
     signal: AbortSignal,
   ): Promise<readonly Outcome<QueuePartitionStatus>[]>;
   /**
-   * Appends one batch of dead letters without a producer id, with acks=all. Goes to the partition's leader.
-   * @throws {ClusterError} the errors of a produce request
-   */
-  appendDeadLetters(id: PartitionId, batch: Uint8Array, signal: AbortSignal): Promise<void>;
-  /**
    * Appends a batch of dead letters with acks=all, unless the partition already has one of them. So the call
-   * may be repeated, also by the queue's next leader. It needs `featureLevels.jobHandovers`.
+   * may be repeated, also by the queue's next leader.
    */
   storeDeadLetters(letters: LetterBatch, signal: AbortSignal): Promise<StoredLetters>;
   /**
@@ -224,8 +214,7 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
    */
   appendTicks(ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>>;
   /**
-   * Lists the records of schedule runs (ticks) that a partition holds. Goes to its leader. An older release
-   * rejects the call.
+   * Lists the records of schedule runs (ticks) that a partition holds. Goes to its leader.
    * @throws {ClusterError} while the partition is being copied, or a tick of the page is not committed.
    */
   findTicks(query: TickQuery, signal: AbortSignal): Promise<TickPage>;

@@ -28,7 +28,7 @@ export interface QueueConfigChange {
   readonly workerId?: string | undefined;
   /**
    * A record key to pause or resume, without changing the other keys in `share.paused.keys`. `set` must hold
-   * just that setting, with an empty value, so that an older node or a lower feature level rejects the change.
+   * just that setting, with an empty value.
    */
   readonly pauseKey?: string | undefined;
   /** How long `pauseKey` pauses at least. 0 resumes the key, and undefined pauses it until it is resumed. */
@@ -101,13 +101,11 @@ export interface JobQuery extends QueuePartitionRef {
    */
   readonly readsAhead?: boolean | undefined;
   /**
-   * Whether to leave out the jobs that a protocol gateway has locked for one of its connections. Needs
-   * `featureLevels.unheldJobs`.
+   * Whether to leave out the jobs that a protocol gateway has locked for one of its connections.
    */
   readonly skipsHeld?: boolean | undefined;
   /**
-   * Whether to list the latest finished jobs instead of unfinished jobs, up to `limit`. Needs
-   * `featureLevels.jobRules`.
+   * Whether to list the latest finished jobs instead of unfinished jobs, up to `limit`.
    */
   readonly finished?: boolean | undefined;
 }
@@ -227,24 +225,22 @@ export interface QueuePartitionStatus {
    * It rises with each removal.
    */
   readonly removedAtMs: number;
-  /** The total of jobs that workers have completed. Counted from `featureLevels.jobs` on. */
+  /** The total of jobs that workers have completed. */
   readonly accepted: number;
-  /** The total of jobs that were cancelled. Counted from `featureLevels.jobs` on. */
+  /** The total of jobs that were cancelled. */
   readonly cancelled: number;
-  /** The total of jobs that were purged. Counted from `featureLevels.jobs` on. */
+  /** The total of jobs that were purged. */
   readonly purged: number;
   /**
-   * The total of jobs that expired, whether or not they were then dead-lettered. Counted from
-   * `featureLevels.jobs` on.
+   * The total of jobs that expired, whether or not they were then dead-lettered.
    */
   readonly expired: number;
-  /** The total of jobs that were skipped as duplicates, or replaced. Counted from `featureLevels.jobs` on. */
+  /** The total of jobs that were skipped as duplicates, or replaced. */
   readonly deduplicated: number;
-  /** The total of records that the group's filter has rejected. Counted from `featureLevels.jobs` on. */
+  /** The total of records that the group's filter has rejected. */
   readonly filtered: number;
   /**
-   * The total of deliveries that were released or rejected, or whose lock expired. Counted from
-   * `featureLevels.jobs` on.
+   * The total of deliveries that were released or rejected, or whose lock expired.
    */
   readonly failedDeliveries: number;
   /** The milliseconds since a worker last asked for jobs. */
@@ -273,7 +269,7 @@ export interface QueueSummary {
 
 export interface QueuePageEntry extends QueueSummary {
   /**
-   * The queue's dead-letter topic; empty if it has none. Undefined from an older node, or if the caller may not
+   * The queue's dead-letter topic; empty if it has none. Undefined if the caller may not
    * describe the queue.
    */
   readonly deadLetterTopic?: string | undefined;
@@ -308,7 +304,7 @@ export interface QueueDescription {
   }[];
   /** The names of the deleted topics that the group has read, until it reads a topic with that name again. */
   readonly deletedTopics: readonly string[];
-  /** Whether the cluster's feature level lets the group remember its `deletedTopics`. */
+  /** Always true. Without it, the SDK of 0.5.0 warns that a purge may have missed a deleted topic. */
   readonly keepsDeletedTopics: boolean;
   /** What the workers report to be stuck on, the oldest first. Absent if there is nothing. */
   readonly waits?: readonly ClientWait[] | undefined;
@@ -396,7 +392,7 @@ export interface QueueApi extends ForwardedQueueApi {
   acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
    * Waits until a job that the member holds at this broker is cancelled or purged. A renewal then tells which.
-   * Each job is reported once, and a broker of an older release lacks the call.
+   * Each job is reported once.
    * @returns false if the wait timed out.
    */
   awaitRevocation(request: RevocationWait, signal: AbortSignal): Promise<boolean>;

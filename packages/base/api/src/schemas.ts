@@ -144,9 +144,9 @@ export interface RegistrySettings {
    * schemas in normal form.
    */
   readonly normalize?: boolean | undefined;
-  /** The policy of compatibility checks. Needs `featureLevels.registrySettings`. */
+  /** The policy of compatibility checks. */
   readonly compatibilityPolicy?: CompatibilityPolicy | undefined;
-  /** How the entry types of Protobuf maps are counted. Needs `featureLevels.registrySettings`. */
+  /** How the entry types of Protobuf maps are counted. */
   readonly protobufMapEntries?: MapEntryCounting | undefined;
 }
 
@@ -284,12 +284,12 @@ export interface SchemaImportApi extends SchemaApi {
   listImported(signal: AbortSignal): Promise<readonly ImportedVersion[]>;
   /**
    * Registers a schema version with its given id, as in mode IMPORT, even while the mode is READWRITE. A new
-   * version records `source` as its cluster of origin if the feature level allows.
+   * version records `source` as its cluster of origin.
    */
   importVersion(schema: VersionedSchema, source: string, signal: AbortSignal): Promise<void>;
   /** Deletes the version permanently, if it still has this id and source. */
   removeImported(version: ImportedVersion, signal: AbortSignal): Promise<void>;
-  /** Records `source` as the cluster of origin of those versions that have none, if the feature level allows. */
+  /** Records `source` as the cluster of origin of those versions that have none,. */
   markImported(versions: readonly ImportedVersion[], source: string, signal: AbortSignal): Promise<void>;
   /**
    * Sets the registry's global mode to IMPORT. Unlike a mode that an operator sets, it does not apply in a

@@ -72,8 +72,8 @@ export interface SecurityChanges {
    */
   alterUsers(changes: readonly UserChange[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
-   * Creates ACLs; creating an existing one succeeds. An item fails with INVALID_REQUEST, POLICY_VIOLATION above
-   * `aclsMax`, or UNSUPPORTED_VERSION for a key prefix below its feature level.
+   * Creates ACLs; creating an existing one succeeds. An item fails with INVALID_REQUEST, or with POLICY_VIOLATION
+   * above `aclsMax`.
    */
   createAcls(acls: readonly Acl[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
@@ -82,8 +82,7 @@ export interface SecurityChanges {
    */
   deleteAcls(filters: readonly AclFilter[], signal: AbortSignal): Promise<readonly Outcome<readonly Acl[]>[]>;
   /**
-   * Sets and removes quotas. An item fails with INVALID_REQUEST, POLICY_VIOLATION above `quotasMax`, or
-   * UNSUPPORTED_VERSION for a client id below its feature level.
+   * Sets and removes quotas. An item fails with INVALID_REQUEST, or with POLICY_VIOLATION above `quotasMax`.
    */
   alterQuotas(
     changes: readonly QuotaChange[],

@@ -48,8 +48,7 @@ export interface SettingsChanges {
    * Changes the settings of the cluster, a broker or a group. Applies all changes or none, and leaves other keys
    * unchanged.
    * @throws {ClusterError} INVALID_CONFIG with every problem; INVALID_REQUEST for a bad resource;
-   * BROKER_ID_NOT_REGISTERED; POLICY_VIOLATION at the limit of groups with settings; UNSUPPORTED_VERSION below
-   * `featureLevels.settings`.
+   * BROKER_ID_NOT_REGISTERED; POLICY_VIOLATION at the limit of groups with settings.
    */
   alterSettings(change: SettingsChange, signal: AbortSignal): Promise<void>;
 }

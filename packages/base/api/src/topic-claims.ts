@@ -6,7 +6,7 @@ import type { CatalogApi, CatalogEntry, CatalogTable } from "./catalog.ts";
 
 /**
  * The catalog table that decides, by topic id, whether a topic is deleted with the last gateway queue that uses
- * it. It is written from `featureLevels.queueOwners`.
+ * it.
  */
 export const topicClaimsTable: CatalogTable = {
   name: "topic-claims",

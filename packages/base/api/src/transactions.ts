@@ -184,7 +184,7 @@ export interface TransactionMarker extends ProducerIdentity, TransactionStamp {
   /** The partition's leader epoch as the coordinator knows it. A marker for another epoch is rejected. */
   readonly leaderEpoch: number;
   readonly outcome: TransactionOutcome;
-  /** In a commit marker for the offsets topic: the other topics of the transaction. From feature level 7. */
+  /** In a commit marker for the offsets topic: the other topics of the transaction. */
   readonly topicIds?: readonly TopicId[] | undefined;
 }
 

@@ -19,7 +19,6 @@ export * from "./config/paused-keys.ts";
 export * from "./config/property.ts";
 export { enabledProtocols, extraListeners } from "./config/protocol-config.ts";
 export * from "./config/queue-config.ts";
-export * from "./config/queue-config-levels.ts";
 export * from "./config/queue-option-names.ts";
 export * from "./config/server-config.ts";
 export * from "./config/throttled-replicas.ts";

@@ -93,14 +93,6 @@ export function tagOfJobFilter(text: string): JobTag | undefined {
 }
 
 /**
- * Whether a job filter uses `lists` or `oneOf`, which a node below `featureLevels.listFilters` rejects.
- * @param text a valid filter as JSON, or "".
- */
-export function usesLists(text: string): boolean {
-  return text !== "" && /"(lists|oneOf)":/.test(JSON.stringify(JSON.parse(text)));
-}
-
-/**
  * Combines two valid job filters, as JSON, into a filter that accepts what either accepts. "" accepts every
  * record, and is also the result if the combination would exceed the limits on filters.
  */

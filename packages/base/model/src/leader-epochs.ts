@@ -8,8 +8,8 @@
 export const epochMargin = 10_000;
 
 /**
- * The lowest leader epoch of a topic after a mirror's promotion or a restore, from
- * `featureLevels.successorEpochs`. The ids that clients get for records from this epoch on include the epoch. Ids
+ * The lowest leader epoch of a topic after a mirror's promotion or a restore. Releases before 0.5.0 chose lower
+ * ones. The ids that clients get for records from this epoch on include the epoch. Ids
  * of earlier records stay as they were issued.
  */
 export const successorEpochMin = 1_000_000;

@@ -18,8 +18,7 @@ export const queueHeaders = {
    */
   jobId: "varve.job.id",
   /**
-   * The header by which a record cancels the job with the given id. From `featureLevels.cancelRecords` on, a
-   * record with this header is not a job itself.
+   * The header by which a record cancels the job with the given id. A record with this header is not a job itself.
    */
   cancel: "varve.job.cancel",
   /** The header that is "1" if the job's result is to be kept. */

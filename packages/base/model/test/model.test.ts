@@ -3,7 +3,6 @@
 import { readFileSync } from "node:fs";
 import {
   ClusterError,
-  closedGate,
   errorName,
   errorTable,
   failureOf,
@@ -132,15 +131,6 @@ describe("topic configuration", () => {
     );
     expect("problems" in parsed && parsed.problems).toHaveLength(5);
   });
-});
-
-test.each([
-  ["remote.storage.enable", "true", 5],
-  ["remote.storage.enable", "1", 5],
-  ["remote.storage.enable", "false", undefined],
-  ["local.retention.ms", "0", undefined],
-])("%s=%s at feature level 4 needs level %s", (key, text, level) => {
-  expect(closedGate(new Map([[key, text]]), 4)?.level).toBe(level);
 });
 
 test.each([-1, 0.5, Number.NaN, 2 ** 53, Number.POSITIVE_INFINITY])("%d is no offset", (value) => {

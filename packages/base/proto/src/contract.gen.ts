@@ -5453,30 +5453,6 @@ export interface ProtocolCount {
   count: number;
 }
 
-export interface AppendDeadLettersRequestInput {
-  topicId?: Uint8Array | undefined;
-  partition?: number | undefined;
-  /**
-   * One record batch without a producer id.
-   */
-  batch?: Uint8Array | undefined;
-}
-
-export interface AppendDeadLettersRequest {
-  topicId: Uint8Array;
-  partition: number;
-  /**
-   * One record batch without a producer id.
-   */
-  batch: Uint8Array;
-}
-
-export interface AppendDeadLettersResponseInput {
-}
-
-export interface AppendDeadLettersResponse {
-}
-
 export interface AppendTicksRequestInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;

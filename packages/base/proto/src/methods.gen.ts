@@ -403,7 +403,6 @@ export const coordinationMethods: {
   readonly WriteMarkers: MethodCodec<contract.WriteMarkersRequestInput, contract.WriteMarkersRequest, contract.WriteMarkersResponseInput, contract.WriteMarkersResponse>;
   readonly QueueStatus: MethodCodec<contract.QueueStatusRequestInput, contract.QueueStatusRequest, contract.QueueStatusResponseInput, contract.QueueStatusResponse>;
   readonly ResetQueue: MethodCodec<contract.ResetQueueRequestInput, contract.ResetQueueRequest, contract.ResetQueueResponseInput, contract.ResetQueueResponse>;
-  readonly AppendDeadLetters: MethodCodec<contract.AppendDeadLettersRequestInput, contract.AppendDeadLettersRequest, contract.AppendDeadLettersResponseInput, contract.AppendDeadLettersResponse>;
   readonly StoreDeadLetters: MethodCodec<contract.StoreDeadLettersRequestInput, contract.StoreDeadLettersRequest, contract.StoreDeadLettersResponseInput, contract.StoreDeadLettersResponse>;
   readonly ReleaseReservation: MethodCodec<contract.ReleaseReservationRequestInput, contract.ReleaseReservationRequest, contract.ReleaseReservationResponseInput, contract.ReleaseReservationResponse>;
   readonly AppendTicks: MethodCodec<contract.AppendTicksRequestInput, contract.AppendTicksRequest, contract.AppendTicksResponseInput, contract.AppendTicksResponse>;
@@ -425,7 +424,6 @@ export const coordinationMethods: {
   WriteMarkers: ["WriteMarkersRequest", "WriteMarkersResponse"],
   QueueStatus: ["QueueStatusRequest", "QueueStatusResponse"],
   ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
-  AppendDeadLetters: ["AppendDeadLettersRequest", "AppendDeadLettersResponse"],
   StoreDeadLetters: ["StoreDeadLettersRequest", "StoreDeadLettersResponse"],
   ReleaseReservation: ["ReleaseReservationRequest", "ReleaseReservationResponse"],
   AppendTicks: ["AppendTicksRequest", "AppendTicksResponse"],

@@ -11,7 +11,6 @@ import {
   writeInt32,
   writeInt64,
 } from "@varve/model";
-import { suitsOlderReaders } from "./decompressed-size.ts";
 import { type BatchProducer, stampBatch, stampChecksum, writeProducer } from "./header.ts";
 import * as layout from "./layout.ts";
 import { ScratchBuffer, utf8BytesPerUnitMax } from "./text.ts";
@@ -46,11 +45,6 @@ export interface FinishOptions {
   readonly producer?: BatchProducer | undefined;
   /** Whether the batch is part of a transaction, which requires `producer`. Default: false. */
   readonly isTransactional?: boolean;
-  /**
-   * Brokers and clients before feature level 5 reject a batch with a very high compression ratio. Such a batch is
-   * left uncompressed, unless it is larger than this. Default: no limit.
-   */
-  readonly uncompressedBytesMax?: number | undefined;
 }
 
 /** The source of a builder's buffers, including those of its finished batches. */
@@ -173,15 +167,10 @@ export class BatchBuilder {
    * @throws {InvariantError} when the batch holds no record, or is transactional without a producer.
    */
   finish(options: FinishOptions = {}): Uint8Array {
-    const {
-      codec = "none",
-      producer,
-      isTransactional = false,
-      uncompressedBytesMax = Number.POSITIVE_INFINITY,
-    } = options;
+    const { codec = "none", producer, isTransactional = false } = options;
     invariant(this.#recordCount > 0, "a batch without a record cannot be finished");
     invariant(!isTransactional || producer !== undefined, "a transactional batch needs a producer");
-    const compressed = codec === "none" ? undefined : this.#compressRecords(codec, uncompressedBytesMax);
+    const compressed = codec === "none" ? undefined : this.#compressRecords(codec);
     const batch = compressed ?? this.#takeRecords();
     const codecBits = compressed === undefined ? 0 : codecs.indexOf(codec);
 
@@ -258,14 +247,12 @@ export class BatchBuilder {
 
   /**
    * Compresses the batch's records.
-   * @returns a new buffer with space for the header, and the compressed records; undefined if they do not shrink,
-   * or are better left uncompressed for older readers.
+   * @returns a new buffer with space for the header, and the compressed records; undefined if they do not shrink.
    */
-  #compressRecords(codec: Exclude<Codec, "none">, uncompressedBytesMax: number): Uint8Array | undefined {
+  #compressRecords(codec: Exclude<Codec, "none">): Uint8Array | undefined {
     const records = this.#bytes.subarray(layout.recordsAt, this.#at);
     const payload = this.#compression.compress(codec, records);
     if (payload.length >= records.length) return undefined;
-    if (!suitsOlderReaders(records.length, payload.length) && this.#at <= uncompressedBytesMax) return undefined;
     const batch = this.#allocator.take(layout.recordsAt + payload.length);
     batch.set(payload, layout.recordsAt);
     return batch;

@@ -2,7 +2,6 @@
 // which records stay. Layout: docs/formats/segment.md, "Compacted segments".
 
 import {
-  baseBatchBytesMax,
   ClusterError,
   type Codec,
   type Compression,
@@ -14,7 +13,6 @@ import {
   writeInt64,
 } from "@varve/model";
 import { crc32c, joinedCrc32c } from "./crc32c.ts";
-import { suitsOlderReaders } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import * as layout from "./layout.ts";
 import type { RecordReader } from "./record-reader.ts";
@@ -111,11 +109,7 @@ export class BatchFilter {
       end += encodedFields.length;
       count += 1;
     });
-    const { codec, section } = this.#compress(
-      batch,
-      this.#buffer.subarray(layout.recordsAt, end),
-      reader.decompressedBytes,
-    );
+    const { codec, section } = this.#compress(batch, this.#buffer.subarray(layout.recordsAt, end));
     end = layout.recordsAt + section.length;
     if (codec !== "none") this.#reserve(end).set(section, layout.recordsAt);
     const withCodec = (attributes & ~layout.codecMask) | codecs.indexOf(codec);
@@ -123,18 +117,13 @@ export class BatchFilter {
   }
 
   /**
-   * Compresses a filtered batch's records. Keeps the original codec, unless the result would exceed the size limit
-   * or become unreadable for older clients.
+   * Compresses a filtered batch's records. Keeps the original codec, unless the result would exceed the size limit.
    */
-  #compress(batch: Uint8Array, records: Uint8Array, originalBytes: number): { codec: Codec; section: Uint8Array } {
-    // A batch that older clients could fetch must stay within their limit.
-    const bytesMax =
-      header.batchSize(batch, 0) <= baseBatchBytesMax ? baseBatchBytesMax : topicConfigTable["max.message.bytes"].max;
-    const suitedOlderReaders = suitsOlderReaders(originalBytes, header.batchSize(batch, 0) - layout.recordsAt);
+  #compress(batch: Uint8Array, records: Uint8Array): { codec: Codec; section: Uint8Array } {
+    const bytesMax = topicConfigTable["max.message.bytes"].max;
     for (const codec of new Set([header.codecOf(header.attributesOf(batch, 0)), ...codecs])) {
       const section = codec === "none" ? records : this.#compression.compress(codec, records);
-      const fits = layout.recordsAt + section.length <= bytesMax;
-      if (fits && (!suitedOlderReaders || suitsOlderReaders(records.length, section.length))) return { codec, section };
+      if (layout.recordsAt + section.length <= bytesMax) return { codec, section };
     }
     throw new ClusterError(
       "MESSAGE_TOO_LARGE",

@@ -24,11 +24,3 @@ export function recordsBytesBound(bytes: Uint8Array, at: number, compression: Co
     throw error;
   }
 }
-
-/**
- * Whether clients and brokers before feature level 5 can read a compressed batch. They reject one that
- * decompresses to more than 1 MiB plus 16 times its size.
- */
-export function suitsOlderReaders(recordsBytes: number, compressedBytes: number): boolean {
-  return recordsBytes <= 1_048_576 + 16 * compressedBytes;
-}

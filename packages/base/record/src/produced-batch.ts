@@ -1,6 +1,5 @@
 // Validates a client's batch against its topic's settings. Records are parsed only if the topic has
 // rules for them, or if the codec's framing does not prove that they fit the size limit.
-// Released clients parse the messages of the failures that have `details`, so their wording must stay.
 
 import {
   type Compression,

@@ -29,7 +29,7 @@ const bounds: ProduceBounds = {
 function batchOf(codec: Codec, sizes: readonly number[]): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, nodeCompression);
   for (const [index, size] of sizes.entries()) builder.append(5, null, new Uint8Array(size).fill(index));
-  return builder.finish({ codec, uncompressedBytesMax: 0 });
+  return builder.finish({ codec });
 }
 
 const sizesOf = (batch: Uint8Array, compression: Compression = nodeCompression) =>

@@ -129,7 +129,7 @@ export const stateLimits = {
   },
   "mqtt-reader-bytes": {
     counts: "bytes of readers for absent MQTT sessions",
-    effect: "they take turns, and from feature level 8 the retention of their topics waits for each turn",
+    effect: "they take turns, and the retention of their topics waits for each turn",
     remedy: "lower mqtt.session.expiry.max.ms, free memory, or add memory or MQTT nodes",
   },
   "mqtt-retained-messages": {

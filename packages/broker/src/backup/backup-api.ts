@@ -2,7 +2,7 @@
 
 import type { BackupApi } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, featureLevels, type NodeId, requireFeature } from "@varve/model";
+import { ClusterError, type NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { rejectInternal } from "../coordinators/internal-topic.ts";
 import type { LocalFinding } from "../health-sources.ts";
@@ -14,22 +14,16 @@ import { requireSpace } from "./restore-space.ts";
 
 export function backupApi(context: BrokerContext): BackupApi {
   const { metadata, link } = context;
-  const gated =
-    <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) =>
-    async (...args: Args) => {
-      requireFeature("a backup or restore", featureLevels.backups, metadata.image.featureLevel);
-      return call(...args);
-    };
   return {
-    exportMetadata: gated(async (after, signal) => {
+    async exportMetadata(after, signal) {
       await readBarrier(context, signal);
       return exportMetadata(metadata.image, after);
-    }),
-    describeExtents: gated((ids, signal) => describeExtents(context, ids, signal)),
-    readBatches: gated((query) => readBatches(context, query)),
-    holdCommits: gated((holdId, ids, signal) => context.commitHolds.holdCommits(holdId, ids, signal)),
-    releaseCommits: gated((holdId, signal) => context.commitHolds.releaseCommits(holdId, signal)),
-    restoreMetadata: gated(async (request, signal) => {
+    },
+    describeExtents: async (ids, signal) => describeExtents(context, ids, signal),
+    readBatches: async (query) => readBatches(context, query),
+    holdCommits: async (holdId, ids, signal) => context.commitHolds.holdCommits(holdId, ids, signal),
+    releaseCommits: async (holdId, signal) => context.commitHolds.releaseCommits(holdId, signal),
+    async restoreMetadata(request, signal) {
       for (const { name, config } of request.topics) {
         if (!request.keepsTopicIds) rejectInternal(metadata.image, name);
         const failure = context.tiering.configFailure(name, config);
@@ -37,12 +31,9 @@ export function backupApi(context: BrokerContext): BackupApi {
       }
       if (request.replicaBytes !== undefined) await requireSpace(context, request.replicaBytes, signal);
       await link.restoreMetadata(request, signal);
-    }),
-    restoreBatches: gated((request, signal) => restoreBatches(context, request, signal)),
-    async recordBackup(report, signal) {
-      requireFeature("recording a backup", featureLevels.backupTimes, metadata.image.featureLevel);
-      await link.recordBackup(report, signal);
     },
+    restoreBatches: async (request, signal) => restoreBatches(context, request, signal),
+    recordBackup: (report, signal) => link.recordBackup(report, signal),
   };
 }
 

@@ -104,7 +104,7 @@ export function forecasts(
   }
   for (const [nodeId, inherited] of bySuccessor(local)) {
     if (nodeId === undefined) continue;
-    // An older release sends no report. It is presumed to be as large and as full as this broker.
+    // A peer that has not reported yet is presumed to be as large and as full as this broker.
     const report = peers.get(nodeId) ?? local;
     const localOwners = new Set(inherited.map(({ owner }) => owner));
     for (const forecast of measure(report, held(report), local.nodeId, inherited))

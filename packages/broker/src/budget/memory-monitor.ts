@@ -3,7 +3,7 @@
 
 import type { ControllerApi, MemoryReport } from "@varve/api";
 import { hasNode } from "@varve/metadata";
-import { failureOf, featureLevels, type NodeId } from "@varve/model";
+import { failureOf, type NodeId } from "@varve/model";
 import {
   alignedDelayMs,
   anySignal,
@@ -174,7 +174,7 @@ export class MemoryMonitor {
     const { image } = metadata;
     const { nodeId } = report;
     const isAlone = image.brokers.size === 1 && image.controllers.every((one) => one.nodeId === ownId);
-    if (link === undefined || isAlone || image.featureLevel < featureLevels.nodeMemory) return;
+    if (link === undefined || isAlone) return;
     // A stopping node closes its gateways first, so its report lacks tables that its next start loads.
     if (isStopping?.() || !hasNode(image, nodeId) || this.#storing.has(nodeId)) return;
     if (!this.#figures.has(nodeId)) this.#figures.set(nodeId, new FigureTracker());
@@ -207,8 +207,8 @@ export class MemoryMonitor {
    */
   #dueCopiers({ copies, own }: Assessment): NodeId[] {
     const { metadata, controllerIds } = this.#options;
-    const { featureLevel, brokers } = metadata.image;
-    if (controllerIds === undefined || featureLevel < featureLevels.memoryRounds) return [];
+    const { brokers } = metadata.image;
+    if (controllerIds === undefined) return [];
     const { usedBytes, budgetBytes } = own;
     const changeBytesMax = roundShare * Math.min(budgetBytes, ...copies.map((copy) => copy.budgetBytes));
     const last = this.#round;

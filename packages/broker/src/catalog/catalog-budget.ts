@@ -69,7 +69,7 @@ export class CatalogBudget {
       limits.watch(limit, () => host.shards().flatMap((shard) => [...shard.entityUses(limit)]));
   }
 
-  /** Notes a catalog table's limits. Below feature level 8 they are not stored, so only a write reveals them. */
+  /** Notes a catalog table's limits. A table that was last written below feature level 8 has none stored. */
   declare(table: CatalogTable): void {
     this.#declared.set(table.name, table);
   }

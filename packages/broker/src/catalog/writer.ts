@@ -6,7 +6,7 @@
 import type { CatalogChange, CatalogTable, CatalogWriteResult } from "@varve/api";
 import { catalogShardOf, checkCatalogWrite } from "@varve/coordinators";
 import type { TopicImage } from "@varve/metadata";
-import { ClusterError, type ErrorCode, failureOf, featureLevels, requireFeature } from "@varve/model";
+import { ClusterError, type ErrorCode, failureOf } from "@varve/model";
 import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import type { CatalogRouter, Retry } from "./catalog-router.ts";
@@ -44,7 +44,6 @@ export class CatalogWriter {
     callerSignal: AbortSignal,
   ): Promise<CatalogWriteResult> {
     checkCatalogWrite(table, given);
-    requireFeature(`storing ${table.name}`, featureLevels.catalog, this.#context.metadata.image.featureLevel);
     // An attempt can outlive this call, and with it the caller's buffers.
     const changes = given.map((change) =>
       change.kind === "put" ? { ...change, value: new Uint8Array(change.value) } : change,

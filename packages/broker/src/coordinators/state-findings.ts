@@ -16,7 +16,7 @@ export function unloadableFinding(name: string, feature: string, partition: numb
     next:
       failure.code === "CORRUPT_MESSAGE"
         ? `start any broker that is down, since its replica may be intact. If no replica is, ${stateLossAdvice(name)}`
-        : "the broker retries; check its disk, and that it does not run an older release than the others",
+        : "the broker retries; check its disk",
     resources: [{ type: "topic", name }],
   };
 }

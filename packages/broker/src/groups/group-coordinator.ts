@@ -58,7 +58,6 @@ export function groupCoordinator(
     compression,
     topics: new TopicCatalog(() => metadata.image),
     memory: context.memory.gate("groups"),
-    featureLevel: () => metadata.image.featureLevel,
     configOf: (groupId) => groupConfigOf(settingsOf(metadata.image, "group", groupId)),
     uniqueId: () => `${context.nodeId}-${clock.wallMs().toString(36)}-${idCount++}`,
     onRebalance(group, { groupEpoch, cause, detail, movedPartitions }) {

@@ -4,7 +4,7 @@
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
 import type { WriteClass } from "@varve/log";
-import { type Failure, featureLevels, type Offset, type Steps } from "@varve/model";
+import type { Failure, Offset, Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
   attributesOf,
@@ -237,12 +237,8 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
       code: "NOT_LEADER_OR_FOLLOWER",
       message: "the broker's clock has leapt, and is being compared with its peers'",
     };
-  if (
-    failure.details?.reason !== "max.message.bytes" ||
-    context.metadata.image.featureLevel < featureLevels.anyCompressionRatio
-  )
-    return failure;
-  // The SDK takes this as permission to send a batch that older brokers would store but not read.
+  if (failure.details?.reason !== "max.message.bytes") return failure;
+  // Without this, the SDK of 0.5.0 sends a batch with a very high compression ratio uncompressed.
   return { ...failure, details: { ...failure.details, allowsAnyRatio: true } };
 }
 

@@ -3,15 +3,7 @@
 
 import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { brokerAddress, effectiveSetting } from "@varve/metadata";
-import {
-  type Failure,
-  featureLevels,
-  invariant,
-  type ListenerId,
-  type NodeId,
-  type Offset,
-  type PartitionId,
-} from "@varve/model";
+import { type Failure, invariant, type ListenerId, type NodeId, type Offset, type PartitionId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import { readDenial } from "../coordinators/internal-topic.ts";
@@ -118,7 +110,7 @@ function followersFor(context: BrokerContext, client: ClientLocation, id: Partit
   const { metadata, membership, clock, settings } = context;
   const { image } = metadata;
   const state = image.topics.get(id.topicId)?.partitions.get(id.partition);
-  if (state === undefined || image.featureLevel < featureLevels.followerReads) return [];
+  if (state === undefined) return [];
   if (!effectiveSetting(image, settings, "follower.reads.enable")) return [];
   if (isOldClient && !effectiveSetting(image, settings, "follower.reads.old.clients.enable")) return [];
   // A broker that has lost the controller would not learn that the ISR has changed.

@@ -2,7 +2,7 @@
 
 import type { BalanceStatus, HealthFinding } from "@varve/api";
 import { type BrokerImage, effectiveSetting, type MetadataImage } from "@varve/metadata";
-import { colocationPenalty, featureLevels, type NodeId } from "@varve/model";
+import { colocationPenalty, type NodeId } from "@varve/model";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health-sources.ts";
@@ -19,7 +19,6 @@ const [gapMax, gapShareMax] = [3, 0.25];
 export async function balanceFindings(context: BrokerContext, signal: AbortSignal): Promise<readonly HealthFinding[]> {
   const { clock, link, metadata, nodeId, settings } = context;
   const { image } = metadata;
-  if (image.featureLevel < featureLevels.balancing) return [];
   const isRunning = image.balancePlan?.state === "running";
   const asksController = isRunning || effectiveSetting(image, settings, "auto.balance.enable");
   const described = asksController ? await link.describeBalance(signal) : undefined;

@@ -139,10 +139,10 @@ function subjectOf(finding: HealthFinding): unknown {
 function unresponsiveFindings(
   { nodeId, view }: BrokerContext,
   brokerId: NodeId,
-  { details, message }: Failure,
+  { message }: Failure,
 ): readonly HealthFinding[] {
-  // A broker with a stale view cannot tell who is at fault, and an older release has no findings to give.
-  if (view.staleness !== undefined || details?.reason === "unknown-method") return [];
+  // A broker with a stale view cannot tell who is at fault.
+  if (view.staleness !== undefined) return [];
   const what = `broker ${brokerId} did not respond to broker ${nodeId}, so its own findings are missing: ${message}`;
   const next = `check the log and the load of broker ${brokerId}, and that other nodes reach its cluster listener`;
   return [{ kind: "broker-unresponsive", severity: "warning", what, next, brokerId, resources: [] }];

@@ -2,7 +2,7 @@
 
 import type { HealthFinding, LogSizes } from "@varve/api";
 import { awaitsVerification } from "@varve/metadata";
-import { featureLevels, type NodeId, type PartitionId } from "@varve/model";
+import type { NodeId, PartitionId } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { gather, sourceMsMax } from "../health-sources.ts";
@@ -22,7 +22,7 @@ interface Copy {
  */
 export async function moveFindings(context: BrokerContext, signal: AbortSignal): Promise<readonly HealthFinding[]> {
   const { clock, metadata, nodeId } = context;
-  const { topics, featureLevel } = metadata.image;
+  const { topics } = metadata.image;
   const slicer = new TimeSlicer(clock);
   const copies: Copy[] = [];
   const unverified = new PartitionList();
@@ -36,7 +36,7 @@ export async function moveFindings(context: BrokerContext, signal: AbortSignal):
     }
     if (slicer.shouldYield) await slicer.yieldNow();
   }
-  const targets = featureLevel < featureLevels.balancing ? [] : [...Map.groupBy(copies, ({ to }) => to)];
+  const targets = [...Map.groupBy(copies, ({ to }) => to)];
   const findings = await gather(clock, sourceMsMax, signal, targets, ([to, incoming], within) =>
     overfilled(context, to, incoming, within),
   );

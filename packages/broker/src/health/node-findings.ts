@@ -3,7 +3,7 @@
 
 import type { DemotionObstacle, HealthFinding, Suspect } from "@varve/api";
 import { type BrokerImage, effectiveMinInSync, type MetadataImage } from "@varve/metadata";
-import { countNodes, type DemotionCause, featureLevels, type NodeId, nodeOfBroker } from "@varve/model";
+import { countNodes, type DemotionCause, type NodeId, nodeOfBroker } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { gather, type LocalFinding, sourceMsMax } from "../health-sources.ts";
@@ -108,10 +108,10 @@ function suspectFinding(image: MetadataImage, { brokerId, cause, evidence, obsta
   };
 }
 
-export function canDemote({ brokers, featureLevel }: MetadataImage, brokerId: NodeId): boolean {
+export function canDemote({ brokers }: MetadataImage, brokerId: NodeId): boolean {
   const canTakeOver = ({ id, isFenced, demotion }: BrokerImage) =>
     nodeOfBroker(id) !== nodeOfBroker(brokerId) && !isFenced && demotion === undefined;
-  return featureLevel >= featureLevels.demotions && [...brokers.values()].some(canTakeOver);
+  return [...brokers.values()].some(canTakeOver);
 }
 
 /**

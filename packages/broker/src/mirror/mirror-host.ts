@@ -14,15 +14,7 @@ import type {
 } from "@varve/api";
 import { partitionForId } from "@varve/coordinators";
 import { mirrorSupervisorOf } from "@varve/metadata";
-import {
-  ClusterError,
-  failureOf,
-  featureLevels,
-  type NodeId,
-  type Offset,
-  requireFeature,
-  type ServerConfig,
-} from "@varve/model";
+import { ClusterError, failureOf, type NodeId, type Offset, type ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Allowance, Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
@@ -129,9 +121,7 @@ export function hostMirrors(
   const { metadata, nodeId, link, clock } = context;
   const transactionPeers = new TransactionPeers(context, () => transactions, signal);
   let service: Promise<MirrorService> | undefined;
-  const requireLevel = () => requireFeature("a mirror", featureLevels.mirrors, metadata.image.featureLevel);
   const load = async () => {
-    requireLevel();
     if (startMirrors === undefined) throw new ClusterError("UNSUPPORTED_VERSION", "this broker runs no mirrors");
     service ??= startMirrors(host);
     return service;
@@ -212,7 +202,6 @@ export function hostMirrors(
       return onSupervisor((peer, limited) => peer.promoteMirror(name, isForced, limited), within);
     },
     async describeMetadataIndex(within) {
-      requireLevel();
       await readBarrier(context, within);
       return metadata.index;
     },

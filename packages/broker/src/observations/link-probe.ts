@@ -76,8 +76,7 @@ export class LinkProbe {
     this.#failingMs ??= 0;
     const hasReturned = await this.#send(padding).then(
       () => true,
-      // An older release rejects the call, which is a response too.
-      (error: unknown) => failureOf(error).code === "UNSUPPORTED_VERSION",
+      (error: unknown) => void failureOf(error),
     );
     this.#isPending = false;
     if (!hasReturned) return;

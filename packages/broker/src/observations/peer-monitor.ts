@@ -4,7 +4,7 @@
 
 import type { BrokerHeartbeat, ConnectPeer, FailingLink, NodeObservations } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
-import { ClusterError, featureLevels, type NodeId } from "@varve/model";
+import { ClusterError, type NodeId } from "@varve/model";
 import {
   type Clock,
   type Logger,
@@ -149,9 +149,8 @@ export class PeerMonitor {
   }
 
   #tick(awakeMs: number): void {
-    const { brokers, featureLevel } = this.#options.image();
+    const { brokers } = this.#options.image();
     const waits = this.#options.waits();
-    if (featureLevel < featureLevels.silenceReports) return;
     if (brokers !== this.#brokers) this.#ring = ringAfter(this.#options.nodeId, brokers);
     this.#brokers = brokers;
     this.#confirmTimes.tick(Math.abs(awakeMs), waits);

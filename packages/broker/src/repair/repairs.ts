@@ -206,7 +206,7 @@ export class Repairs {
       mayBeInSyncElsewhere: inSync.some(mayHelp),
       mayBeElsewhere: sources.some(mayHelp),
     };
-    if (isBlockedHere || inSync.some(({ isOlderRelease }) => isOlderRelease)) await this.#resign(repair);
+    if (isBlockedHere) await this.#resign(repair);
   }
 
   #isInSyncPeer({ nodeId, isQuarantined }: ReplicaSource, { inSyncReplicas }: PartitionImage): boolean {

@@ -26,8 +26,6 @@ export class ReplicaSource implements RepairSource {
   problem: string | undefined;
   /** Whether this replica may have intact batches that it could not supply. */
   mayHaveMore = false;
-  /** Whether this replica runs an older release that cannot supply batches for a repair. */
-  isOlderRelease = false;
   /** Whether this replica has responded with any batches. */
   hasBatches = false;
   readonly #options: ReplicaSourceOptions;
@@ -57,10 +55,7 @@ export class ReplicaSource implements RepairSource {
       // One bad sector says nothing about the broker's other ranges.
       if (code !== "KAFKA_STORAGE_ERROR") failed.add(nodeId);
       this.mayHaveMore = true;
-      this.isOlderRelease = code === "UNSUPPORTED_VERSION";
-      this.problem = this.isOlderRelease
-        ? `broker ${nodeId} runs an older release, and can supply records once it is upgraded`
-        : `broker ${nodeId} could not be read: ${message}`;
+      this.problem = `broker ${nodeId} could not be read: ${message}`;
       return undefined;
     }
   }

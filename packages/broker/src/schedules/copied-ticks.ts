@@ -2,7 +2,7 @@
 // restore, a topic can hold ticks that the progress of their schedules lacks. This finds them before any is fired again.
 
 import type { FoundTick, HostedTable, TickPage, TickQuery } from "@varve/api";
-import { failureOf, featureLevels, offsetZero, type PartitionId, type TopicId } from "@varve/model";
+import { failureOf, offsetZero, type PartitionId, type TopicId } from "@varve/model";
 import { anySignal, Semaphore, sleep, turn } from "@varve/runtime";
 import { readBarrier } from "../metadata/read-barrier.ts";
 import type { ScheduleContext } from "./context.ts";
@@ -140,8 +140,7 @@ export class CopiedTicks {
     this.#searches.clear();
     for (const [name, runs] of this.#runs)
       while (runs.some(({ lastMs }) => events.isBefore(name, lastMs))) await sleep(broker.clock, retryMs, signal);
-    if (broker.metadata.image.featureLevel >= featureLevels.copiedTicks)
-      await this.#table.write([{ kind: "put", key: searchedKey, value: searchedCodec.encode(this.#promotedEpoch) }]);
+    await this.#table.write([{ kind: "put", key: searchedKey, value: searchedCodec.encode(this.#promotedEpoch) }]);
   }
 
   #searchOf(topicId: TopicId, sinceMs: number): TopicSearch {
@@ -196,7 +195,7 @@ export class CopiedTicks {
       } catch (error) {
         signal.throwIfAborted();
         const { code, message } = failureOf(error);
-        const mayWaive = cursors.size > 0 && (code === "CORRUPT_MESSAGE" || code === "UNSUPPORTED_VERSION");
+        const mayWaive = cursors.size > 0 && code === "CORRUPT_MESSAGE";
         if (mayWaive && [...cursors].every(([name, cursorMs]) => events.hasMoved(name, cursorMs))) return "waived";
         const remedy = mayWaive ? "; to skip the ticks until now, pause and resume each schedule of the topic" : "";
         const cause = `the topic must first be searched for copied ticks, but ${message}${remedy}`;

@@ -1,26 +1,8 @@
 // Lists the ticks that a mirror or a restore has copied to a partition, one page per call, at its leader.
 
-import type { FoundTick, NodeApi, TickPage, TickQuery } from "@varve/api";
-import {
-  ClusterError,
-  epochMargin,
-  failureOf,
-  type Offset,
-  offsetZero,
-  type PartitionId,
-  scheduleHeaders,
-} from "@varve/model";
-import {
-  attributesOf,
-  baseOffsetOf,
-  batchSize,
-  isTransactional,
-  lastOffsetOf,
-  leaderEpochOf,
-  maxTimestampOf,
-  producerIdOf,
-  readRecords,
-} from "@varve/record";
+import type { FoundTick, TickPage, TickQuery } from "@varve/api";
+import { ClusterError, epochMargin, type Offset, offsetZero, type PartitionId, scheduleHeaders } from "@varve/model";
+import { attributesOf, baseOffsetOf, batchSize, isTransactional, producerIdOf, readRecords } from "@varve/record";
 import type { BrokerContext } from "../context.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";
 import { callTickLeader, ledPartition, undecided } from "./append-ticks.ts";
@@ -36,43 +18,9 @@ const noBytes = new Uint8Array();
  * @throws as `QueuePeerApi.findTicks`
  */
 export function requestTicks(broker: BrokerContext, query: TickQuery, signal: AbortSignal): Promise<TickPage> {
-  return callTickLeader(broker, query.id, signal, async (peer, within) => {
-    if (peer === undefined) return findTicks(broker, query, within);
-    try {
-      return await peer.queues.findTicks(query, within);
-    } catch (error) {
-      if (failureOf(error).code !== "UNSUPPORTED_VERSION") throw error;
-      return scanOlderLeader(broker, peer, query, within);
-    }
-  });
-}
-
-/**
- * Finds the scheduled records that a mirror or restore has copied, on a leader whose older release cannot search
- * for them. Reads its log through the calls meant for repairs, without the time index.
- */
-async function scanOlderLeader(
-  broker: BrokerContext,
-  peer: NodeApi,
-  { id, sinceMs, fromOffset }: TickQuery,
-  signal: AbortSignal,
-): Promise<TickPage> {
-  const epochMax = copiedEpochMax(broker, id);
-  const [log] = await peer.logPositions([{ id, epoch: -1 }], signal);
-  if (log === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", "the leader has not opened its log");
-  const ticks: FoundTick[] = [];
-  let nextOffset = Math.max(fromOffset, log.logStart) as Offset;
-  if (epochMax < 0 || nextOffset >= log.logEnd) return { ticks, nextOffset, more: false };
-  const range = { id, fromOffset: nextOffset, belowOffset: log.logEnd, isQuarantined: false };
-  const [chunk = noBytes] = (await peer.readIntactBatches(range, signal)).copies;
-  if (chunk.length === 0 || baseOffsetOf(chunk, 0) > nextOffset)
-    throw new ClusterError("CORRUPT_MESSAGE", `partition ${id.partition} is corrupt at offset ${nextOffset}`);
-  for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-    if (leaderEpochOf(chunk, at) > epochMax) return { ticks, nextOffset, more: false };
-    if (maxTimestampOf(chunk, at) >= sinceMs - clockSkewMsMax) ticks.push(...ticksOfBatch(broker, chunk, at));
-    nextOffset = (lastOffsetOf(chunk, at) + 1) as Offset;
-  }
-  return { ticks, nextOffset, more: nextOffset < log.logEnd };
+  return callTickLeader(broker, query.id, signal, (peer, within) =>
+    peer === undefined ? findTicks(broker, query, within) : peer.queues.findTicks(query, within),
+  );
 }
 
 /**

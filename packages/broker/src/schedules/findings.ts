@@ -1,7 +1,7 @@
 // Reports the schedules that cannot write, have missed ticks or have other users' names. A finding names their topic
 // and not the schedules, since its readers may not be their owners.
 
-import { catalogTopicName, featureLevels } from "@varve/model";
+import { catalogTopicName } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
 import type { LocalFinding } from "../health-sources.ts";
 import type { ScheduleContext } from "./context.ts";
@@ -64,7 +64,7 @@ function foreignNameFinding(topic: string): LocalFinding {
   return {
     kind: "shared-name",
     severity: "warning",
-    what: `a schedule of topic ${topic} has a name that other users' grants reserve; from feature level ${featureLevels.reservedScheduleNames} its owner cannot create such a name`,
+    what: `a schedule of topic ${topic} has a name that other users' grants reserve; its owner could not create it again`,
     next: `find it with \`varve schedule ls\`, and replace it with one whose name starts with \`${topic}:\``,
     resources: [{ type: "topic", name: topic }],
   };

@@ -10,7 +10,7 @@ import type {
   ScheduleTiming,
 } from "@varve/api";
 import { topicByName } from "@varve/metadata";
-import { ClusterError, featureLevels, requireFeature, scheduleLimits, throwIfFailed } from "@varve/model";
+import { ClusterError, scheduleLimits, throwIfFailed } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import { rejectInternal } from "../coordinators/internal-topic.ts";
@@ -72,18 +72,15 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
   const { broker, catalog, parseCron } = context;
   const { clock, metadata } = broker;
   const isVisible = ({ user }: Spec) => user === caller.user || caller.managesAll();
-  const requireLevel = () => requireFeature("a schedule", featureLevels.schedules, metadata.image.featureLevel);
 
   async function read(name: string, signal: AbortSignal, remedy = askForPermission): Promise<Entries> {
     checkName(name);
-    requireLevel();
     const { entries } = await catalog.list(scheduleTable, { prefix: prefixOf(name) }, signal);
     const stored = entries.find(({ key }) => key === progressKey(name));
     const entry = entries.find(({ key }) => key === specKey(name));
     if (entry === undefined) {
       // A reserved name gets the error of a taken one, so that the error does not show whether its schedule exists.
-      const reservesNames = metadata.image.featureLevel >= featureLevels.reservedScheduleNames;
-      if (reservesNames && !context.mayTakeName(caller, name)) throw ownedByOther(name, remedy);
+      if (!context.mayTakeName(caller, name)) throw ownedByOther(name, remedy);
       return { stored };
     }
     const spec = specCodec.decode(entry.value);
@@ -171,7 +168,6 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
   return {
     async upsertSchedule(name, given, callId, signal) {
       checkName(name);
-      requireLevel();
       const definition = checkDefinition(given);
       ticksOf(definition.timing, parseCron);
       // Stale metadata could bind the schedule to a deleted topic of this name.
@@ -224,7 +220,6 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
       checkRange("limit", limit, 1, Number.MAX_SAFE_INTEGER);
       if (after !== "") checkName(after);
       const listed: Found[] = [];
-      if (metadata.image.featureLevel < featureLevels.schedules) return { schedules: [], more: false };
       const count = Math.min(limit, scheduleLimits.pageSchedulesMax);
       let previous: CatalogEntry | undefined;
       let bytes = 0;

@@ -2,7 +2,7 @@
 // bucket to find leftovers and missing objects.
 
 import type { TopicImage } from "@varve/metadata";
-import { featureLevels, type TopicId } from "@varve/model";
+import type { TopicId } from "@varve/model";
 import {
   collectLeftovers,
   copyManifest,
@@ -132,8 +132,7 @@ export class BucketUpkeep {
     const tier = this.#tier;
     const isFirst = this.#copied === undefined;
     const { originOffset } = tier.manifest.current;
-    const hasOrigin = this.#context.broker.metadata.image.featureLevel >= featureLevels.manifestOrigins;
-    const manifest = await copyManifest(tier, { ...topicFactsOf(topic), ...(hasOrigin && { originOffset }) });
+    const manifest = await copyManifest(tier, { ...topicFactsOf(topic), originOffset });
     this.#copied = { manifest, topic, atMs: this.#context.clock.monotonicMs() };
     // The gate may just have kept a history, and the first listing is seconds away.
     if (isFirst) this.keptTopics = await tier.archive.keptTopics(tier.log.id, tier.signal);

@@ -3,7 +3,7 @@
 import type { Outcome, TransactionMarker } from "@varve/api";
 import { type MarkerOrder, outputTopicsMax } from "@varve/coordinators";
 import { offsetsTopicOf } from "@varve/metadata";
-import { type Failure, featureLevels, type NodeId, type PartitionId, type TopicId } from "@varve/model";
+import type { Failure, NodeId, PartitionId, TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -69,8 +69,7 @@ export class MarkerSender {
   /** Returns the topics that a group coordinator stores with a transaction's offsets, if `target` is its partition. */
   #outputTopics(target: PartitionId, partitions: readonly PartitionId[]): TopicId[] | undefined {
     const { image } = this.#context.metadata;
-    if (target.topicId !== offsetsTopicOf(image)?.topicId || image.featureLevel < featureLevels.rewoundGroups)
-      return undefined;
+    if (target.topicId !== offsetsTopicOf(image)?.topicId) return undefined;
     const topicIds = new Set(partitions.map(({ topicId }) => topicId));
     topicIds.delete(target.topicId);
     // One topic over the limit tells the group coordinator that its list is incomplete.

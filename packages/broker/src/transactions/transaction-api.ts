@@ -6,7 +6,6 @@ import { partitionForId } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
 import {
   ClusterError,
-  featureLevels,
   type ListenerId,
   offsetsTopicName,
   type PartitionId,
@@ -76,8 +75,7 @@ export function transactionApi(
     },
     async initTransactions(request, signal) {
       const shard = await shardOf(clock, coordinator, request.transactionalId, signal);
-      const canStoreKey = metadata.image.featureLevel >= featureLevels.producerKeys;
-      return shard.init(canStoreKey ? request : { ...request, producerKey: undefined }, signal);
+      return shard.init(request, signal);
     },
     endTransaction: async (request, signal) =>
       (await shardOf(clock, coordinator, request.transactionalId, signal)).end(request),

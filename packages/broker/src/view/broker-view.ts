@@ -31,7 +31,6 @@ export function brokerView(options: BrokerViewOptions): BrokerView {
     ...options,
     connect: cluster.connect,
     voters: cluster.voters,
-    committedIndex: link.committedIndex,
     isOrphaned: () => link.orphaned !== undefined,
     onTick() {
       feed.check(view.stalledMs);

@@ -25,8 +25,6 @@ export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "me
   /** Opens a connection to another node. Undefined in a cluster of one node, whose metadata is always current. */
   readonly connect: ConnectPeer | undefined;
   readonly metadata: Pick<AppliedMetadata, "image" | "committedIndex">;
-  /** Asks the active controller for its committed metadata index. */
-  readonly committedIndex: (signal: AbortSignal) => Promise<number>;
   readonly heartbeatIntervalMs: number;
   /**
    * Whether the controllers have lost the metadata that this broker followed. Their indexes then belong to another
@@ -61,7 +59,6 @@ export class ViewMonitor {
   #sinceHeartbeatMs = 0;
   #sinceSurveyMs = 0;
   #isSurveying = false;
-  #isAskingIndex = false;
   #separation: Separation | undefined;
   #staleness: Staleness | undefined;
   #timer: Timer | undefined;
@@ -113,13 +110,11 @@ export class ViewMonitor {
 
   /**
    * Records a heartbeat response from the active controller.
-   * @param committedIndex an older controller reports none, and is then asked for it.
    */
   onHeartbeat(committedIndex: number | undefined): void {
     this.#sinceHeartbeatMs = 0;
     this.#separation = undefined;
     if (committedIndex !== undefined) this.#age.report(committedIndex);
-    else if (this.#timer !== undefined && !this.#isAskingIndex) void this.#askIndex();
   }
 
   *findings(): Iterable<LocalFinding> {
@@ -175,14 +170,6 @@ export class ViewMonitor {
     ];
     if (hasMostBrokers) return stale("divided", `it reaches no majority of the controllers (${causes.join("; ")})`);
     return stale(isQuorumSilent ? "cut-off" : "rejected", `it reaches no majority of the nodes (${causes.join("; ")})`);
-  }
-
-  async #askIndex(): Promise<void> {
-    const { committedIndex, closeSignal } = this.#options;
-    this.#isAskingIndex = true;
-    const index = await committedIndex(closeSignal).catch(() => undefined);
-    this.#isAskingIndex = false;
-    if (index !== undefined) this.#age.report(index);
   }
 
   async #survey(connect: ConnectPeer): Promise<void> {

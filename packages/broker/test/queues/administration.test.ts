@@ -1,6 +1,5 @@
 // Describing, resetting and deleting queues, and their gauges.
 
-import { QueueShard } from "@varve/coordinators";
 import { expect, test, vi } from "vitest";
 import { orders, ordersPartition, signal, topicRecords } from "../broker-rig.ts";
 import { FakeController } from "../fake-controller.ts";
@@ -128,13 +127,4 @@ test("a queue without workers or jobs is not polled, until its topic grows", () 
     await rig.send(["a", "b"]);
     await rig.sleep(6_000);
     expect(depth()).toBe(2);
-  }));
-
-test("a coordinator gets no setting above the feature level, not even one to unset", () =>
-  withJobs(async (rig) => {
-    using received = vi.spyOn(QueueShard.prototype, "alterConfig");
-    const unset = ["share.paused", "share.partition.concurrency"];
-    await rig.api.alterQueueConfig({ groupId: "g", set: new Map(), unset, validateOnly: false }, signal);
-    await expect(rig.configure({ "share.history.jobs": 1 })).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });
-    expect(received.mock.calls).toMatchObject([[{ unset: ["share.paused"] }]]);
   }));

@@ -1,10 +1,10 @@
 // A queue on a broker whose memory budget is full.
 
 import { queueLimits } from "@varve/coordinators";
-import { featureLevels, queueHeaders } from "@varve/model";
+import { queueHeaders } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { orders, signal } from "../broker-rig.ts";
-import { controllerWith, newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
+import { newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -21,24 +21,21 @@ test("a small queue delivers the due job behind its delayed ones, although other
   }));
 
 test("a large queue delivers another key's job behind a stuck key's backlog, although the budget is full", () =>
-  withQueues(
-    async (rig) => {
-      vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(2);
-      vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(16_000);
-      await rig.configure({ "share.order": "key" });
-      await rig.send(Array(100).fill({ key: "stuck", value: "first" }));
-      expect(await rig.values()).toEqual(["first"]);
-      const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
-      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
-      await rig.sleep(6_000);
-      for (const round of ["one", "two"]) {
-        await rig.send(Array(1_000).fill({ key: "stuck", value: "later" }));
-        await rig.send([{ key: round, value: round }]);
-        expect(await rig.values()).toEqual([round]);
-      }
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(2);
+    vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(16_000);
+    await rig.configure({ "share.order": "key" });
+    await rig.send(Array(100).fill({ key: "stuck", value: "first" }));
+    expect(await rig.values()).toEqual(["first"]);
+    const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+    rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+    await rig.sleep(6_000);
+    for (const round of ["one", "two"]) {
+      await rig.send(Array(1_000).fill({ key: "stuck", value: "later" }));
+      await rig.send([{ key: round, value: round }]);
+      expect(await rig.values()).toEqual([round]);
+    }
+  }));
 
 const jobsOfKeys = (rounds) => Array.from({ length: 50 * rounds }, (_, at) => ({ key: `k${at % 50}` }));
 
@@ -58,54 +55,45 @@ async function postponeKeys(rig, rounds, freeBytes) {
 }
 
 test("a full queue rejects the jobs of postponed keys, also under a new leader, and runs those of other keys", () =>
-  withQueues(
-    async (rig) => {
-      await postponeKeys(rig, 4, -100_000);
-      const advice = /stuck keys.*varve job retry g --at .*the 150 jobs that wait for their keys/;
-      await expect(rig.send([{ key: "k7" }])).rejects.toThrow(advice);
-      await rig.commit(newEpoch(orders, 1));
-      await rig.sleep(6_000);
-      await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
-      await rig.send([{ key: "fresh", value: "fresh" }]);
-      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    await postponeKeys(rig, 4, -100_000);
+    const advice = /stuck keys.*varve job retry g --at .*the 150 jobs that wait for their keys/;
+    await expect(rig.send([{ key: "k7" }])).rejects.toThrow(advice);
+    await rig.commit(newEpoch(orders, 1));
+    await rig.sleep(6_000);
+    await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
+    await rig.send([{ key: "fresh", value: "fresh" }]);
+    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
+  }));
 
 test("a queue rejects the jobs of postponed keys once its unread ones would fill the budget", () =>
-  withQueues(
-    async (rig) => {
-      await postponeKeys(rig, 4, 150_000);
-      await rig.send([...jobsOfKeys(240), { key: "fresh", value: "fresh" }]);
-      await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
-      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    await postponeKeys(rig, 4, 150_000);
+    await rig.send([...jobsOfKeys(240), { key: "fresh", value: "fresh" }]);
+    await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
+    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
+  }));
 
 test("a job runs behind an accepted backlog that turns into thousands of held keys, in a megabyte of memory", () =>
-  withQueues(
-    async (rig) => {
-      vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(0);
-      vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(1_000_000);
-      vi.spyOn(queueLimits, "indexedRetriesMax", "get").mockReturnValue(100);
-      vi.spyOn(queueLimits, "keyLineObjectsMax", "get").mockReturnValue(100);
-      await rig.configure({ "share.order": "key" });
-      const value = "x".repeat(400);
-      for (let batch = 0; batch < 10; batch += 1)
-        await rig.send(Array.from({ length: 1_000 }, (_, at) => ({ key: `${batch}-${at % 500}`, value })));
-      await rig.send([{ key: "fresh", value: "fresh" }]);
-      const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
-      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
-      await rig.sleep(6_000);
-      for (let batch = 0; batch < 10; batch += 1) {
-        expect(await rig.values({ maxRecords: 500, maxWaitMs: 1_000 })).toHaveLength(500);
-        await rig.ack(1_000 * batch, "release", { lastOffset: 1_000 * batch + 499, cause: "", delayMs: 3_600_000 });
-      }
-      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(0);
+    vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(1_000_000);
+    vi.spyOn(queueLimits, "indexedRetriesMax", "get").mockReturnValue(100);
+    vi.spyOn(queueLimits, "keyLineObjectsMax", "get").mockReturnValue(100);
+    await rig.configure({ "share.order": "key" });
+    const value = "x".repeat(400);
+    for (let batch = 0; batch < 10; batch += 1)
+      await rig.send(Array.from({ length: 1_000 }, (_, at) => ({ key: `${batch}-${at % 500}`, value })));
+    await rig.send([{ key: "fresh", value: "fresh" }]);
+    const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+    rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+    await rig.sleep(6_000);
+    for (let batch = 0; batch < 10; batch += 1) {
+      expect(await rig.values({ maxRecords: 500, maxWaitMs: 1_000 })).toHaveLength(500);
+      await rig.ack(1_000 * batch, "release", { lastOffset: 1_000 * batch + 499, cause: "", delayMs: 3_600_000 });
+    }
+    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
+  }));
 
 /** Leaves the ready job "second" in memory, and delayed jobs and the job "due" unread. */
 async function sendBacklog(rig) {
@@ -120,88 +108,76 @@ async function sendBacklog(rig) {
 }
 
 test("a queue reads its accepted jobs with the budget's reserve, and rejects new ones", () =>
-  withQueues(
-    async (rig) => {
-      await sendBacklog(rig);
-      let heapBytes = 0;
-      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
-      for (const ratio of [1.06, 1.12]) {
-        heapBytes = ratio * rig.broker.memory.summary().budgetBytes;
-        await rig.sleep(6_000);
-      }
-      expect(await rig.values()).toEqual(["second", "due"]);
-      await expect(rig.send(["late"])).rejects.toThrow("rejects all new jobs");
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    await sendBacklog(rig);
+    let heapBytes = 0;
+    rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+    for (const ratio of [1.06, 1.12]) {
+      heapBytes = ratio * rig.broker.memory.summary().budgetBytes;
+      await rig.sleep(6_000);
+    }
+    expect(await rig.values()).toEqual(["second", "due"]);
+    await expect(rig.send(["late"])).rejects.toThrow("rejects all new jobs");
+  }));
 
 test("a queue that has no memory for its jobs spills them, and a new leader runs them when they are due", () =>
-  withQueues(
-    async (rig) => {
-      await sendBacklog(rig);
-      const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
-      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
-      await rig.sleep(6_000);
-      expect(await rig.values()).toEqual(["second", "due"]);
-      expect(rig.metrics.value("varve_queue_spilled_bytes")).toBeGreaterThan(0);
-      await expect(rig.send(["late"])).rejects.toThrow("rejects all new jobs");
-      await rig.ack(0, "accept", { lastOffset: 1 });
-      await rig.ack(4_002, "accept");
-      await rig.commit(newEpoch(orders, 1));
-      await rig.commit(newEpoch(stateTopic, 1));
-      await rig.sleep(3_600_000);
-      for (let first = 2; first < 4_002; first += 100) {
-        expect(await rig.values({ maxWaitMs: 1_000 })).toHaveLength(100);
-        await rig.ack(first, "accept", { lastOffset: first + 99 });
-      }
-      expect(await rig.status()).toMatchObject({ depth: 0 });
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    await sendBacklog(rig);
+    const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+    rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+    await rig.sleep(6_000);
+    expect(await rig.values()).toEqual(["second", "due"]);
+    expect(rig.metrics.value("varve_queue_spilled_bytes")).toBeGreaterThan(0);
+    await expect(rig.send(["late"])).rejects.toThrow("rejects all new jobs");
+    await rig.ack(0, "accept", { lastOffset: 1 });
+    await rig.ack(4_002, "accept");
+    await rig.commit(newEpoch(orders, 1));
+    await rig.commit(newEpoch(stateTopic, 1));
+    await rig.sleep(3_600_000);
+    for (let first = 2; first < 4_002; first += 100) {
+      expect(await rig.values({ maxWaitMs: 1_000 })).toHaveLength(100);
+      await rig.ack(first, "accept", { lastOffset: first + 99 });
+    }
+    expect(await rig.status()).toMatchObject({ depth: 0 });
+  }));
 
 test("a load that fits neither memory nor disk fails, and succeeds once the disk has space", () =>
-  withQueues(
-    async (rig) => {
-      await sendBacklog(rig);
-      expect(await rig.values()).toEqual(["second", "due"]);
-      vi.spyOn(queueLimits, "cachedScratchPagesMax", "get").mockReturnValue(0);
-      const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
-      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
-      rig.host.disk.openFilesMax = rig.host.disk.openFiles;
-      await rig.commit(newEpoch(orders, 1));
-      await expect(rig.values()).rejects.toThrow("fits neither memory nor disk");
-      rig.host.disk.openFilesMax = 1_000;
-      await rig.sleep(1_000);
-      expect(await rig.status()).toMatchObject({ delayed: 4_000 });
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    await sendBacklog(rig);
+    expect(await rig.values()).toEqual(["second", "due"]);
+    vi.spyOn(queueLimits, "cachedScratchPagesMax", "get").mockReturnValue(0);
+    const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+    rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+    rig.host.disk.openFilesMax = rig.host.disk.openFiles;
+    await rig.commit(newEpoch(orders, 1));
+    await expect(rig.values()).rejects.toThrow("fits neither memory nor disk");
+    rig.host.disk.openFilesMax = 1_000;
+    await rig.sleep(1_000);
+    expect(await rig.status()).toMatchObject({ delayed: 4_000 });
+  }));
 
 test.each(["more memory", "free disk space", "a purge"])(
   "a queue that has neither memory nor disk for its jobs says so, and reads on after %s",
   (remedy) =>
-    withQueues(
-      async (rig) => {
-        await sendBacklog(rig);
-        const noSpace = vi.spyOn(rig.logs, "writeRejection", "get");
-        noSpace.mockReturnValue({ code: "KAFKA_STORAGE_ERROR", message: "the disk is nearly full" });
-        let heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
-        rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
-        await rig.sleep(6_000);
-        expect(await rig.values()).toEqual(["second"]);
-        expect(await rig.values()).toEqual([]);
-        const what = expect.stringMatching(/reads no more jobs.*cannot spill.*the disk is nearly full/);
-        const next = expect.stringMatching(/more memory or disk space.*varve queue purge g --state delayed/);
-        expect(await rig.status()).toMatchObject({ problems: [{ kind: "out-of-memory", what, next }] });
-        await expect(rig.send(["late"])).rejects.toThrow();
-        if (remedy === "more memory") heapBytes = 0;
-        else if (remedy === "free disk space") noSpace.mockRestore();
-        else
-          await rig.api.purgeJobs({ groupId: "g", id: { topicId: orders, partition: 0 }, states: ["delayed"] }, signal);
-        expect(await rig.values({ maxWaitMs: 6_000 })).toEqual(["due"]);
-      },
-      { controller: controllerWith(1, featureLevels.packedJobs) },
-    ),
+    withQueues(async (rig) => {
+      await sendBacklog(rig);
+      const noSpace = vi.spyOn(rig.logs, "writeRejection", "get");
+      noSpace.mockReturnValue({ code: "KAFKA_STORAGE_ERROR", message: "the disk is nearly full" });
+      let heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+      rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
+      await rig.sleep(6_000);
+      expect(await rig.values()).toEqual(["second"]);
+      expect(await rig.values()).toEqual([]);
+      const what = expect.stringMatching(/reads no more jobs.*cannot spill.*the disk is nearly full/);
+      const next = expect.stringMatching(/more memory or disk space.*varve queue purge g --state delayed/);
+      expect(await rig.status()).toMatchObject({ problems: [{ kind: "out-of-memory", what, next }] });
+      await expect(rig.send(["late"])).rejects.toThrow();
+      if (remedy === "more memory") heapBytes = 0;
+      else if (remedy === "free disk space") noSpace.mockRestore();
+      else
+        await rig.api.purgeJobs({ groupId: "g", id: { topicId: orders, partition: 0 }, states: ["delayed"] }, signal);
+      expect(await rig.values({ maxWaitMs: 6_000 })).toEqual(["due"]);
+    }),
 );
 
 test("a deleted queue frees its leader's memory at once", () =>
@@ -238,36 +214,27 @@ function scaleDown() {
 }
 
 test("a new leader accepts only a few more delayed jobs for a full queue that it has not loaded", () =>
-  withQueues(
-    async (rig) => {
-      scaleDown();
-      await rig.acquire();
-      expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
-      await rig.commit(newEpoch(orders, 1));
-      expect(await fillWithDelayed(rig)).toBeLessThanOrEqual(100);
-      await rig.send(["due"]);
-      expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["due"]);
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    scaleDown();
+    await rig.acquire();
+    expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
+    await rig.commit(newEpoch(orders, 1));
+    expect(await fillWithDelayed(rig)).toBeLessThanOrEqual(100);
+    await rig.send(["due"]);
+    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["due"]);
+  }));
 
 test("a queue that was unloaded while idle does not accept more delayed jobs than its limit", () =>
-  withQueues(
-    async (rig) => {
-      scaleDown();
-      await rig.acquire();
-      await rig.sleep(120_000);
-      expect(rig.broker.memory.use("queues").heapBytes).toBeLessThan(20_000);
-      expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    scaleDown();
+    await rig.acquire();
+    await rig.sleep(120_000);
+    expect(rig.broker.memory.use("queues").heapBytes).toBeLessThan(20_000);
+    expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
+  }));
 
 test("a topic that no queue reads takes any number of delayed jobs", () =>
-  withQueues(
-    async (rig) => {
-      scaleDown();
-      expect(await fillWithDelayed(rig)).toBe(Number.POSITIVE_INFINITY);
-    },
-    { controller: controllerWith(1, featureLevels.packedJobs) },
-  ));
+  withQueues(async (rig) => {
+    scaleDown();
+    expect(await fillWithDelayed(rig)).toBe(Number.POSITIVE_INFINITY);
+  }));

@@ -1,6 +1,5 @@
 // Listing, cancelling, promoting and purging jobs.
 
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { orders, ordersPartition, signal } from "../broker-rig.ts";
 import { controllerWith, newEpoch, setting, withJobs, withQueues } from "./queue-rig.ts";
@@ -116,7 +115,7 @@ test.each([
   ["a lookup by id", 1, ({ api }) => api.describeJob({ groupId: "g", jobId: "a", position: undefined }, signal)],
   ["a cancel", 0, (rig) => change(rig, "cancel", 1)],
 ])("%s does not report a job as absent if its leader has just been deposed", (_, coordinatorBarriers, call) => {
-  const controller = controllerWith(1, featureLevels.jobs);
+  const controller = controllerWith();
   return withQueues(
     async (rig) => {
       await rig.send(["job"]);

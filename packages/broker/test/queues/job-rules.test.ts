@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { orders, signal } from "../broker-rig.ts";
-import { controllerWith, newEpoch, stateTopic, withJobs, withQueues } from "./queue-rig.ts";
+import { newEpoch, stateTopic, withJobs } from "./queue-rig.ts";
 
 const job = (value, headers, key) => ({ value, headers, key });
 const urgent = (value, priority, key) => job(value, { "varve.priority": priority }, key);
@@ -146,26 +146,6 @@ test("raising the rate limit releases waiting jobs at once", () =>
     await rig.configure({ "share.rate.limit.jobs": 2 });
     expect(await waiting).toEqual(["2"]);
   }));
-
-test("below feature level 5 the new settings and calls are rejected, and the headers mean nothing", () =>
-  withQueues(
-    async (rig) => {
-      await rig.send(["first", urgent("second", 9)]);
-      expect(await rig.values({ maxRecords: 1 })).toEqual(["first"]);
-      const calls = [
-        rig.configure({ "share.paused": true }),
-        rig.configure({ "share.delivery.count.limit": -1 }),
-        rig.acquire({ lockMs: 5 }),
-        rig.api.changeJobs(
-          { groupId: "g", id: { topicId: orders, partition: 0 }, offsets: [1], action: "cancel" },
-          signal,
-        ),
-      ];
-      const codes = await Promise.all(calls.map((call) => call.catch(({ code }) => code)));
-      expect(new Set(codes)).toEqual(new Set(["UNSUPPORTED_VERSION"]));
-    },
-    { controller: controllerWith(1, 4) },
-  ));
 
 test("a job that is returned at once hands its permit back, unlike one that failed or was held", () =>
   withJobs(async (rig) => {

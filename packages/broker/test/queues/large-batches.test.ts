@@ -14,7 +14,7 @@ const mebibyte = 1_048_576;
 function compressed(codec: Codec, sizes: readonly number[], timestampMs: number): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, nodeCompression);
   for (const size of sizes) builder.append(timestampMs, null, new Uint8Array(size));
-  return builder.finish({ codec, uncompressedBytesMax: 0 });
+  return builder.finish({ codec });
 }
 
 test.each(["gzip", "snappy", "lz4", "zstd"] as const)(

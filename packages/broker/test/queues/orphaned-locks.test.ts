@@ -1,7 +1,6 @@
 // Locks that must end although leaders keep changing: those of dead nodes, reserved jobs and cancelled jobs.
 
 import { nodeMemberId } from "@varve/api";
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { machine, orders, ordersPartition, signal } from "../broker-rig.ts";
 import { brokerRecord } from "../fake-controller.ts";
@@ -11,11 +10,8 @@ const node = brokerRecord(2, { epoch: 50 });
 const memberId = nodeMemberId({ id: 2, incarnation: node.incarnation });
 const member = { groupId: "g", memberId, from: "earliest", partitions: [ordersPartition] } as const;
 
-test.each([
-  [featureLevels.orphanedLocks, ["held"]],
-  [featureLevels.orphanedLocks - 1, []],
-])("at level %i, leader changes after an unseen fencing leave %j free", async (level, freed) => {
-  const options = { controller: controllerWith(1, level), host: machine() };
+test("leader changes after an unseen fencing do not extend the locks of the fenced node", async () => {
+  const options = { controller: controllerWith(), host: machine() };
   options.controller.api.reassignPartitions = async () => [];
   await withQueues(async (rig) => {
     await rig.configure({ "share.record.lock.duration.ms": 30_000, "share.retry.backoff.ms": 0 });
@@ -36,7 +32,7 @@ test.each([
     expect(await rig.values()).toEqual([]);
     await rig.sleep(5_000);
     // An SDK worker may be alive, so its lock restarts with each leader.
-    expect(await rig.values()).toEqual(freed);
+    expect(await rig.values()).toEqual(["held"]);
   }, options);
 });
 
@@ -58,22 +54,19 @@ const lockers = {
 test.each(Object.keys(lockers).flatMap((kind) => [false, true].map((isRenewed) => ({ kind, isRenewed }))))(
   "through leader changes, a $kind job keeps its key only while it is renewed ($isRenewed)",
   ({ kind, isRenewed }) =>
-    withQueues(
-      async (rig) => {
-        await rig.configure({ "share.order": "key", "share.retry.backoff.ms": 0 });
+    withQueues(async (rig) => {
+      await rig.configure({ "share.order": "key", "share.retry.backoff.ms": 0 });
+      await rig.send([{ key: "k" }]);
+      await rig.acquire({ concurrency: 4 });
+      await rig.ack(0);
+      await lockers[kind](rig);
+      for (const epoch of [1, 2, 3, 4]) {
+        await rig.commit({ ...newEpoch(orders, epoch), partitionEpoch: epoch });
         await rig.send([{ key: "k" }]);
-        await rig.acquire({ concurrency: 4 });
-        await rig.ack(0);
-        await lockers[kind](rig);
-        for (const epoch of [1, 2, 3, 4]) {
-          await rig.commit({ ...newEpoch(orders, epoch), partitionEpoch: epoch });
-          await rig.send([{ key: "k" }]);
-          expect(await rig.values({ memberId: "b" })).toEqual([]);
-          if (isRenewed && epoch === 3) await rig.ack(1, "renew");
-          await rig.sleep(9_000);
-        }
-        expect(await rig.values({ memberId: "b", maxRecords: 1 })).toHaveLength(isRenewed ? 0 : 1);
-      },
-      { controller: controllerWith(1, featureLevels.orphanedLocks) },
-    ),
+        expect(await rig.values({ memberId: "b" })).toEqual([]);
+        if (isRenewed && epoch === 3) await rig.ack(1, "renew");
+        await rig.sleep(9_000);
+      }
+      expect(await rig.values({ memberId: "b", maxRecords: 1 })).toHaveLength(isRenewed ? 0 : 1);
+    }),
 );

@@ -1,6 +1,6 @@
 // A single broker with the topics `orders` and `dlq`, and short forms of the queue calls of group `g`.
 
-import { featureLevels, queueTopicName } from "@varve/model";
+import { queueTopicName } from "@varve/model";
 import { BatchBuilder, batchSize, readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { machine, orders, partitionRecord, signal, topicId, topicRecords, withBroker } from "../broker-rig.ts";
@@ -14,9 +14,8 @@ export const newEpoch = (id, leaderEpoch) => ({
 });
 export const stateTopic = topicId(9);
 
-export function controllerWith(partitions = 1, level?: number): FakeController {
+export function controllerWith(partitions = 1): FakeController {
   const state = [...topicRecords(stateTopic, queueTopicName), setting(stateTopic, "cleanup.policy", "compact")];
-  if (level !== undefined) state.push({ kind: "feature-level", level });
   return new FakeController([...topicRecords(orders, "orders", partitions), ...topicRecords(dlq, "dlq"), ...state]);
 }
 
@@ -128,9 +127,8 @@ class QueueRig {
   }
 }
 
-/** At the feature level that has priorities, expiry and the like. */
 export function withJobs(script, partitions = 1) {
-  return withQueues(script, { controller: controllerWith(partitions, featureLevels.jobs) });
+  return withQueues(script, { controller: controllerWith(partitions) });
 }
 
 export function withQueues(script, { controller = controllerWith(), host = machine(), ...options } = {}) {

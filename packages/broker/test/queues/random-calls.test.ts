@@ -2,11 +2,11 @@
 // absurd queue calls, overlap them, and reload the queue. Each call must succeed or throw a `ClusterError`.
 
 import { queueLimits } from "@varve/coordinators";
-import { ClusterError, featureLevels, queueHeaders } from "@varve/model";
+import { ClusterError, queueHeaders } from "@varve/model";
 import { Random } from "@varve/sim";
 import { afterEach, expect, test, vi } from "vitest";
 import { orders, ordersPartition, topicId } from "../broker-rig.ts";
-import { controllerWith, newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
+import { newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
 
 const absurdNumbers = [-1, 0, -(2 ** 31), 2 ** 31 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER];
 const absurdTexts = ["", "-1", "0", "NaN", "\u0000", "999999999999999", "x".repeat(300)];
@@ -190,31 +190,28 @@ function randomCalls(rig, random: Random) {
 afterEach(() => vi.restoreAllMocks());
 
 test.each([1, 2, 3, 4, 5, 6])("no valid or absurd queue call reaches an assertion (seed %i)", (seed) =>
-  withQueues(
-    async (rig) => {
-      const random = new Random(seed);
-      // These seeds spill all state to disk.
-      if (seed % 2 === 0) vi.spyOn(queueLimits, "residentBytesMax", "get").mockReturnValue(0);
-      const calls = randomCalls(rig, random);
-      const frequent = ["send", "send", "acquire", "acquire", "acquire", "acknowledge", "acknowledge", "acknowledge"];
-      const effective = new Set<string>();
-      const bugs: unknown[] = [];
-      await rig.configure({ "share.order": random.pick(["key", "none"]) });
-      for (let step = 0; step < 400 && bugs.length === 0; step += 1) {
-        const name = random.pick(random.chance(0.75) ? frequent : Object.keys(calls));
-        calls[name]().then(
-          (hadEffect) => hadEffect === true && effective.add(name),
-          (error) => {
-            // The rig reports a rejected produce as a plain error.
-            if (!(error instanceof ClusterError) && !(name === "send" && error.name === "Error")) bugs.push(error);
-          },
-        );
-        if (random.chance(0.7)) await rig.sleep(random.pick([0, 1, 5, 5, 30, 400]));
-      }
-      await rig.sleep(40_000);
-      if (bugs.length > 0) throw bugs[0];
-      expect(effective).toEqual(new Set(["acquire", "acknowledge"]));
-    },
-    { controller: controllerWith(1, Math.max(...Object.values(featureLevels))) },
-  ),
+  withQueues(async (rig) => {
+    const random = new Random(seed);
+    // These seeds spill all state to disk.
+    if (seed % 2 === 0) vi.spyOn(queueLimits, "residentBytesMax", "get").mockReturnValue(0);
+    const calls = randomCalls(rig, random);
+    const frequent = ["send", "send", "acquire", "acquire", "acquire", "acknowledge", "acknowledge", "acknowledge"];
+    const effective = new Set<string>();
+    const bugs: unknown[] = [];
+    await rig.configure({ "share.order": random.pick(["key", "none"]) });
+    for (let step = 0; step < 400 && bugs.length === 0; step += 1) {
+      const name = random.pick(random.chance(0.75) ? frequent : Object.keys(calls));
+      calls[name]().then(
+        (hadEffect) => hadEffect === true && effective.add(name),
+        (error) => {
+          // The rig reports a rejected produce as a plain error.
+          if (!(error instanceof ClusterError) && !(name === "send" && error.name === "Error")) bugs.push(error);
+        },
+      );
+      if (random.chance(0.7)) await rig.sleep(random.pick([0, 1, 5, 5, 30, 400]));
+    }
+    await rig.sleep(40_000);
+    if (bugs.length > 0) throw bugs[0];
+    expect(effective).toEqual(new Set(["acquire", "acknowledge"]));
+  }),
 );

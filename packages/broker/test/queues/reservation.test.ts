@@ -1,6 +1,6 @@
 // Which deliveries wait for no state write, and what a new load makes of them.
 
-import { featureLevels, queueTopicName } from "@varve/model";
+import { queueTopicName } from "@varve/model";
 import { expect, test } from "vitest";
 import { orders, ordersPartition, signal } from "../broker-rig.ts";
 import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
@@ -8,8 +8,8 @@ import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
 const worker = { concurrency: 4 };
 
 /** The queue is empty, and has just been used. */
-function withReservation(script, settings = {}, level: number = featureLevels.queueReservations) {
-  const controller = controllerWith(1, level);
+function withReservation(script, settings = {}) {
+  const controller = controllerWith();
   return withQueues(
     async (rig) => {
       await rig.configure(settings);
@@ -63,9 +63,6 @@ test.each([
 ])("the lock is stored first with %s", (_, settings, record, request) =>
   withReservation(async (rig) => expect(await waitsForWrite(rig, record, request)).toBe(true), settings),
 );
-
-test("the lock is stored first below the feature level", () =>
-  withReservation(async (rig) => expect(await waitsForWrite(rig)).toBe(true), {}, featureLevels.jobs));
 
 test("the lock is stored first once the lease has ended", () =>
   withReservation(async (rig) => {

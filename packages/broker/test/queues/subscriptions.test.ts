@@ -1,5 +1,4 @@
 import { nodeMemberId } from "@varve/api";
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { ordersPartition as id, orders } from "../broker-rig.ts";
 import { brokerRecord } from "../fake-controller.ts";
@@ -135,16 +134,13 @@ test("a fenced node loses its hold, and gets none until it is unfenced", () => {
 });
 
 test("after a change of share.owner, only a member with locks may hold under the old owner", () =>
-  withQueues(
-    async (rig) => {
-      await rig.configure({ "share.owner": "old" });
-      await rig.send(["a"]);
-      await subscribe(rig).subscription.acquire(credit);
-      await rig.configure({ "share.owner": "new" });
-      const hold = (memberId: string) =>
-        subscribe(rig).subscription.hold({ ...member, memberId, ifOwner: "old", generation: 1, received: [[0, 0, 1]] });
-      expect(await hold("other")).toMatchObject([{ failure: { code: "GROUP_ID_NOT_FOUND" } }]);
-      expect(await hold("node")).toMatchObject([{ kind: "ok" }]);
-    },
-    { controller: controllerWith(1, featureLevels.queueOwners) },
-  ));
+  withQueues(async (rig) => {
+    await rig.configure({ "share.owner": "old" });
+    await rig.send(["a"]);
+    await subscribe(rig).subscription.acquire(credit);
+    await rig.configure({ "share.owner": "new" });
+    const hold = (memberId: string) =>
+      subscribe(rig).subscription.hold({ ...member, memberId, ifOwner: "old", generation: 1, received: [[0, 0, 1]] });
+    expect(await hold("other")).toMatchObject([{ failure: { code: "GROUP_ID_NOT_FOUND" } }]);
+    expect(await hold("node")).toMatchObject([{ kind: "ok" }]);
+  }));

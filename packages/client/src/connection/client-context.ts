@@ -70,9 +70,6 @@ export interface Heap {
 
 /** The name of an SDK call or object that takes options, as a warning about an unknown option prints it. */
 export type OptionPlace =
-  | "connect"
-  | "tls"
-  | "auth"
   | "producer"
   | "send"
   | "producer.send"

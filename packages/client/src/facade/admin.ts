@@ -9,7 +9,7 @@ import type {
   Outcome,
   RangeChecksum,
 } from "@varve/api";
-import { ClusterError, featureLevels, type NodeId, type PartitionId, requireFeature } from "@varve/model";
+import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import type { CallOptions } from "../base/options/call-options.ts";
 import type { Connection } from "../connection/brokers/connections.ts";
 import type { ClientContext } from "../connection/client-context.ts";
@@ -105,8 +105,8 @@ export class Admin extends TopicAdmin {
 
   /**
    * One page of the client connections of all brokers, in every protocol. Needs `describe` on the cluster.
-   * A broker that is down, slow or too old is named in `unreachable`.
-   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED for an unknown `nodeId`; UNSUPPORTED_VERSION if all brokers are too old.
+   * A broker that is down or slow is named in `unreachable`.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED for an unknown `nodeId`.
    */
   listConnections(options: ConnectionListOptions = {}): Promise<ConnectionPage> {
     return listConnections(this.#context, options);
@@ -142,11 +142,6 @@ export class Admin extends TopicAdmin {
       if (Number.isSafeInteger(rate) && rate >= 0) return { id: ids[at]!, replicas, throttleBytesPerSecond: rate };
       throw new ClusterError("INVALID_REQUEST", `throttleBytesPerSecond must be a whole number from 0, not ${rate}`);
     });
-    if (moves.some(({ throttleBytesPerSecond }) => throttleBytesPerSecond)) {
-      // An older broker would run the move without its limit.
-      const { featureLevel = featureLevels.base } = await this.describeHealth(options);
-      requireFeature("a throttled move", featureLevels.moveThrottles, featureLevel);
-    }
     const reassign = ({ admin }: Connection, signal: AbortSignal) => admin.reassignPartitions(changes, signal);
     return this.#context.brokers.change("moving partitions", reassign, options.signal);
   }
@@ -169,8 +164,7 @@ export class Admin extends TopicAdmin {
    * Demotes a node, or ends its demotion. A demoted node keeps replicating, but hands over its leaderships, and
    * leaves each ISR that still has `min.insync.replicas` without it. The demotion outlasts restarts. `false` also
    * ends a demotion that the cluster started by itself for a faulty node; that begins again if the fault remains.
-   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over;
-   * UNSUPPORTED_VERSION below feature level 8.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over.
    */
   setDemoted(nodeId: NodeId, isDemoted: boolean, options: CallOptions = {}): Promise<void> {
     const set = ({ admin }: Connection, signal: AbortSignal) => admin.setDemoted(nodeId, isDemoted, signal);

@@ -17,7 +17,7 @@ import { WaitReports } from "../connection/waits/wait-reports.ts";
 import { parseBootstrap } from "./bootstrap.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { parseAuth, parseTls } from "./connect-security.ts";
-import { UnknownOptions } from "./unknown-options.ts";
+import { rejectUnknownOptions, UnknownOptions } from "./unknown-options.ts";
 
 const rackLengthMax = 255;
 
@@ -37,8 +37,14 @@ export interface ClientSetup extends Pick<ClientContext, "log" | "rack" | "traci
  * Validates the arguments of `connect` or `createClient`.
  * @throws {ClusterError} INVALID_CONFIG
  */
-export function parseSetup(bootstrap: string | readonly string[], options: ConnectOptions): ClientSetup {
+export function parseSetup(
+  call: "connect" | "createClient",
+  bootstrap: string | readonly string[],
+  options: ConnectOptions,
+): ClientSetup {
   const addresses = parseBootstrap(bootstrap);
+  rejectUnknownOptions(call, "connect", options);
+  for (const place of ["tls", "auth"] as const) rejectUnknownOptions(place, place, options[place]);
   const { onUnreachable, onWarning, logger, tls: tlsOptions, auth, rack, ...rest } = options;
   const { tracing: tracingOption, signal: _signal, ports: _ports, ...numbers } = rest;
   const tracing = new Tracing(tracingOption, (error) =>
@@ -47,7 +53,6 @@ export function parseSetup(bootstrap: string | readonly string[], options: Conne
   const log = new ClientLog({ logger, onWarning, warnProcess, tracing });
   const warn: ClientContext["warn"] = (message, fields) => log.warning(message, fields);
   const unknownOptions = new UnknownOptions((message) => warn(message, { event: "option.ignored" }));
-  unknownOptions.check("connect", options);
   const settings = withDefaults(connectBounds, numbers);
   if (rack !== undefined && (typeof rack !== "string" || rack.length > rackLengthMax)) {
     const expected = `a broker.rack of at most ${rackLengthMax} characters, such as "eu-west-1a"`;
@@ -55,8 +60,6 @@ export function parseSetup(bootstrap: string | readonly string[], options: Conne
   }
   const tls = parseTls(tlsOptions);
   const credentials = parseAuth(auth, tls !== undefined);
-  if (typeof tlsOptions === "object") unknownOptions.check("tls", tlsOptions);
-  unknownOptions.check("auth", auth);
   return { addresses, settings, tls, credentials, rack, onUnreachable, log, tracing, unknownOptions, warn };
 }
 

@@ -30,7 +30,7 @@ const slowConnectMs = 3_000;
  * waiting that long; the signal's reason.
  */
 export async function connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
-  const setup = parseSetup(bootstrap, options);
+  const setup = parseSetup("connect", bootstrap, options);
   const { addresses } = setup;
   const { signal, ports: given } = options;
   signal?.throwIfAborted();

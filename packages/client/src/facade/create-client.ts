@@ -7,7 +7,6 @@ import { localNodePorts } from "../base/node-ports.ts";
 import type { ClientPorts } from "../connection/client-context.ts";
 import { buildContext, logConnected, parseSetup } from "./client-setup.ts";
 import type { ClientOptions } from "./connect-options.ts";
-import { checkClientOptionNames } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
 
 /**
@@ -23,8 +22,7 @@ import { Varve } from "./varve.ts";
  * @throws {ClusterError} INVALID_CONFIG for an invalid address, or an invalid or unknown option.
  */
 export function createClient(bootstrap: string | readonly string[], options: ClientOptions = {}): Varve {
-  checkClientOptionNames(options);
-  const setup = parseSetup(bootstrap, options);
+  const setup = parseSetup("createClient", bootstrap, options);
   const onConnected = () => logConnected(setup);
   if (options.ports !== undefined) return new Varve(buildContext(setup, options.ports, { onConnected }));
   const network = new UnloadedNetwork();

@@ -1,9 +1,10 @@
-// Warns of options that the SDK ignores: typos, and the names that other Kafka clients use.
+// Rejects, or warns of, options that the SDK does not know: typos, and the names that other Kafka clients use.
 // The tables are typed by the option interfaces, so a new option does not compile until it is listed.
 
+import { ClusterError } from "@varve/model";
 import { describeValue } from "../base/errors/describe-value.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
-import { checkNames, unknownOptionNames } from "../base/options/option-names.ts";
+import { unknownOptionNames } from "../base/options/option-names.ts";
 import {
   connectBounds,
   consumerBounds,
@@ -49,6 +50,7 @@ interface OptionsByPlace {
   run: RunOptions;
   retry: RetryOptions;
   work: WorkOptions;
+  workBatches: WorkOptions;
   "work retry": JobRetryOptions;
   serve: ServeOptions;
   request: RequestOptions;
@@ -82,7 +84,7 @@ const worker = {
   ...names("rateLimit", "filter", "deadLetterExpired", "deduplicationWindowMs", "resultRetentionMs"),
 };
 
-const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
+const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
   connect: {
     ...names("signal", "ports", "onUnreachable", "onWarning", "logger", "tracing", "tls", "auth", "rack"),
     ...connectBounds,
@@ -104,6 +106,7 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
   retry: { ...retryBounds, ...names("when") },
   work: worker,
+  workBatches: { ...batchBounds, ...worker },
   "work retry": retryBounds,
   serve: worker,
   request: names("timeoutMs", "signal"),
@@ -169,7 +172,7 @@ export class UnknownOptions implements OptionChecker {
   check(place: OptionPlace, given: object | undefined): void {
     if (typeof given === "string")
       return this.warnOnce(`${place}: ${describeValue(given)} is ignored; options are an object`);
-    for (const name of unknownOptionNames(given, known[place], "set-or-inherited")) {
+    for (const name of unknownOptionNames(given, known[place])) {
       // A consumed record may be sent on as it is.
       if (place === "record" && "offset" in given!) return;
       const problem = `${place}: unknown ${place === "reply" ? "field" : "option"} ${JSON.stringify(name)} is ignored`;
@@ -189,33 +192,19 @@ export class UnknownOptions implements OptionChecker {
 }
 
 /**
- * Throws if `workBatches` was given an unknown option. `work` only warns in that case.
+ * Rejects an unknown option, and suggests the one that was probably meant. A value that is no plain object is left
+ * to the option's own parser, which explains it better.
+ * @param what names the call or object at the start of the error message.
  * @throws {ClusterError} INVALID_CONFIG
  */
-export function checkBatchOptionNames(options: WorkOptions): void {
-  checkNames("a batch worker", options, Object.keys({ ...batchBounds, ...worker }));
-  if (options.retry !== undefined) checkNames("retry", options.retry, Object.keys(retryBounds));
+export function rejectUnknownOptions(what: string, place: keyof typeof known, given: unknown): void {
+  if (typeof given !== "object" || given === null || Symbol.iterator in given) return;
+  const [name] = unknownOptionNames(given, known[place]);
+  if (name !== undefined)
+    throw new ClusterError("INVALID_CONFIG", `${what} has no option ${name}; ${advice(place, name)}`);
 }
 
-/**
- * Throws if `createClient` was given an unknown option. `connect` only warns in that case.
- * @throws {ClusterError} INVALID_CONFIG
- */
-export function checkClientOptionNames(options: ConnectOptions): void {
-  const check = (what: string, place: OptionPlace, given: object) => {
-    const hints = unknownOptionNames(given, known[place]).map((name) => [name, advice(place, name)] as const);
-    const names = Object.keys(known[place]).filter((name) => name !== "signal");
-    checkNames(what, given, names, new Map(hints.filter(([, hint]) => hint.startsWith("use "))));
-  };
-  check("createClient", "connect", options);
-  // `parseTls` and `parseAuth` explain values of other types.
-  for (const place of ["tls", "auth"] as const) {
-    const given: unknown = options[place];
-    if (typeof given === "object" && given !== null && !(Symbol.iterator in given)) check(place, place, given);
-  }
-}
-
-function advice(place: OptionPlace, name: string): string {
+function advice(place: keyof typeof known, name: string): string {
   if (place === "reply") return replyAdvice;
   if (place === "record" && Object.hasOwn(jobOptionNames, name)) return `for a queue, use jobOptions: { ${name} }`;
   const options = Object.keys(known[place]);

@@ -72,7 +72,7 @@ import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from 
 import type { Admin } from "./admin.ts";
 import { ClientResources } from "./client-resources.ts";
 import type { RawClient } from "./raw-client.ts";
-import { checkBatchOptionNames } from "./unknown-options.ts";
+import { rejectUnknownOptions } from "./unknown-options.ts";
 
 // The overloads for typed topics. Declared before the class, they are tried after its own, so a
 // compile error points at the wrong field of a value, while `Parameters` and `ReturnType` of a method
@@ -331,8 +331,8 @@ export class Varve implements AsyncDisposable {
     this.#resources.assertOpen();
     const reader = TopicReader.of(topics, given);
     const options = untypedOptions<WorkOptions>(given, reader);
-    this.#context.unknownOptions.check("work", options);
-    this.#context.unknownOptions.check("work retry", options?.retry);
+    rejectUnknownOptions("work", "work", options);
+    rejectUnknownOptions("retry", "work retry", options?.retry);
     const decoder = reader && new JobDecoder(reader, options, this.#context);
     const handler = givenHandler as JobHandler | undefined;
     const started = this.#resources.queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
@@ -357,7 +357,8 @@ export class Varve implements AsyncDisposable {
     this.#resources.assertOpen();
     const reader = TopicReader.of(topics, options);
     const untyped = untypedOptions<BatchWorkOptions>(options, reader);
-    checkBatchOptionNames(untyped);
+    rejectUnknownOptions("a batch worker", "workBatches", untyped);
+    rejectUnknownOptions("retry", "work retry", untyped?.retry);
     const decode = reader && new JobDecoder(reader, untyped, this.#context).handle;
     return this.#resources.queues.workBatches(topicNames(topics), untyped, { handler, decode });
   }

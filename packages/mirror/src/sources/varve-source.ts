@@ -18,7 +18,7 @@ import type {
   SourceTopic,
   VersionedSchema,
 } from "@varve/api";
-import { exportGroupOfAnyRelease, inferHistory, overridesOf } from "@varve/api";
+import { overridesOf } from "@varve/api";
 import {
   ClusterError,
   catalogTopicName,
@@ -231,14 +231,9 @@ export class VarveSource implements MirrorSource {
   async #groupsOf(leader: NodeId, shard: number, signal: AbortSignal): Promise<Outcome<SourceGroup>[]> {
     const api = this.#brokers.caller(leader).groups;
     const groups: Outcome<SourceGroup>[] = [];
-    let isOldRelease = false;
     const read = async ({ groupId }: { readonly groupId: string }) => {
-      const exported = isOldRelease
-        ? { offsets: await api.fetchOffsets(groupId, undefined, signal), history: undefined }
-        : await exportGroupOfAnyRelease(api, groupId, signal);
-      const isHistoryInferred = exported.history === undefined;
-      isOldRelease ||= isHistoryInferred;
-      const history = exported.history ?? inferHistory(exported.offsets);
+      const exported = await api.exportGroup(groupId, signal);
+      const { history } = exported;
       const offsets = exported.offsets.map(({ topicName, id: { partition }, offset, metadata }) => ({
         topicName,
         partition,
@@ -246,7 +241,7 @@ export class VarveSource implements MirrorSource {
         metadata,
       }));
       if (offsets.length + history.topics.length > 0)
-        groups.push({ kind: "ok", value: { groupId, offsets, history, isHistoryInferred } });
+        groups.push({ kind: "ok", value: { groupId, offsets, history, isHistoryInferred: false } });
     };
     // A login that may describe the cluster lists every group, also one whose offsets it may not read.
     const readOrFail = (group: { readonly groupId: string }) =>

@@ -185,7 +185,7 @@ function splitToFit({ varve }: Context, { storedCount = 0, ...whole }: PendingBa
     const chosen = codecOf(attributesOf(batch, 0));
     const codec = chosen === "none" && builder.sizeBytes > bytesMax ? "zstd" : chosen;
     baseSequence = sequencePlus(baseSequence, builder.recordCount);
-    pieces.push({ ...whole, batch: builder.finish({ codec, producer, uncompressedBytesMax: bytesMax }) });
+    pieces.push({ ...whole, batch: builder.finish({ codec, producer }) });
   }
 
   const reader = new RecordReader(compression);

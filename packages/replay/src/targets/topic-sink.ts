@@ -282,7 +282,7 @@ export class TopicSink implements Sink<TopicState> {
     const { producerId, producerEpoch, partitions } = this.#state;
     const state = partitions[partition]!;
     const producer = { id: producerId, epoch: producerEpoch, baseSequence: state.sequence };
-    const batch = builder.finish({ codec, producer, uncompressedBytesMax: this.#options.batchBytesMax });
+    const batch = builder.finish({ codec, producer });
     if (batch.length > this.#options.batchBytesMax) return false;
     state.sequence = sequencePlus(state.sequence, recordCount);
     batches.push(batch);

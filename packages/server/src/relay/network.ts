@@ -12,7 +12,7 @@ import type {
   StreamStatus,
 } from "@varve/runtime";
 import type { Principal } from "@varve/security";
-import { callerQuietMs, lacksMethod, watchedNetwork } from "@varve/transport-grpc";
+import { callerQuietMs, watchedNetwork } from "@varve/transport-grpc";
 import type { RelayEndpoint } from "./endpoint.ts";
 import { encodeRelayHeader, relayMethod } from "./header.ts";
 import { LocalConnection } from "./local-connection.ts";
@@ -113,7 +113,7 @@ export class RelayDialler {
           awaitsNothing: () => events.awaitsNothing?.() === true,
           room: () => events.room(),
           ended: () => events.ended(),
-          closed: (status: StreamStatus) => events.closed(asClientStatus(nodeId, status)),
+          closed: (status: StreamStatus) => events.closed(asClientStatus(status)),
         };
         return connection.open(method, relayed, authorization);
       },
@@ -141,10 +141,6 @@ export class RelayDialler {
  * Converts the status of a failed stream between nodes for a gateway's client. A problem between the nodes is an
  * outage, and must not look like the caller's failed login or bad request.
  */
-function asClientStatus(nodeId: NodeId, status: StreamStatus): StreamStatus {
-  if (status.isTlsFailure) return { status: "UNAVAILABLE", message: status.message };
-  const isOld = lacksMethod(status, relayMethod);
-  return isOld
-    ? { status: "UNAVAILABLE", message: `broker ${nodeId} is too old to serve a gateway; upgrade it` }
-    : status;
+function asClientStatus(status: StreamStatus): StreamStatus {
+  return status.isTlsFailure ? { status: "UNAVAILABLE", message: status.message } : status;
 }

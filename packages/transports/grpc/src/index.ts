@@ -50,4 +50,3 @@ export async function loadHttp2Network(): Promise<MessageNetwork> {
   return http2Network();
 }
 export type { TransportMetrics } from "./server/transport-metrics.ts";
-export { lacksMethod } from "./wire/released-errors.ts";

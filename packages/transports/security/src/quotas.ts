@@ -58,7 +58,6 @@ export class Quotas {
     const limit = this.#limit(user, "connections");
     if (!isExempt && !this.admits(user, kind)) {
       this.#exceeded.add(1, { quota: "connections" });
-      // Released clients recognize this rejection by the words "quota of N connections".
       throw new ClusterError(
         "THROTTLING_QUOTA_EXCEEDED",
         `${principalOf(user)} has reached its quota of ${limit} connections to this broker`,

@@ -109,19 +109,6 @@ test("jobs are stored in call order, whatever their checks need", () =>
     expect((await read("jobs")).map((record) => record.text())).toEqual(["0", "1", "2", "3"]);
   }));
 
-test("a cluster below the feature level rejects the new options, and still takes short delays", () =>
-  scenario({ config: { "feature.level.max": 4 } }, async ({ varve, read, work, prepare }) => {
-    const unsupported = { code: "UNSUPPORTED_VERSION", message: expect.stringContaining("feature level 5") };
-    for (const options of [{ jobId: "a" }, { priority: 1 }, { expiresInMs: 1 }, { keepResult: true }])
-      await expect(varve.send("jobs", { value: "a" }, options)).rejects.toMatchObject(unsupported);
-    await expect(varve.send("jobs", { value: "a" }, { delayMs: 8 * dayMs })).rejects.toThrow("retention.ms");
-    await prepare();
-    await expect(varve.admin.queues.pause("g")).rejects.toMatchObject(unsupported);
-    await expect(work({ rateLimit: { jobs: 1 } }).run.ready()).rejects.toMatchObject(unsupported);
-    await varve.send("jobs", { value: "soon" }, { delayMs: 1_000 });
-    expect((await read("jobs")).map((record) => record.text())).toEqual(["soon"]);
-  }));
-
 test("a delay outlasts the retention, before and after its queue exists", () =>
   scenario({ config: { "log.retention.check.interval.ms": 1_000 } }, async (fixture) => {
     const { cluster, varve, work, until, read, findings } = fixture;

@@ -64,7 +64,7 @@ const text = { type: "text", default: "", restart: false, about: "" } as const;
 const flag = { ...text, type: "boolean", default: false } as const;
 const count = { ...text, type: "count", default: 0, min: 0, max: 2_147_483_647 } as const;
 const mechanisms = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"] as const;
-/** The mirror settings that need `featureLevels.mirrorLogins`. */
+/** The mirror settings of the login at the source, and of its principals. */
 const loginTable = {
   "tls.server.name": text,
   "oauth.token.url": text,

@@ -19,8 +19,7 @@ export const throttledReplicasTable = {
 throttledReplicasTable satisfies Table;
 
 /**
- * The most characters in a topic setting's value. Lists of throttled replicas may be longer from
- * `featureLevels.moveThrottles`.
+ * The most characters in a topic setting's value. Lists of throttled replicas may be longer.
  */
 export const configValueLengthMax = 4096;
 /** The most characters in a list of throttled replicas. Kafka stores no longer value. */

@@ -8,9 +8,6 @@ import { pulsarTopicConfigTable } from "./pulsar-topic-config.ts";
 import { throttledReplicasTable, valueLengthMaxOf } from "./throttled-replicas.ts";
 import { tieredTopicConfigTable } from "./tiered-topic-config.ts";
 
-/** The largest batch that nodes and clients from before feature level 2 can transfer. */
-export const baseBatchBytesMax = 8_388_608;
-
 const coreTable = {
   "cleanup.policy": {
     type: "list",
@@ -33,8 +30,7 @@ const coreTable = {
     min: 61,
     max: 12_582_912,
     restart: false,
-    about:
-      "Largest record batch that a producer may send. Above 8 MiB it needs feature level 2, and clients from 0.2.0.",
+    about: "Largest record batch that a producer may send.",
   },
   "message.timestamp.after.max.ms": {
     type: "ms",

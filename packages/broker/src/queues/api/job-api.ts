@@ -3,14 +3,7 @@
 
 import type { JobApi, JobPeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
-import {
-  awaitedJobsMax,
-  ClusterError,
-  featureLevels,
-  jobIdBytesMax,
-  requireFeature,
-  validateGroupId,
-} from "@varve/model";
+import { awaitedJobsMax, ClusterError, jobIdBytesMax, validateGroupId } from "@varve/model";
 import type { Metrics } from "@varve/runtime";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
 import type { LocalFinding } from "../../health-sources.ts";
@@ -36,7 +29,6 @@ export function jobApi(
   const { broker, router } = context;
 
   async function prepare(groupId: string, signal: AbortSignal): Promise<void> {
-    requireFeature("a lookup of one job", featureLevels.jobs, broker.metadata.image.featureLevel);
     validateGroupId(groupId);
     await ensureTopic(signal);
   }

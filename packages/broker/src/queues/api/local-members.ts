@@ -3,7 +3,7 @@
 
 import type { QueueHeartbeatRequest } from "@varve/api";
 import { queueHeartbeatIntervalMs } from "@varve/coordinators";
-import { failureOf, featureLevels, type NodeId } from "@varve/model";
+import { failureOf, type NodeId } from "@varve/model";
 import { anySignal, type Timer } from "@varve/runtime";
 import type { QueueContext } from "../queue-context.ts";
 
@@ -71,17 +71,16 @@ export class LocalMembers {
   }
 
   #sendAll(): void {
-    const { router, broker } = this.#context;
+    const { router } = this.#context;
     const partitions = router.topic?.partitions;
     const coordinatorOf = ({ heartbeat }: Listing) => partitions?.get(router.shardOf(heartbeat.groupId))?.leader;
-    const isBatched = broker.metadata.image.featureLevel >= featureLevels.queueOwners;
     for (const [nodeId, listings] of Map.groupBy(this.#listings, coordinatorOf)) {
       if (nodeId === undefined || this.#busy.has(nodeId)) continue;
       const heartbeats = listings.map(({ heartbeat }) => heartbeat);
-      const sending = isBatched
-        ? router.toNode(nodeId, undefined, (peer, signal) => peer.queueHeartbeats(heartbeats, signal)).catch(failureOf)
-        : Promise.all(heartbeats.map((heartbeat) => this.#sendOne(heartbeat)));
-      const sent = sending.finally(() => this.#busy.delete(nodeId));
+      const sent = router
+        .toNode(nodeId, undefined, (peer, signal) => peer.queueHeartbeats(heartbeats, signal))
+        .catch(failureOf)
+        .finally(() => this.#busy.delete(nodeId));
       this.#busy.add(nodeId);
       for (const listing of listings) listing.sent = sent;
     }

@@ -7,7 +7,6 @@ import type {
   JobQuery,
   LocalQueueApi,
   Outcome,
-  QueueConfigChange,
   QueueHeartbeatRequest,
   QueueHeartbeatResponse,
   QueuePage,
@@ -22,13 +21,9 @@ import {
   compileJobFilter,
   type Failure,
   failureOf,
-  featureLevels,
-  isQueueKeyGated,
   type Offset,
   type PartitionId,
   partitionKey,
-  requireFeature,
-  requireQueueConfigLevel,
   validateGroupId,
 } from "@varve/model";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
@@ -72,28 +67,6 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
   }
 
-  /**
-   * Throws if a request is conditional on the queue's `share.owner` setting (`ifOwner`) while the
-   * cluster's feature level is too low for that. An older coordinator would ignore the condition.
-   */
-  function checkCondition(ifOwner: string | undefined): void {
-    if (ifOwner !== undefined)
-      requireFeature("a condition on share.owner", featureLevels.protocolGateways, broker.metadata.image.featureLevel);
-  }
-
-  /**
-   * Keeps settings that the cluster's feature level lacks away from an older coordinator. Setting one
-   * throws. Unsetting one is dropped from the change, since no queue can have it.
-   */
-  async function withinLevel(change: QueueConfigChange, signal: AbortSignal): Promise<QueueConfigChange> {
-    const isGated = (key: string) => isQueueKeyGated(key, broker.metadata.image.featureLevel);
-    if (![...change.set.keys(), ...change.unset].some(isGated)) return change;
-    // The level may just have risen.
-    await confirmLeaderships(context, signal);
-    requireQueueConfigLevel(change.set, broker.metadata.image.featureLevel);
-    return { ...change, unset: change.unset.filter((key) => !isGated(key)) };
-  }
-
   function forward<T>(
     groupId: string,
     signal: AbortSignal,
@@ -123,7 +96,7 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
   }
 
   function dispatch(request: AcquireRequest, creditSource: CreditSource): Dispatch {
-    validateAcquire(request, broker.metadata.image.featureLevel);
+    validateAcquire(request);
     const ready = host.topic === undefined ? ensureTopic(creditSource.signal) : undefined;
     return new Dispatch(context, registry, request, creditSource, ready);
   }
@@ -131,9 +104,8 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
   function acknowledgeChecked(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]> {
     try {
       validateMember(request);
-      const { featureLevel } = broker.metadata.image;
-      if (host.topic !== undefined) return acknowledge(registry, request, featureLevel);
-      return ensureTopic(signal).then(() => acknowledge(registry, request, featureLevel));
+      if (host.topic !== undefined) return acknowledge(registry, request);
+      return ensureTopic(signal).then(() => acknowledge(registry, request));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -185,7 +157,6 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       (await list({ groupId, id, fromOffset, limit, states: [] }, signal)).jobs,
     listJobs: list,
     async changeJobs(request, signal) {
-      requireFeature("changing single jobs", featureLevels.jobs, broker.metadata.image.featureLevel);
       await requireTopic(request.groupId, signal);
       // A deposed leader would report the latest jobs as absent.
       const logEnd = broker.partitions.get(request.id)?.log.logEnd ?? Number.POSITIVE_INFINITY;
@@ -198,7 +169,6 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
         .finally(() => revocations.notify(request.groupId));
     },
     async purgeJobs(request, signal) {
-      requireFeature("a purge by state", featureLevels.jobs, broker.metadata.image.featureLevel);
       await requireTopic(request.groupId, signal);
       const { groupId, id, states } = request;
       const purge = (beforeOffset: Offset | undefined) =>
@@ -237,10 +207,8 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     },
     async alterQueueConfig(change, signal) {
       validateGroupId(change.groupId);
-      checkCondition(change.ifOwner);
       await ensureTopic(signal);
-      const known = await withinLevel(change, signal);
-      return forward(change.groupId, signal, (peer, within) => peer.alterQueueConfig(known, within));
+      return forward(change.groupId, signal, (peer, within) => peer.alterQueueConfig(change, within));
     },
     async describeQueue(groupId, signal) {
       await requireTopic(groupId, signal);
@@ -248,7 +216,6 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       return { ...queue, ...broker.waits.describe("queue", groupId) };
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {
-      checkCondition(ifOwner);
       await requireTopic(groupId, signal);
       return forward(groupId, signal, (peer, within) => peer.deleteQueue(groupId, topicIds, ifOwner, within));
     },
@@ -272,20 +239,18 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
   };
 }
 
-function validateAcquire(request: AcquireRequest, featureLevel: number): void {
+function validateAcquire(request: AcquireRequest): void {
   const { maxRecords, maxBytes, maxWaitMs, partitions, lockMs, filter, jobsPerKey = 1 } = request;
   validateMember(request);
   if (!(Number.isInteger(maxRecords) && maxRecords >= 0 && maxBytes >= 0 && maxWaitMs >= 0))
     throw new ClusterError("INVALID_REQUEST", "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more");
   if (hasRepeat(partitions)) throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
-  const failure = lockMs === undefined ? undefined : lockFailure(lockMs, featureLevel);
+  const failure = lockMs === undefined ? undefined : lockFailure(lockMs);
   if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   if (!(Number.isInteger(jobsPerKey) && jobsPerKey >= 1 && jobsPerKey <= jobsPerKeyMax))
     throw new ClusterError("INVALID_REQUEST", `jobsPerKey must be from 1 to ${jobsPerKeyMax}, not ${jobsPerKey}`);
   if (request.follows !== undefined && filter !== undefined)
     throw new ClusterError("INVALID_REQUEST", "an acquire that follows keys has no filter");
-  if (jobsPerKey > 1 || request.follows !== undefined)
-    requireFeature("acquiring several jobs of a key", featureLevels.jobs, featureLevel);
   if (filter !== undefined) compileJobFilter(filter);
 }
 

@@ -2,7 +2,7 @@
 
 import type { QueuePeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
-import { ClusterError, failureOf, featureLevels, requireQueueConfigLevel } from "@varve/model";
+import { ClusterError, failureOf } from "@varve/model";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { appendTicks } from "../../schedules/append-ticks.ts";
@@ -67,7 +67,6 @@ export function queuePeerApi(
     async alterQueueConfig(change, signal) {
       const { groupId, set, unset } = change;
       const shard = shardOf(groupId);
-      requireQueueConfigLevel(set, broker.metadata.image.featureLevel);
       const before = shard.configOf(groupId);
       const isReserved = shard.isReserved(groupId);
       await shard.alterConfig(change);
@@ -81,8 +80,14 @@ export function queuePeerApi(
       const shard = await confirmed(shardOf(groupId), signal);
       const { config, members, topicIds, deletedTopics } = await shard.describe(groupId);
       const partitions = await queueStatuses(context, { groupId, topicIds }, signal);
-      const keepsDeletedTopics = broker.metadata.image.featureLevel >= featureLevels.deletedQueueTopics;
-      return { groupId, config: withInherited(broker, config), members, partitions, deletedTopics, keepsDeletedTopics };
+      return {
+        groupId,
+        config: withInherited(broker, config),
+        members,
+        partitions,
+        deletedTopics,
+        keepsDeletedTopics: true,
+      };
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {
       const shard = await confirmed(shardOf(groupId), signal);
@@ -117,7 +122,6 @@ export function queuePeerApi(
       registry.use(groupId, id, undefined, (queue) => queue.handover.returnReserved(leaderEpoch, from)),
     appendTicks: (ticks, signal) => appendTicks(broker, ticks, signal),
     findTicks: (query, signal) => findTicks(broker, query, signal),
-    appendDeadLetters: (id, batch) => letters.append(id, batch),
     storeDeadLetters: (request, signal) => letters.store(request, signal),
   };
 }

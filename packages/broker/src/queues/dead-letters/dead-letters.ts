@@ -4,7 +4,7 @@
 
 import { type DeadJob, deadLetterHeaders, hashText, type JobQueue, type LetterTarget } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, featureLevels, type PartitionId } from "@varve/model";
+import { ClusterError, failureOf, type PartitionId } from "@varve/model";
 import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -37,7 +37,7 @@ export class DeadLetters {
    * the time. They are not compressed again until that limit changes, since doing so on every retry would
    * be costly.
    */
-  readonly #oversized = new Map<number, string>();
+  readonly #oversized = new Map<number, number>();
   #isRunning = false;
   /** The number of failed attempts to write dead letters since the last success. */
   #failures = 0;
@@ -134,10 +134,6 @@ export class DeadLetters {
     // A letter that was never sent tries the next partition after a failure, in case this one is offline.
     const index = earlierPartition ?? (partition.id.partition + this.#triedPartitions++) % topic.partitions.size;
     const id = { topicId: topic.topicId, partition: index };
-    if (broker.metadata.image.featureLevel < featureLevels.jobHandovers) {
-      await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, batch, within));
-      return this.#finish(offsets);
-    }
     const earlier = alike.filter(({ offset }) => offsets.includes(offset)).map(({ target }) => target?.searchFrom ?? 0);
     const searchFrom = earlierPartition === undefined ? await this.#chooseTarget(id, offsets) : Math.min(...earlier);
     const letters = { id, batch, searchFrom };
@@ -197,12 +193,10 @@ export class DeadLetters {
    * @throws {ClusterError} MESSAGE_TOO_LARGE if the letter is still too large.
    */
   #compress(builder: BatchBuilder, offset: number, bytesMax: number): Uint8Array {
-    const allowsAnyRatio = this.#context.broker.metadata.image.featureLevel >= featureLevels.anyCompressionRatio;
-    const limit = `${bytesMax} ${allowsAnyRatio}`;
-    if (this.#oversized.get(offset) !== limit) {
-      const batch = builder.finish({ codec: "gzip", uncompressedBytesMax: allowsAnyRatio ? bytesMax : undefined });
+    if (this.#oversized.get(offset) !== bytesMax) {
+      const batch = builder.finish({ codec: "gzip" });
       if (batch.length <= bytesMax) return batch;
-      this.#oversized.set(offset, limit);
+      this.#oversized.set(offset, bytesMax);
     }
     throw new ClusterError(
       "MESSAGE_TOO_LARGE",

@@ -2,15 +2,7 @@
 
 import type { Acknowledgement, AcknowledgeRequest, Outcome } from "@varve/api";
 import type { Instant } from "@varve/coordinators";
-import {
-  acknowledgementsMax,
-  ClusterError,
-  type Failure,
-  failureOf,
-  featureLevels,
-  jobLockMsMax,
-  partitionKey,
-} from "@varve/model";
+import { acknowledgementsMax, ClusterError, type Failure, failureOf, jobLockMsMax, partitionKey } from "@varve/model";
 import { acknowledgedOffsetsMax } from "../limits.ts";
 import type { LoadedQueue } from "../loaded/loaded-queue.ts";
 import type { QueueRegistry } from "../loaded/queue-registry.ts";
@@ -25,7 +17,7 @@ type Outcomes = Promise<readonly Outcome<void>[]>;
  * Applies a consumer's acknowledgements, and resolves with one outcome for each once they are durable.
  * @throws {ClusterError} INVALID_REQUEST if the request is too large.
  */
-export function acknowledge(registry: QueueRegistry, request: AcknowledgeRequest, featureLevel: number): Outcomes {
+export function acknowledge(registry: QueueRegistry, request: AcknowledgeRequest): Outcomes {
   const { acknowledgements } = request;
   const first = acknowledgements[0]?.id;
   let offsets = 0;
@@ -39,15 +31,15 @@ export function acknowledge(registry: QueueRegistry, request: AcknowledgeRequest
     const limit = `${acknowledgementsMax} ranges with ${acknowledgedOffsetsMax} offsets`;
     throw new ClusterError("INVALID_REQUEST", `a request may acknowledge at most ${limit}`);
   }
-  return isOnePartition ? inPartition(registry, request, featureLevel) : byPartition(registry, request, featureLevel);
+  return isOnePartition ? inPartition(registry, request) : byPartition(registry, request);
 }
 
-async function byPartition(registry: QueueRegistry, request: AcknowledgeRequest, featureLevel: number): Outcomes {
+async function byPartition(registry: QueueRegistry, request: AcknowledgeRequest): Outcomes {
   const all = request.acknowledgements;
   const outcomes = new Array<Outcome<void>>(all.length);
   const some = async (positions: readonly number[]) => {
     const acknowledgements = positions.map((at) => all[at]!);
-    const own = await inPartition(registry, { ...request, acknowledgements }, featureLevel);
+    const own = await inPartition(registry, { ...request, acknowledgements });
     for (const [at, position] of positions.entries()) outcomes[position] = own[at]!;
   };
   await Promise.all([...Map.groupBy(all.keys(), (at) => partitionKey(all[at]!.id)).values()].map(some));
@@ -58,7 +50,7 @@ async function byPartition(registry: QueueRegistry, request: AcknowledgeRequest,
  * Applies and stores acknowledgements that all belong to one partition. A failed write is not retried: it
  * may have been stored, and a second attempt would then wrongly report that the consumer holds no lock.
  */
-async function inPartition(registry: QueueRegistry, request: AcknowledgeRequest, featureLevel: number): Outcomes {
+async function inPartition(registry: QueueRegistry, request: AcknowledgeRequest): Outcomes {
   const { groupId, memberId, acknowledgements: ranges } = request;
   try {
     const { id } = ranges[0]!;
@@ -66,8 +58,8 @@ async function inPartition(registry: QueueRegistry, request: AcknowledgeRequest,
     const now = queue.advance();
     const outcomes = ranges.map((range) => {
       const failure =
-        check(queue, range, featureLevel) ??
-        reportFailure(range, featureLevel) ??
+        check(queue, range) ??
+        reportFailure(range) ??
         lostJobFailure(queue, range) ??
         applyOne(queue, memberId, range, now);
       return failure === undefined ? done : failed(failure);
@@ -91,24 +83,12 @@ function applyOne({ jobs, tracker, throttle }: LoadedQueue, memberId: string, ra
   return failure;
 }
 
-function check(
-  { source }: LoadedQueue,
-  { firstOffset, lastOffset, action }: Acknowledgement,
-  featureLevel: number,
-): Failure | undefined {
+function check({ source }: LoadedQueue, { firstOffset, lastOffset, action }: Acknowledgement): Failure | undefined {
   if (!(firstOffset >= 0 && firstOffset <= lastOffset && Number.isSafeInteger(lastOffset)))
     return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
-  if (action.kind === "accept" && action.isInOrder) {
-    if (action.result !== undefined) return invalid("an accept in order cannot have a result");
-    if (featureLevel >= featureLevels.jobHandovers) return undefined;
-    return {
-      code: "UNSUPPORTED_VERSION",
-      message: `an accept in order needs feature level ${featureLevels.jobHandovers}`,
-    };
-  }
-  if (action.kind === "renew" && action.lockMs !== undefined) return lockFailure(action.lockMs, featureLevel);
-  if (action.kind === "postpone" && featureLevel < featureLevels.jobRules)
-    return { code: "UNSUPPORTED_VERSION", message: `postponing needs feature level ${featureLevels.jobRules}` };
+  if (action.kind === "accept" && action.isInOrder && action.result !== undefined)
+    return invalid("an accept in order cannot have a result");
+  if (action.kind === "renew" && action.lockMs !== undefined) return lockFailure(action.lockMs);
   if ((action.kind !== "release" && action.kind !== "postpone") || action.delayMs === undefined) return undefined;
   const { delayMs } = action;
   if (!(delayMs >= 0 && delayMs <= Number.MAX_SAFE_INTEGER))
@@ -138,9 +118,7 @@ function invalid(message: string): Failure {
 }
 
 /** Checks a lock duration that a worker has chosen. Returns the error, or undefined if the duration is allowed. */
-export function lockFailure(lockMs: number, featureLevel: number): Failure | undefined {
-  if (featureLevel < featureLevels.jobs)
-    return { code: "UNSUPPORTED_VERSION", message: `a lock's own duration needs feature level ${featureLevels.jobs}` };
+export function lockFailure(lockMs: number): Failure | undefined {
   if (Number.isInteger(lockMs) && lockMs >= 0 && lockMs <= jobLockMsMax) return undefined;
   return { code: "INVALID_REQUEST", message: `a lock lasts from 0 to ${jobLockMsMax} ms, not ${lockMs}` };
 }

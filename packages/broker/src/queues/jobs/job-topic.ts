@@ -1,9 +1,9 @@
-// Tells a sender how long a topic keeps delayed jobs, and whether the cluster knows the newer job
-// options. For a delay beyond the retention, it makes sure that retention waits.
+// Tells a sender how long a topic keeps delayed jobs. For a delay beyond the retention, it makes sure
+// that retention waits.
 
 import type { JobTopic } from "@varve/api";
 import { topicByName } from "@varve/metadata";
-import { ClusterError, featureLevels, jobDelayMsMax, type TopicConfig, validateTopicName } from "@varve/model";
+import { ClusterError, jobDelayMsMax, type TopicConfig, validateTopicName } from "@varve/model";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import type { QueueContext } from "../queue-context.ts";
 
@@ -18,11 +18,10 @@ const slackMsMin = 60_000;
  * Returns a topic's `retention.ms`, and the longest delay that its jobs may have. Both are undefined if
  * the topic never deletes records because of their age.
  */
-export function delayLimitsOf(config: TopicConfig, featureLevel: number): Pick<JobTopic, "retentionMs" | "delayMsMax"> {
+export function delayLimitsOf(config: TopicConfig): Pick<JobTopic, "retentionMs" | "delayMsMax"> {
   const { "cleanup.policy": policy, "retention.ms": retentionMs, "retention.strict": isStrict } = config;
   if (!policy.includes("delete") || retentionMs < 0) return { retentionMs: undefined, delayMsMax: undefined };
-  const waitsForQueues = !isStrict && featureLevel >= featureLevels.queueRetention;
-  return { retentionMs, delayMsMax: waitsForQueues ? Math.max(jobDelayMsMax, retentionMs) : retentionMs };
+  return { retentionMs, delayMsMax: isStrict ? retentionMs : Math.max(jobDelayMsMax, retentionMs) };
 }
 
 export async function prepareJobTopic(
@@ -42,7 +41,7 @@ export async function prepareJobTopic(
       failure?.code ?? "UNKNOWN_TOPIC_OR_PARTITION",
       failure?.message ?? `there is no topic ${name}`,
     );
-  const limits = delayLimitsOf(topic.config, image.featureLevel);
+  const limits = delayLimitsOf(topic.config);
   const { retentionMs = 0, delayMsMax = 0 } = limits;
   if (holdMs > 0 && delayMsMax > retentionMs) {
     const id = { topicId: topic.topicId, partition: 0 };

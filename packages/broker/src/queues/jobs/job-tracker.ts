@@ -2,15 +2,7 @@
 
 import type { JobChange, JobClaim, JobEnding, JobEntry, JobIdHash, JobReport, QueueProblem } from "@varve/api";
 import { jobIdHasher, type LastDelivery, type NewJob } from "@varve/coordinators";
-import {
-  appendJobLog,
-  failureOf,
-  featureLevels,
-  jobClaimsMax,
-  jobIdBytesMax,
-  type Offset,
-  queueHeaders,
-} from "@varve/model";
+import { appendJobLog, failureOf, jobClaimsMax, jobIdBytesMax, type Offset, queueHeaders } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { Cancel } from "../records/cancel-records.ts";
@@ -30,7 +22,6 @@ const blockedMs = 1_000;
  * next retry.
  */
 const problemMs = 30_000;
-const encoder = new TextEncoder();
 const noBytes = new Uint8Array(0);
 const digitOne = 0x31;
 
@@ -120,7 +111,6 @@ export class JobTracker {
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
    */
   claim(runs: readonly RecordRun[], jobs: NewJob[]): NewJob[] | Promise<NewJob[] | undefined> {
-    if (this.#context.broker.metadata.image.featureLevel < featureLevels.jobs) return jobs;
     const claims: JobClaim[] = [];
     for (let at = 0; at < runs.length; at += 1) {
       if (runs[at]!.rules.length === 0) continue;
@@ -185,14 +175,12 @@ export class JobTracker {
    * @param isUnfinished whether the job is still in the queue after that acknowledgement.
    */
   report(offset: Offset, { progress, result, log }: JobReport, isUnfinished: boolean): void {
-    const { featureLevel } = this.#context.broker.metadata.image;
-    if (featureLevel < featureLevels.jobs) return;
     if (!isUnfinished && this.#changes.get(offset)?.ending === undefined) return;
     const change = this.#changeOf(offset);
     // The copies keep a change from pinning the buffer of a whole request.
     if (change.ending === "accepted" && result) change.result = { ...result, bytes: new Uint8Array(result.bytes) };
     if (progress) change.progress = new Uint8Array(progress);
-    if (log && featureLevel >= featureLevels.jobRules) change.log = appendJobLog(change.log ?? "", log);
+    if (log) change.log = appendJobLog(change.log ?? "", log);
   }
 
   takeChanges(): JobChange[] {
@@ -236,14 +224,11 @@ export class JobTracker {
     }
     const { flow, deduplication } = job.rules ?? {};
     if (jobId === undefined && !keepsResult && (flow ?? deduplication) === undefined) return undefined;
-    if (jobId === undefined && this.#context.broker.metadata.image.featureLevel >= featureLevels.jobRules)
-      return { keepsResult };
+    if (jobId === undefined) return { keepsResult };
     if (deduplication !== undefined || (flow?.index ?? 0) > 0)
       return `a job with ${queueHeaders.jobId} cannot have ${queueHeaders.deduplicationId}, or a parent`;
-    if (jobId !== undefined && (jobId.length === 0 || jobId.length > jobIdBytesMax))
+    if (jobId.length === 0 || jobId.length > jobIdBytesMax)
       return `${queueHeaders.jobId} has ${jobId.length} bytes, not 1 to ${jobIdBytesMax}`;
-    // A job that only keeps its result gets an id that no producer can choose, since it is too long.
-    jobId ??= encoder.encode(`${partition.id.topicId} ${partition.id.partition} ${offset}`.padEnd(jobIdBytesMax + 1));
     const { high, middle, low } = this.#hash(jobId);
     const { cause, ending, expiresMs = 0 } = job;
     const hasExpired = expiresMs > 0 && expiresMs <= this.#context.broker.clock.wallMs();

@@ -5,7 +5,7 @@
 import { isNodeMemberId, nodeMemberId } from "@varve/api";
 import { reservationLeaseMs } from "@varve/coordinators";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, failureOf, featureLevels, invariant } from "@varve/model";
+import { ClusterError, failureOf, invariant } from "@varve/model";
 import type { BrokerContext } from "../../context.ts";
 import { instant } from "../queue-context.ts";
 import { LatestRequests } from "./latest-requests.ts";
@@ -125,8 +125,7 @@ export class Holds {
     for (const memberId of live) queue.jobs.owners.restartLocks(memberId, instant(clock), extraMs);
     for (const memberId of this.#goneAtMs.keys()) this.#orphanLocks(queue, memberId);
     // A node that was fenced or replaced before this broker started is known only from its stored locks.
-    if (metadata.image.featureLevel >= featureLevels.orphanedLocks)
-      queue.jobs.owners.orphanRestoredLocks(live, instant(clock));
+    queue.jobs.owners.orphanRestoredLocks(live, instant(clock));
   }
 
   unloaded(queue: LoadedQueue): void {
@@ -163,9 +162,7 @@ export class Holds {
   }
 
   #orphanLocks({ jobs }: LoadedQueue, memberId: string): void {
-    const { metadata, clock } = this.#broker;
-    if (metadata.image.featureLevel >= featureLevels.orphanedLocks)
-      jobs.owners.orphanLocks(memberId, this.#goneAtMs.get(memberId)!, instant(clock));
+    jobs.owners.orphanLocks(memberId, this.#goneAtMs.get(memberId)!, instant(this.#broker.clock));
   }
 }
 

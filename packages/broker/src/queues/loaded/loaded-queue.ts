@@ -3,7 +3,7 @@
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { type Instant, JobQueue, queueFills, type Selection, Spiller } from "@varve/coordinators";
-import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
+import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
 import { QueueCapacity } from "../capacity/queue-capacity.ts";
 import { DeadLetters } from "../dead-letters/dead-letters.ts";
@@ -126,7 +126,6 @@ export class LoadedQueue {
       admitted: (offset, entry) => this.tracker.admitted(offset, entry),
       succeededBy: (offset, nextOffset) => this.tracker.succeededBy(offset, nextOffset),
     });
-    this.jobs.forms.enable(context.broker.metadata.image.featureLevel);
     const { clock, memory } = context.broker;
     this.unread = new DelayCounter(context, place, this.jobs);
     const loadedMs = clock.monotonicMs();
@@ -201,8 +200,8 @@ export class LoadedQueue {
    * @param owner the hash of the member id, or `unknownOwner` for an SDK worker.
    */
   deliversUnstored(ranges: readonly LockedRange[], owner: number): boolean {
-    const { clock, metadata } = this.#context.broker;
-    if (metadata.image.featureLevel < featureLevels.queueReservations || this.place.signal.aborted) return false;
+    const { clock } = this.#context.broker;
+    if (this.place.signal.aborted) return false;
     if (this.#context.isDraining || !this.#reservation.tryRecordDelivery(ranges, owner, clock.monotonicMs()))
       return false;
     this.#storeSoon();
@@ -315,8 +314,7 @@ export class LoadedQueue {
   /** Whether an unread record may cancel one of the queue's jobs, and the queue has the capacity to read that far. */
   get mayHaveUnreadCancels(): boolean {
     const { hasUnread, cancelEnd } = this.source.backlogScanner;
-    const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;
-    return isEnabled && (hasUnread || this.jobs.head.readOffset < cancelEnd) && this.canReadAhead;
+    return (hasUnread || this.jobs.head.readOffset < cancelEnd) && this.canReadAhead;
   }
 
   /**

@@ -9,7 +9,6 @@ import {
   errorOf,
   type Failure,
   failureOf,
-  featureLevels,
   invariant,
   type PartitionId,
   partitionKey,
@@ -296,7 +295,7 @@ export class QueueRegistry {
   async #join({ partition: { id, topicName }, signal }: QueuePlace): Promise<void> {
     const { image } = this.#context.broker.metadata;
     // A gateway stores a queue in the catalog before it creates the topic.
-    if (image.featureLevel < featureLevels.queueOwners || stateTopicOf(image, catalogTopicName) === undefined) return;
+    if (stateTopicOf(image, catalogTopicName) === undefined) return;
     if ((await joinTopic(this.#catalog, id.topicId, signal)) === "deleting")
       throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${topicName} is being deleted with its queue`);
     signal.throwIfAborted();

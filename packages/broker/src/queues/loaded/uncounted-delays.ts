@@ -2,7 +2,7 @@
 // unread jobs. Only a queue that has done both can tell whether it is full.
 
 import { queueLimits, ruleHeaders, toJob, UnreadDelays } from "@varve/coordinators";
-import { type Failure, failureOf, featureLevels, queueHeaders } from "@varve/model";
+import { type Failure, failureOf, queueHeaders } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { recordCountOf, surelyLacksHeaders } from "@varve/record";
 import { sleep } from "@varve/runtime";
@@ -80,9 +80,8 @@ export class UncountedDelays {
    * @returns true if the batch has a delayed job, and that allowance was used up.
    */
   #charge(credit: Credit, batch: Uint8Array): boolean {
-    const { clock, compression, metadata } = this.#context.broker;
+    const { clock, compression } = this.#context.broker;
     const nowMs = clock.wallMs();
-    const packsJobs = metadata.image.featureLevel >= featureLevels.packedJobs;
     const { heapBytes, bufferBytes } = credit.delays.total;
     const isUsedUp = heapBytes + bufferBytes >= queueLimits.uncountedBytesMax;
     const firstOffset = credit.records;
@@ -91,7 +90,7 @@ export class UncountedDelays {
       const rules = reader.headers(ruleHeaders);
       const source = { offset: firstOffset + reader.offset, count: 1, timestamp: -1, keyHash: 0, rules };
       const job = toJob(source, Infinity, nowMs);
-      if (job.isDelayed && !isUsedUp) credit.delays.add(job, rules, packsJobs);
+      if (job.isDelayed && !isUsedUp) credit.delays.add(job, rules);
       return job.isDelayed && isUsedUp;
     });
   }

@@ -2,7 +2,7 @@
 // and so tracks more jobs, only as far as it finds some.
 
 import { queueLimits, traitsOf } from "@varve/coordinators";
-import { featureLevels, type JobTag } from "@varve/model";
+import type { JobTag } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { isCancel } from "../records/cancel-records.ts";
@@ -58,8 +58,7 @@ export class BacklogScanner {
     const { lastStableOffset } = this.#place.leadership;
     const { lookAheadEnd } = jobHeaderEndsOf(this.#place.leadership);
     const end = Math.min(lastStableOffset, lookAheadEnd, readOffset + queueLimits.trackedJobsMax);
-    const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs;
-    return isEnabled && Math.max(this.#position, readOffset) < end;
+    return Math.max(this.#position, readOffset) < end;
   }
 
   /** The offset up to which the queue must read to reach all records that are known to have expired; 0 if none has. */

@@ -2,7 +2,7 @@
 // this count it would accept more delayed jobs than it can ever read, and the jobs behind them would not run.
 
 import { type JobQueue, queueLimits, toJob, type UnreadCost, UnreadDelays } from "@varve/coordinators";
-import { compileJobFilter, featureLevels, tagOfJobFilter } from "@varve/model";
+import { compileJobFilter, tagOfJobFilter } from "@varve/model";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import { type HeaderVisitor, scanHeaders } from "./header-scan.ts";
@@ -58,17 +58,16 @@ export class DelayCounter {
    * @throws {ClusterError} if the object store is unavailable.
    */
   async step(): Promise<void> {
-    const { clock, metadata } = this.#context.broker;
+    const { clock } = this.#context.broker;
     const delays = this.#delays;
     const from = Math.max(this.#position, this.#jobs.head.readOffset, this.#place.partition.history.logStart);
     const filter = this.#jobs.settings["share.filter"];
     const matches = filter === "" ? undefined : compileJobFilter(filter);
-    const packsJobs = metadata.image.featureLevel >= featureLevels.packedJobs;
     const nowMs = clock.wallMs();
     const count: HeaderVisitor = (offset, rules, hasKey, record) => {
       const job = toJob({ offset, count: 1, timestamp: -1, keyHash: Number(hasKey), rules }, Infinity, nowMs);
       if (offset < from || !job.isDelayed || matches?.(record()) === false) return;
-      delays.add(job, rules, packsJobs);
+      delays.add(job, rules);
       this.#hasFoundAny = true;
     };
     // An open transaction must not hide the jobs behind it.

@@ -1,6 +1,6 @@
 // Finds the records that a redrive wrote for another group, which are no jobs of this one.
 
-import { featureLevels, queueHeaders } from "@varve/model";
+import { queueHeaders } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import { awaited, type Task } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -22,7 +22,7 @@ export function hasRedriveMark({ rules }: RecordRun): boolean {
  * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
  */
 export function* withoutForeignCopies<Read extends { readonly runs: readonly RecordRun[] }>(
-  { broker, router }: QueueContext,
+  { router }: QueueContext,
   { groupId, partition: { id }, signal }: QueuePlace,
   read: Read,
 ): Task<Read> {
@@ -32,15 +32,14 @@ export function* withoutForeignCopies<Read extends { readonly runs: readonly Rec
     const mark = redriveMarkOf(run.record(), id.topicId);
     if (mark === undefined || mark.groupId === groupId) continue;
     // A mark without a scope has been forwarded from another topic if its group does not read this one.
-    const isCertain = mark.isScoped || broker.metadata.image.featureLevel < featureLevels.queueRetention;
-    if (!isCertain && !readers.has(mark.groupId) && readers.size < lookUpsMax) {
+    if (!mark.isScoped && !readers.has(mark.groupId) && readers.size < lookUpsMax) {
       const found = yield* awaited(router.readers(router.shardOf(mark.groupId), id, signal));
       readers.set(
         mark.groupId,
         found.some((reader) => reader.groupId === mark.groupId),
       );
     }
-    if (isCertain || readers.get(mark.groupId)) copies.add(run);
+    if (mark.isScoped || readers.get(mark.groupId)) copies.add(run);
   }
   return { ...read, runs: read.runs.filter((run) => !copies.has(run)) };
 }

@@ -1,7 +1,7 @@
 // Finds the committed cancels that lie behind another, open transaction. A queue reads nothing there, so it would
 // start their jobs.
 
-import { ClusterError, featureLevels, queueHeaders } from "@varve/model";
+import { ClusterError, queueHeaders } from "@varve/model";
 import { producerIdOf } from "@varve/record";
 import { isOpen } from "../jobs/unstable-jobs.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -94,7 +94,7 @@ export class HeldCancels {
     if (this.#searchStart >= Math.min(cancelsEnd, highWatermark)) return false;
     let count = this.#committed.size;
     for (const offsets of this.#candidates.values()) count += offsets.length;
-    return count < cancelsMax && this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;
+    return count < cancelsMax;
   }
 
   /**

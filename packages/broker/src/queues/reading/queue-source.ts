@@ -3,14 +3,7 @@
 
 import type { JobSummary } from "@varve/api";
 import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
-import {
-  compileJobFilter,
-  failureOf,
-  featureLevels,
-  type JobPredicate,
-  type JobTag,
-  tagOfJobFilter,
-} from "@varve/model";
+import { compileJobFilter, failureOf, type JobPredicate, type JobTag, tagOfJobFilter } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { awaited, byteLengthOf, runTask, type Task } from "@varve/runtime";
 import { delayLimitsOf } from "../jobs/job-topic.ts";
@@ -122,8 +115,7 @@ export class QueueSource {
 
   /** The longest delay for which the topic keeps a job's record; Infinity if the topic does not delete by age. */
   get delayMsMax(): number {
-    const { featureLevel } = this.#context.broker.metadata.image;
-    return delayLimitsOf(this.#place.partition.config, featureLevel).delayMsMax ?? Number.POSITIVE_INFINITY;
+    return delayLimitsOf(this.#place.partition.config).delayMsMax ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -197,7 +189,7 @@ export class QueueSource {
     const { runs, nextOffset } = await this.#readRuns(from, this.#filter.tag);
     this.#place.signal.throwIfAborted();
     const nowMs = this.#context.broker.clock.wallMs();
-    const hasCancels = this.#hasCancels(runs);
+    const hasCancels = runs.some(isCancel);
     const added = this.#toJobs(runs.flatMap((run) => (hasCancels && isCancel(run) ? [] : run.split())));
     const jobs = added.flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
       if (ending !== undefined || (expiresMs > 0 && expiresMs <= nowMs)) return [];
@@ -237,16 +229,14 @@ export class QueueSource {
    *   filter asks for (see `TaggedReads`).
    */
   #toJobs(runs: readonly RecordRun[], areTagged = false): NewJob[] {
-    const { clock, metadata } = this.#context.broker;
+    const { clock } = this.#context.broker;
     const { delayMsMax } = this;
     const nowMs = clock.wallMs();
-    const hasTraits = metadata.image.featureLevel >= featureLevels.jobs;
-    const hasRules = metadata.image.featureLevel >= featureLevels.jobRules;
     const { matches } = this.#filter;
     return runs.map((run) => {
-      const plain = toJob(run, delayMsMax, nowMs, hasTraits);
+      const plain = toJob(run, delayMsMax, nowMs);
       const checked = run.defect === undefined ? plain : { ...plain, isDelayed: false, cause: run.defect.cause };
-      const job = hasRules && run.rules.length > 0 ? this.#rules.addTo(checked, run, nowMs) : checked;
+      const job = run.rules.length > 0 ? this.#rules.addTo(checked, run, nowMs) : checked;
       return matches === undefined || run.defect?.isOpaque || (areTagged && !isCommon(run)) || matches(run.record())
         ? job
         : { ...job, ending: "filtered" };
@@ -270,7 +260,7 @@ export class QueueSource {
     const { leaderEpoch, bytes, corruption, skipped = 0 } = read;
     if (this.#jobs.head.readOffset !== from || read.nextOffset <= from) return;
     if (tag !== undefined && tag !== this.#filter.tag) return;
-    const separated = this.#hasCancels(read.runs) ? separateCancels(read) : undefined;
+    const separated = read.runs.some(isCancel) ? separateCancels(read) : undefined;
     let { runs, nextOffset } = separated ?? read;
     if (this.#filter.matches !== undefined) runs = runs.flatMap((run) => run.split());
     const found = this.#toJobs(runs, tag !== undefined);
@@ -294,10 +284,6 @@ export class QueueSource {
     this.#cache.add(soon, bytes, read.chunks);
     for (const offset of cancelled) this.#jobs.edits.change(offset, "cancel", this.#context.broker.clock.wallMs());
     if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
-  }
-
-  #hasCancels(runs: readonly RecordRun[]): boolean {
-    return runs.some(isCancel) && this.#context.broker.metadata.image.featureLevel >= featureLevels.cancelRecords;
   }
 
   *#fetch(offset: number): Task<void> {

@@ -6,7 +6,7 @@
 import type { CatalogApi, QueueReader } from "@varve/api";
 import type { ExpiryGate } from "@varve/log";
 import { tornRangeOf } from "@varve/metadata";
-import { type Failure, failureOf, featureLevels, type Offset, offsetZero, type PartitionId } from "@varve/model";
+import { type Failure, failureOf, type Offset, offsetZero, type PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { baseOffsetOf } from "@varve/record";
 import { deletionTimeMs } from "@varve/runtime";
@@ -87,7 +87,7 @@ export class RetentionGates {
 
   /** Whether retention by age waits for the partition's queues. */
   protects({ config }: Partition): boolean {
-    return !config["retention.strict"] && this.#broker.metadata.image.featureLevel >= featureLevels.queueRetention;
+    return !config["retention.strict"];
   }
 
   /**

@@ -8,7 +8,6 @@ import {
   commandAdvice,
   type Failure,
   failureOf,
-  featureLevels,
   type NodeId,
   type Offset,
   offsetZero,
@@ -73,8 +72,7 @@ export class SessionHolds {
 
   get mayExist(): boolean {
     const { image } = this.#broker.metadata;
-    const hasTopics = [mqttTopicName, catalogTopicName].every((name) => topicByName(image, name) !== undefined);
-    return hasTopics && image.featureLevel >= featureLevels.sessionHolds;
+    return [mqttTopicName, catalogTopicName].every((name) => topicByName(image, name) !== undefined);
   }
 
   /** The lowest offset that an offline MQTT session needs in the partition, if it is below `wanted`. Never rejects. */

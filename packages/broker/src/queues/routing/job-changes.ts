@@ -2,16 +2,17 @@
 
 import type { Acknowledgement, JobChange } from "@varve/api";
 import { jobChangesPerWriteMax, ledgerBlockOf, ledgerBlocksPerStepMax } from "@varve/coordinators";
-import { type Failure, featureLevels, jobLogLengthMax, jobProgressBytesMax, jobResultBytesMax } from "@varve/model";
+import { type Failure, jobLogLengthMax, jobProgressBytesMax, jobResultBytesMax } from "@varve/model";
 
 const changeBytesPerWriteMax = 1_048_576;
 const changeOverheadBytes = 64;
 
 /** Checks an acknowledgement's progress, result and log. Returns the error, or undefined if they are allowed. */
-export function reportFailure(
-  { firstOffset, lastOffset, action: { kind, progress, result, log } }: Acknowledgement,
-  featureLevel: number,
-): Failure | undefined {
+export function reportFailure({
+  firstOffset,
+  lastOffset,
+  action: { kind, progress, result, log },
+}: Acknowledgement): Failure | undefined {
   if ((progress ?? result ?? log) === undefined) return undefined;
   const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
   if (firstOffset !== lastOffset) return invalid("progress and results belong to one job, not to a range");
@@ -22,10 +23,7 @@ export function reportFailure(
     return invalid(`the result has ${result.bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
   if (progress !== undefined && progress.length > jobProgressBytesMax)
     return invalid(`the progress has ${progress.length} bytes, and the limit is ${jobProgressBytesMax}`);
-  // An acknowledgement that ends a delivery counts at any level, so that its job does not run again.
-  const [what, level] = log === undefined ? ["progress", featureLevels.jobs] : ["log", featureLevels.jobRules];
-  if (kind !== "renew" || featureLevel >= level) return undefined;
-  return { code: "UNSUPPORTED_VERSION", message: `a job's ${what} needs feature level ${level}` };
+  return undefined;
 }
 
 export function changeCost({ cause, result, progress, log = "" }: JobChange): number {

@@ -2,7 +2,7 @@
 // partition to the next. The next load locks those jobs, and the previous one frees those that it did not deliver.
 
 import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
-import { failureOf, featureLevels, type Offset } from "@varve/model";
+import { failureOf, type Offset } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { attempt } from "../../calls/attempt.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
@@ -128,7 +128,7 @@ export class ReservationHandover {
     const { writes, signal } = this.#context;
     const { groupId, partition } = this.#queue.place;
     await this.#writer.commit().catch(failureOf);
-    if (!this.#canRelease) return true;
+    if (this.#context.signal.aborted) return true;
     if (!this.#writer.isKnown) return false;
     if (!this.#reservation.isOpen) return true;
     const blocks = [this.#queue.jobs.lastHeadWithReservation(this.#reservation.neededEnd)];
@@ -150,11 +150,6 @@ export class ReservationHandover {
       .catch(failureOf);
   }
 
-  get #canRelease(): boolean {
-    const { broker, signal } = this.#context;
-    return !signal.aborted && broker.metadata.image.featureLevel >= featureLevels.queueReservations;
-  }
-
   /**
    * Tells the next leader from which offset on this leader delivered no job.
    * @param storedEnd jobs before this offset may have been delivered with stored locks.
@@ -162,7 +157,7 @@ export class ReservationHandover {
   async #tellNextLeader(loads: number, storedEnd: number): Promise<void> {
     const { router, signal } = this.#context;
     const { groupId, partition, leadership } = this.#queue.place;
-    if (!this.#canRelease) return;
+    if (this.#context.signal.aborted) return;
     // A later load here may have delivered more.
     if (partition.leaderEpoch === leadership.leaderEpoch || loads !== this.#reservation.loads) return;
     const from = Math.max(this.#reservation.neededEnd, storedEnd) as Offset;

@@ -101,7 +101,6 @@ export class StateWriter {
     const { place, jobs, source, tracker, unread } = this.#queue;
     const { groupId, partition, signal } = place;
     signal.throwIfAborted();
-    jobs.forms.enable(this.#context.broker.metadata.image.featureLevel);
     this.#sentReadOffset = jobs.head.readOffset;
     const now = instant(this.#context.broker.clock);
     const isDrained = !source.hasUnread && !jobs.hasCandidates(now);

@@ -68,7 +68,6 @@ export async function* readJson(
     );
     if (declared === undefined && sources.has("delayMs")) warnings.add("delayField", line);
     if (!sources.has("value")) warnings.add("noValue", line);
-    if (wasNormalized(sources.get("key"), envelope.key)) warnings.add("keySpelling", line);
     return { line, inputBytes, ...envelope };
   }
 
@@ -98,16 +97,6 @@ function keyMember(json: string, keyColumn: string, line: number): Field {
     ];
   if (member === undefined) throw new InputError(line, `there is no field ${excerpt(keyColumn)} for --key-column`);
   return atLine(line, () => toKey(member[1]));
-}
-
-/**
- * Whether Varve's first release would have stored different bytes for this JSON key. That release parsed and
- * printed again every key that is not a string, apart from long integers.
- */
-function wasNormalized(source: string | undefined, key: Field | undefined): boolean {
-  return (
-    typeof key === "string" && source?.[0] !== '"' && !/\d{16}/.test(key) && key !== JSON.stringify(JSON.parse(key))
-  );
 }
 
 function atLine<Result>(line: number, convert: () => Result): Result {

@@ -37,8 +37,6 @@ const messages = {
   droppedField:
     'the envelope\'s "topic" or "offset" is not stored, and it does not look like an export; -i json-value stores whole objects',
   noValue: 'the envelope has no "value", so null is stored; -i json-value stores whole objects',
-  keySpelling:
-    "the key is stored as written (1.0 is not 1); earlier versions normalized it and may have chosen another partition",
   seconds: "the timestamp is in 1970, older than any usual retention; timestamps are milliseconds, not seconds",
   expired: "the timestamp is older than the topic's retention.ms, so the record may be deleted at the next check",
 } as const;

@@ -3,31 +3,18 @@
 import { ClusterError } from "@varve/model";
 import { describeValue } from "../errors/describe-value.ts";
 
-/**
- * The properties of an options object that count as given. Released calls differ in this.
- * - "set": own properties whose value is not undefined.
- * - "present": all own properties.
- * - "set-or-inherited": own and inherited properties whose value is not undefined.
- */
-type Counted = "set" | "present" | "set-or-inherited";
-
 const noNames: readonly string[] = [];
 
 /**
- * Lists the names in `given` that are not known, in their order. Every send calls this, so it
- * allocates nothing unless a name is unknown.
+ * Lists the own properties of `given` that are set but not known, in their order. Every send calls
+ * this, so it allocates nothing unless a name is unknown.
  * @param known a list of the valid names, or an object that has them as keys.
  */
-export function unknownOptionNames(
-  given: object | undefined,
-  known: readonly string[] | object,
-  counted: Counted = "set",
-): readonly string[] {
+export function unknownOptionNames(given: object | undefined, known: readonly string[] | object): readonly string[] {
   let unknown: string[] | undefined;
   for (const name in given) {
     if (Array.isArray(known) ? known.includes(name) : name in known) continue;
-    if (counted !== "set-or-inherited" && !Object.hasOwn(given, name)) continue;
-    if (counted !== "present" && given[name as keyof object] === undefined) continue;
+    if (!Object.hasOwn(given, name) || given[name as keyof object] === undefined) continue;
     unknown ??= [];
     unknown.push(name);
   }

@@ -58,7 +58,6 @@ export const producerBounds = {
   },
   batchBytes: { default: 65_536, min: 1_024, max: 4_194_304, about: "Target batch size, before compression." },
   batchBytesMax: {
-    // The most that brokers from before feature level 2 accept.
     default: 8_387_584,
     min: 1_024,
     max: batchBytesMax as number,

@@ -12,7 +12,7 @@ import {
   type ProduceCall,
 } from "@varve/transport-grpc";
 
-/** The most produce and fetch streams per connection. Older servers reject more. */
+/** The most produce and fetch streams per connection. */
 export const streamsPerConnectionMax: number = 16;
 
 const pollsPerConnectionMax = defaultGrpcLimits.streamsPerConnectionMax - 10;

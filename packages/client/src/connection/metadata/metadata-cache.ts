@@ -8,10 +8,9 @@ import { isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "../../base/retries/alarm.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import { type BrokerCall, type Brokers, isTransient } from "../brokers/brokers.ts";
-import { type LookupResult, LookupScheduler, lookupBackoffMsMax, type Urgency } from "./lookup-scheduler.ts";
+import { type LookupResult, LookupScheduler, lookupBackoffMsMax } from "./lookup-scheduler.ts";
 import { setRecent } from "./recent-entries.ts";
-import type { Claim } from "./topic-id-vote.ts";
-import { type Origin, TopicIds } from "./topic-ids.ts";
+import { type Claim, type Origin, TopicIds } from "./topic-ids.ts";
 import { type MissingTopic, mergeTopic, type TopicMetadata } from "./topic-metadata.ts";
 
 const topicsPerLookUpMax = 500;
@@ -113,20 +112,21 @@ export class MetadataCache {
     return () => this.#invalidateListeners.delete(listener);
   }
 
-  /** Records the result of this client's creation of a topic through `address`, so that older responses are ignored. */
-  created(outcome: TopicOutcome<TopicSummary>, address: string): void {
+  /** Records the result of this client's creation of a topic, so that older responses are ignored. */
+  created(outcome: TopicOutcome<TopicSummary>): void {
     if (outcome.kind !== "ok") return;
-    this.#ids.created(outcome.value.name, outcome.value.topicId, this.#originOf(outcome, address));
+    const origin = this.#originOf(outcome);
+    if (origin !== undefined) this.#ids.accepts(outcome.value.name, outcome.value.topicId, origin);
     this.#lookups.resetBackoff(outcome.value.name);
   }
 
   /**
-   * Records that this client has deleted a topic, or found it deleted, through `address`, so that older responses
-   * are ignored.
+   * Records that this client has deleted a topic, or found it deleted, so that older responses are ignored.
    */
-  deleted(topicId: TopicId, outcome: TopicOutcome<DeletedTopic>, address: string): void {
+  deleted(topicId: TopicId, outcome: TopicOutcome<DeletedTopic>): void {
     const name = outcome.kind === "ok" ? outcome.value.name : undefined;
-    this.#ids.deleted(name, topicId, this.#originOf(outcome, address));
+    const origin = this.#originOf(outcome);
+    if (origin !== undefined) this.#ids.deleted(name, topicId, origin);
   }
 
   /** The error of the client's last metadata request. Undefined if that request succeeded. */
@@ -190,34 +190,14 @@ export class MetadataCache {
    * a recreated topic. It backs off only if the topic's previous lookup failed or did not find it.
    */
   async resolveFresh(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
-    if (this.#topics.has(name)) await this.#refreshAndConfirm(name, "fresh", signal);
+    if (this.#topics.has(name)) await abandonable(this.#lookups.request(name, "fresh", 0), signal);
     return this.resolve(name, signal);
   }
 
   /** Like `resolveFresh`, but does not back off after a failed lookup either. The caller must pace its own retries. */
   async resolveAtOnce(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
-    await this.#refreshAndConfirm(name, "at-once", signal);
+    await abandonable(this.#lookups.request(name, "at-once", 0), signal);
     return this.resolve(name, signal);
-  }
-
-  /**
-   * Refreshes a topic's metadata. If a broker that sends no metadata version reports a different topic id, it may
-   * be stale, so the lookups continue until another broker confirms or refutes that id.
-   */
-  async #refreshAndConfirm(name: string, firstUrgency: Urgency, signal: AbortSignal | undefined): Promise<void> {
-    const { clock, requestTimeoutMs } = this.#options;
-    const sinceMs = clock.monotonicMs();
-    let urgency = firstUrgency;
-    for (let waitedMs = 0; waitedMs < requestTimeoutMs; waitedMs = clock.monotonicMs() - sinceMs) {
-      await abandonable(this.#lookups.request(name, urgency, waitedMs), signal);
-      urgency = "poll";
-      if (this.#topics.get(name)?.kind !== "known" || !this.#ids.isUnconfirmed(name)) return;
-      if (this.#lastError !== undefined && !isTransient(this.#lastError)) throw this.#lastError;
-    }
-    throw (
-      this.#lastError ??
-      new ClusterError("REQUEST_TIMED_OUT", `no second broker has confirmed that topic ${name} was recreated`)
-    );
   }
 
   async #lookUp(names: readonly string[]): Promise<ReadonlyMap<string, LookupResult>> {
@@ -256,7 +236,7 @@ export class MetadataCache {
     names.forEach((name, at) => {
       const response = value[at]!;
       const wasCached = this.#topics.has(name);
-      const hasChanged = this.#merge(name, response, this.#originOf(response, address, sentAtMs));
+      const hasChanged = this.#merge(name, response, address, sentAtMs);
       anyChanged ||= hasChanged;
       if (this.#topics.get(name)?.kind !== "known") return;
       results.set(name, !hasChanged ? "unchanged" : wasCached ? "changed" : "loaded");
@@ -269,31 +249,38 @@ export class MetadataCache {
   /**
    * Merges a broker's response about a topic into the cache.
    * @returns whether the topic's entry has changed.
+   * @throws {ClusterError} UNSUPPORTED_VERSION if the response has no metadata version.
    */
-  #merge(name: string, response: Outcome<TopicDescription>, origin: Origin): boolean {
-    const { brokers, unknownTopicMs } = this.#options;
+  #merge(name: string, response: TopicOutcome<TopicDescription>, address: string, sentAtMs: number): boolean {
+    const { brokers, clock, unknownTopicMs } = this.#options;
     const known = this.#topics.get(name);
-    const cachedId = known?.kind === "known" ? known.topicId : undefined;
     const claim = claimOf(response);
-    const judgement = claim === undefined ? "current" : this.#ids.judge(name, cachedId, claim, origin);
-    if (judgement === "stale" || judgement === "doubted") brokers.doubt(origin.address);
-    if (judgement !== "current" && cachedId !== undefined) return false;
+    const origin = this.#originOf(response, sentAtMs);
+    if (claim !== undefined && origin === undefined)
+      throw new ClusterError(
+        "UNSUPPORTED_VERSION",
+        `${address} runs a release before 0.5.0, which this client does not support; upgrade every node to 0.5.0 or later, and unset feature.level.max`,
+      );
+    const isStale = claim !== undefined && !this.#ids.accepts(name, claim, origin!);
+    if (isStale) brokers.doubt(address);
+    if (isStale && known?.kind === "known") return false;
     // Must exceed the interval at which a missing topic is polled.
     const missingResetMs = Math.max(unknownTopicMs, 2 * lookupBackoffMsMax);
-    const outcome = judgement === "current" || response.kind === "failed" ? response : deletedTopic;
-    const { hasChanged, topic } = mergeTopic(known, name, outcome, origin.atMs, missingResetMs);
+    const outcome = isStale && response.kind === "ok" ? deletedTopic : response;
+    const { hasChanged, topic } = mergeTopic(known, name, outcome, clock.monotonicMs(), missingResetMs);
     setRecent(this.#topics, name, topic);
     return hasChanged;
   }
 
   /**
-   * Collects what is needed to judge whether a metadata response is stale: its broker, its send and arrival times,
-   * and its metadata version.
+   * Collects what is needed to judge whether a metadata response is stale. Undefined if it has no metadata version.
    * @param sentAtMs when the request was sent. By default, it counts as sent before any other response arrived.
    */
-  #originOf({ metadataVersion }: TopicOutcome<unknown>, address: string, sentAtMs = Number.NEGATIVE_INFINITY): Origin {
-    const { brokers, clock } = this.#options;
-    return { address, advertised: brokers.advertised, atMs: clock.monotonicMs(), sentAtMs, version: metadataVersion };
+  #originOf(
+    { metadataVersion: version }: TopicOutcome<unknown>,
+    sentAtMs = Number.NEGATIVE_INFINITY,
+  ): Origin | undefined {
+    return version && { version, atMs: this.#options.clock.monotonicMs(), sentAtMs };
   }
 }
 

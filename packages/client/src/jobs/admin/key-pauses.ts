@@ -5,7 +5,6 @@ import { describeValue } from "../../base/errors/describe-value.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { checkNames } from "../../base/options/option-names.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { explainOlderBroker } from "../settings/group-settings.ts";
 
 export interface PauseKeyOptions extends CallOptions {
   /** The pause ends by itself after this long, up to 366 days. Default: when the key is resumed. */
@@ -47,7 +46,7 @@ export async function setKeyPause(
 ): Promise<void> {
   if (typeof pauseKey !== "string" || !pauseKey.isWellFormed())
     throw new ClusterError("INVALID_CONFIG", `the key is ${describeValue(pauseKey)}; it must be a string`);
-  // An older node would ignore the new fields, but rejects this setting.
+  // The coordinator computes the new value of this setting.
   const change = {
     groupId,
     set: new Map([["share.paused.keys", ""]]),
@@ -56,13 +55,11 @@ export async function setKeyPause(
     pauseKey,
     pauseMs,
   };
-  await brokers
-    .change(
-      `${pauseMs === 0 ? "resuming" : "pausing"} a key of queue ${groupId}`,
-      ({ queues }, within) => queues.alterQueueConfig(change, within),
-      signal,
-    )
-    .catch((error: unknown) => Promise.reject(explainOlderBroker(error)));
+  await brokers.change(
+    `${pauseMs === 0 ? "resuming" : "pausing"} a key of queue ${groupId}`,
+    ({ queues }, within) => queues.alterQueueConfig(change, within),
+    signal,
+  );
 }
 
 /** The keys that a queue with these settings has paused at `nowMs`. */

@@ -43,11 +43,6 @@ export interface PurgedPartition extends TopicPartition {
 interface QueueToPurge extends QueueState {
   /** The names of the queue's topics that were restored or recreated, and in which it has no start offset yet. */
   readonly unreadTopics: readonly string[];
-  /**
-   * Whether the queue's list of topics may be incomplete, because it once read topics that were deleted and whose
-   * names are no longer known.
-   */
-  readonly mayLackTopics: boolean;
 }
 
 const parallelResetsMax = 16;
@@ -97,7 +92,7 @@ export async function describeForPurge(
 ): Promise<QueueToPurge> {
   const description = await lookUpQueue(context, groupId, signal);
   const queue = toQueueState(groupId, description);
-  // A queue object's topic has the queue's name, so it is known at every feature level.
+  // A queue object's topic has the queue's name, so it is known even if the queue has not stored it.
   const isQueueObject = (queue.config["share.policy"] ?? "workers") !== "workers";
   const own = isQueueObject && queue.partitions.length === 0 ? [groupId] : [];
   const read = new Set(queue.partitions.map(({ topic }) => topic));
@@ -108,7 +103,6 @@ export async function describeForPurge(
     ...queue,
     partitions: [...queue.partitions, ...added],
     unreadTopics: unread.map(({ name }) => name),
-    mayLackTopics: !description.keepsDeletedTopics && !isQueueObject && !queue.config["share.owner"],
   };
 }
 
@@ -124,10 +118,6 @@ export function warnOfUnknownTopics(context: ClientContext, queue: QueueToPurge,
   if (partitions.length === 0) warn("reads no topic, so no job was dropped");
   else if (deletedTopics?.includes(unknownTopicName))
     warn("has read a deleted topic whose name it does not know, so no job was dropped in a topic that replaces it");
-  else if (queue.mayLackTopics) {
-    const topics = [...new Set(partitions.map(({ topic }) => topic))].join(", ");
-    warn(`drops jobs only in ${topics}, since below feature level 8 it forgets a topic that is deleted`);
-  }
 }
 
 function isHeldBack({ status }: QueuePartition): boolean {

@@ -48,7 +48,6 @@ import {
   type QueueState,
 } from "../queue-state/describe.ts";
 import { gatewaysUsing, type QueueGateway, requireDeletable } from "../queue-state/gateway-queues.ts";
-import { explainOlderBroker } from "../settings/group-settings.ts";
 import { rateLimitSettings } from "../settings/option-settings.ts";
 import type { RateLimit } from "../settings/work-options.ts";
 import { type CreateQueueOptions, createQueue } from "./create.ts";
@@ -144,7 +143,7 @@ export class QueueAdmin {
 
   /**
    * Stops the delivery of jobs with this key, for `delayMs` or until `resumeKey`. It never shortens an
-   * existing pause. Needs feature level 7.
+   * existing pause.
    */
   async pauseKey(groupId: string, key: string, options: PauseKeyOptions = {}): Promise<void> {
     await setKeyPause(this.#context, groupId, key, pauseMsOf(options), options.signal);
@@ -195,13 +194,11 @@ export class QueueAdmin {
     const set = new Map(Object.entries(changes.set ?? {}).map(([key, value]) => [key, String(value)]));
     const alter = (isCheck: boolean) => {
       const change = { groupId, set, unset: changes.unset ?? [], validateOnly: isCheck };
-      return brokers
-        .change(
-          `configuring queue ${groupId}`,
-          ({ queues }, within) => queues.alterQueueConfig(change, within),
-          options.signal,
-        )
-        .catch((error: unknown) => Promise.reject(explainOlderBroker(error)));
+      return brokers.change(
+        `configuring queue ${groupId}`,
+        ({ queues }, within) => queues.alterQueueConfig(change, within),
+        options.signal,
+      );
     };
     const deadLetterTopic = set.get(deadLetterTopicKey);
     if (deadLetterTopic && !validateOnly) {

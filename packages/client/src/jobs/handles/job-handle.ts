@@ -212,7 +212,7 @@ export class JobHandle<Result = unknown> {
   /**
    * Cancels the job of `queue.job(id)` as part of a transaction, which waits for the call and fails with it. The queue
    * cancels the job after the commit, unless it is running or finished by then, so there is no outcome. The job may
-   * have been added earlier in the same transaction. Needs feature level 8.
+   * have been added earlier in the same transaction.
    */
   cancel(options: InTransaction): Promise<void>;
   /**
@@ -419,7 +419,7 @@ export class JobHandle<Result = unknown> {
 
 /**
  * A `catch` handler that turns a job lookup's permanent error into undefined, and rethrows transient
- * ones. Lookups fail for consumer groups, on older clusters and without the permission, but the caller
+ * ones. Lookups fail for consumer groups and without the permission, but the caller
  * can still cancel, retry or discard the job by its offset.
  */
 function ifNoLookup(error: unknown): undefined {

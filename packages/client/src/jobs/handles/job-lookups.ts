@@ -8,7 +8,7 @@ import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeQueue } from "../queue-state/describe.ts";
 import { finalIfHeldBackBy } from "../queue-state/own-transaction.ts";
-import { explainUnsupported, isUnfinished, type JobPosition } from "./job-status.ts";
+import { isUnfinished, type JobPosition } from "./job-status.ts";
 import { JobWatcher } from "./job-watcher.ts";
 
 /** How many job lookups a client runs at once. The limit leaves most of a connection's streams to other calls. */
@@ -49,7 +49,6 @@ export class JobLookups {
 
   /**
    * Asks any broker for one job's state, with retries for up to `requestTimeoutMs`.
-   * @throws {ClusterError} UNSUPPORTED_VERSION if the cluster is too old for job lookups.
    */
   async describe(lookup: JobLookup, signal: AbortSignal | undefined): Promise<JobDescription> {
     const tx = this.context.ports.transactionScope?.getStore()?.();
@@ -80,8 +79,6 @@ export class JobLookups {
     };
     try {
       return await brokers.retry(`looking up a job of queue ${lookup.groupId}`, attempt, signal);
-    } catch (error) {
-      throw explainUnsupported(error);
     } finally {
       releaseSlot();
     }

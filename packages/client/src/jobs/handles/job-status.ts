@@ -1,7 +1,7 @@
 // What the SDK tells of one job, and the error of a job that has no result.
 
 import type { JobDescription, JobEnding, JobState } from "@varve/api";
-import { brandClass, ClusterError, featureLevels, type Offset } from "@varve/model";
+import { brandClass, type ClusterError, type Offset } from "@varve/model";
 import { decodeProgress, decodeResult, type StoredResult } from "../../log/job-records/job-values.ts";
 import type { PeekedJob } from "../listing/peek.ts";
 
@@ -193,16 +193,6 @@ function explain({ state, deliveryCount, error = "the cause is no longer kept", 
     default:
       return `was ${state}`;
   }
-}
-
-/**
- * Adds the required feature level to a job lookup's UNSUPPORTED_VERSION, since an older broker only says
- * that it lacks the method. Other errors are returned unchanged.
- */
-export function explainUnsupported(error: unknown): unknown {
-  if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") return error;
-  const message = `looking up a job needs brokers at feature level ${featureLevels.jobs}: ${error.message}`;
-  return new ClusterError(error.code, message, { cause: error });
 }
 
 /**

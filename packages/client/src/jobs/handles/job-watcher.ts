@@ -8,7 +8,7 @@ import { withDeadline } from "../../base/retries/deadline.ts";
 import type { Wait } from "../../base/retries/wait-warnings.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { explainUnsupported, isTopicGone } from "./job-status.ts";
+import { isTopicGone } from "./job-status.ts";
 
 /** One caller's wait for a job's end or progress. */
 interface Watch {
@@ -151,7 +151,7 @@ export class JobWatcher {
       }
     } catch (error) {
       if (poll.controller.signal.aborted) return;
-      for (const { reject } of poll.watches) reject(explainUnsupported(error));
+      for (const { reject } of poll.watches) reject(error);
       poll.watches.clear();
     }
     this.#end(poll);

@@ -1,7 +1,7 @@
 // Lists a queue's unfinished jobs or its dead letters in pages, without locking or moving anything.
 
 import type { JobPage, JobQuery, JobState, JobSummary } from "@varve/api";
-import { ClusterError, type Offset, offsetZero } from "@varve/model";
+import { type Offset, offsetZero } from "@varve/model";
 import { recordBytesBound } from "@varve/record";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -169,23 +169,9 @@ export function summariesOf(
   query: Omit<JobQuery, "id">,
   signal: AbortSignal | undefined,
 ): Promise<JobPage | undefined> {
-  const { groupId, fromOffset, limit, states } = query;
-  return callQueueLeader(
-    context,
-    partition,
-    `listing the jobs of queue ${groupId}`,
-    signal,
-    async (queues, id, within) => {
-      try {
-        return await queues.listJobs({ ...query, id }, within);
-      } catch (error) {
-        if (!(error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION")) throw error;
-        // A released broker lists all states.
-        const all = await queues.peekQueue(groupId, id, fromOffset, limit, within);
-        const jobs = all.filter(({ state }) => states.length === 0 || states.includes(state));
-        return { jobs, nextOffset: all.length === 0 ? undefined : ((all.at(-1)!.offset + 1) as Offset) };
-      }
-    },
+  const { groupId } = query;
+  return callQueueLeader(context, partition, `listing the jobs of queue ${groupId}`, signal, (queues, id, within) =>
+    queues.listJobs({ ...query, id }, within),
   ).catch(ignoreMissingGroup);
 }
 

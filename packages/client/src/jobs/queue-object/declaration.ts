@@ -1,19 +1,11 @@
 // Creates a queue object's topic and group on first use, and stores its policy unless it has one.
 
-import {
-  ClusterError,
-  featureLevels,
-  type QueueConfigKey,
-  queueConfigTable,
-  requireFeature,
-  type TopicId,
-} from "@varve/model";
+import { ClusterError, type QueueConfigKey, queueConfigTable, type TopicId } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { checkNames } from "../../base/options/option-names.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeTopics, partitionsOf } from "../../connection/routing/partition-ranges.ts";
-import { featureLevelAt } from "../../log/job-records/job-checks.ts";
 import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
 import { startQueue } from "../admin/create.ts";
 import type { QueueAdmin } from "../admin/queue-admin.ts";
@@ -44,13 +36,6 @@ const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((k
 );
 const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
 
-/** The features of `varve.queue` that an older cluster may lack, as error messages name them. */
-export type QueueFeature = "deduplication.maxWaitMs" | "cancel({ tx })";
-const queueFeatures: Record<QueueFeature, number> = {
-  "deduplication.maxWaitMs": featureLevels.inheritedWaits,
-  "cancel({ tx })": featureLevels.cancelRecords,
-};
-
 /**
  * Creates the topic and share group behind `varve.queue` on first use, and stores the queue's limits
  * and retry rules. Concurrent callers share one attempt.
@@ -65,8 +50,6 @@ export class Declaration {
   readonly #name: string;
   readonly #policy: ReadonlyMap<QueueConfigKey, string>;
   #isUpdating = false;
-  /** The cluster's feature level when this client last checked that the queue exists. */
-  #featureLevel = 0;
   /**
    * The id of the topic that this client has just created for the queue. Cleared once it is saved in
    * the queue's settings, where it allows `queue.delete` to delete the topic.
@@ -107,22 +90,6 @@ export class Declaration {
       },
     );
     return this.#declaring;
-  }
-
-  /** Whether the cluster is known to support the feature. */
-  supports(feature: QueueFeature): boolean {
-    return this.#featureLevel >= queueFeatures[feature];
-  }
-
-  /**
-   * Creates the queue if needed, and checks that the cluster supports the feature.
-   * @throws {ClusterError} UNSUPPORTED_VERSION
-   */
-  async require(feature: QueueFeature): Promise<void> {
-    // The level may have risen.
-    if (!this.supports(feature)) this.invalidate();
-    await this.ensure();
-    requireFeature(feature, queueFeatures[feature], this.#featureLevel);
   }
 
   /** Forgets that the queue exists, so that its next use creates it again. */
@@ -204,8 +171,6 @@ export class Declaration {
     const need = `queue ${this.#name} needs its topic`;
     this.#createdTopicId = (await createTopicIfMissing(this.#context, spec, need, signal)) ?? this.#createdTopicId;
     await this.#context.metadata.resolve(this.#name, signal);
-    this.#featureLevel = await featureLevelAt(this.#context, this.#name, signal);
-    requireFeature("a queue object", featureLevels.jobRules, this.#featureLevel);
   }
 
   #settings(given: ReadonlyMap<QueueConfigKey, string>): GroupSettings {

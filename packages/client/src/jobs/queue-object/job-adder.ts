@@ -16,7 +16,7 @@ import type { Declaration } from "./declaration.ts";
 import type { FlatJob } from "./flow-records.ts";
 import { checkFlowSize } from "./flow-size.ts";
 import type { IdClashes } from "./id-clashes.ts";
-import { hasMaxWait, type JobRecord, jobPartition, type NewJob } from "./job-records.ts";
+import { type JobRecord, jobPartition, type NewJob } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
 import type { AddedFlow, AddedJob } from "./queue-options.ts";
 
@@ -55,11 +55,7 @@ export class JobAdder {
   ): Promise<AddedJob[]> {
     this.#host.adds.begin();
     try {
-      const gate =
-        !this.#declaration.supports("deduplication.maxWaitMs") &&
-        jobs.some(hasMaxWait) &&
-        this.#declaration.require("deduplication.maxWaitMs");
-      const receipts = await this.#store(records, gate || undefined, (ready, declared) =>
+      const receipts = await this.#store(records, (ready, declared) =>
         this.#host.producer().sendAll(this.#name, ready, { signal }, undefined, declared),
       );
       const mayBeDuplicate = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
@@ -90,7 +86,7 @@ export class JobAdder {
   ): Promise<AddedFlow> {
     this.#host.adds.begin();
     try {
-      const { offset, timestamp } = await this.#store(records, undefined, (ready, declared) =>
+      const { offset, timestamp } = await this.#store(records, (ready, declared) =>
         this.#sendFlow(ready, declared, signal),
       );
       const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
@@ -126,24 +122,22 @@ export class JobAdder {
   /**
    * Calls `send` at once, which gives the add its place in the order. If another client has deleted the queue and no
    * record was stored, this creates the queue again and retries once.
-   * @param gate creates the queue and checks that the cluster has a feature, if the jobs need one.
    * @param send must wait for `declared`, which is undefined if the queue is known to exist.
    */
   async #store<T>(
     records: readonly MaybePromise<JobRecord>[],
-    gate: Promise<void> | undefined,
     send: (ready: MaybePromise<readonly JobRecord[]>, declared: Promise<unknown> | undefined) => Promise<T>,
   ): Promise<T> {
     const ready = records.some((record) => record instanceof Promise) ? Promise.all(records) : (records as JobRecord[]);
     try {
-      return await send(ready, gate ?? (this.#declaration.isDone ? undefined : this.#declaration.ensure()));
+      return await send(ready, this.#declaration.isDone ? undefined : this.#declaration.ensure());
     } catch (error) {
       if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
       this.#declaration.invalidate();
       // Records that waited for buffer space may have reached the queue's successor, which must not get them twice.
       if (error instanceof DeliveryError && error.results?.some((result) => !(result instanceof DeliveryError)))
         throw error;
-      return await send(ready, Promise.all([gate, this.#declaration.ensure()]));
+      return await send(ready, this.#declaration.ensure());
     }
   }
 

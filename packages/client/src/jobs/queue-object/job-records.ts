@@ -27,10 +27,6 @@ export interface NewJobs {
   readonly records: readonly MaybePromise<JobRecord>[];
 }
 
-export function hasMaxWait({ options }: NewJob): boolean {
-  return options.deduplication?.maxWaitMs !== undefined;
-}
-
 /**
  * The partition to which `queue.add` writes all jobs. With one partition, a single leader can enforce
  * every limit of the queue.

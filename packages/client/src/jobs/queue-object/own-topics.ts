@@ -30,7 +30,7 @@ export async function topicsToDelete(
   if (queue?.config[deadLetterTopicKey] !== letters) return [name];
   const others = (await listQueues(context, signal)).filter(({ groupId }) => groupId !== name);
   if (others.some(({ deadLetterTopic }) => deadLetterTopic === letters)) return [name];
-  // An older broker does not list dead-letter topics.
+  // The listing omits the dead-letter topic of a queue that the caller may not describe.
   const unknown = others.filter(({ deadLetterTopic }) => deadLetterTopic === undefined);
   const configs = await inParallel(unknown, ({ groupId }) => admin.queues.config(groupId, { signal }));
   return configs.some((config) => config[deadLetterTopicKey] === letters) ? [name] : [name, letters];

@@ -123,8 +123,7 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
 
   /**
    * Stops the delivery of all jobs that have this job's key for `delayMs`, as after an HTTP 429. This
-   * job is requeued without using up an attempt. Return this call's promise from the handler. Needs
-   * feature level 7.
+   * job is requeued without using up an attempt. Return this call's promise from the handler.
    */
   async pauseKey(options: PostponeOptions): Promise<JobEnded> {
     checkNames("pauseKey", options, ["delayMs"]);

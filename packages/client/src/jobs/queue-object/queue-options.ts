@@ -106,7 +106,7 @@ export interface Deduplication {
   readonly mode?: "drop" | "replace" | "debounce" | "keepLast" | undefined;
   /**
    * Limits how long the mode "debounce" can keep delaying a job. The latest job of a burst is due at
-   * most this long after the burst's first job was added. At least `delayMs`. Needs feature level 7.
+   * most this long after the burst's first job was added. At least `delayMs`.
    */
   readonly maxWaitMs?: number | undefined;
 }

@@ -297,7 +297,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
 
   /**
    * Stops the delivery of jobs with this key, for `delayMs` or until `resumeKey`. It never shortens an
-   * existing pause. Needs feature level 7.
+   * existing pause.
    */
   pauseKey(key: string, options: PauseKeyOptions = {}): Promise<void> {
     return this.#manage(options, (admin) => admin.pauseKey(this.name, key, options));

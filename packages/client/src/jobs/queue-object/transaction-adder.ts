@@ -16,10 +16,10 @@ import { markRepeatable, TransactionTimeoutError } from "../../log/transaction/e
 import { wholeSend } from "../../log/transaction/open-transaction.ts";
 import { type JobTransaction, sendPrepared } from "../../log/typed/transactions.ts";
 import { isTopicGone } from "../handles/job-status.ts";
-import type { Declaration, QueueFeature } from "./declaration.ts";
+import type { Declaration } from "./declaration.ts";
 import { checkFlowSize } from "./flow-size.ts";
 import type { IdClashes } from "./id-clashes.ts";
-import { hasMaxWait, type JobRecord, jobPartition, type NewJobs } from "./job-records.ts";
+import { type JobRecord, jobPartition, type NewJobs } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
 
 export class TransactionAdder {
@@ -51,8 +51,7 @@ export class TransactionAdder {
       const encoded = records.some((record) => record instanceof Promise)
         ? Promise.all(records)
         : (records as JobRecord[]);
-      const feature = jobs.some(hasMaxWait) ? "deduplication.maxWaitMs" : undefined;
-      const checked = andThen(encoded, (ready) => this.#check(ready, feature, tx.signal));
+      const checked = andThen(encoded, (ready) => this.#check(ready, tx.signal));
       return andThen(checked, (ready) => {
         if (shape === "flow") checkFlowSize(this.#context, this.#name, ready);
         for (const job of jobs) this.#clashes.check(job, undefined);
@@ -67,7 +66,7 @@ export class TransactionAdder {
     const record = { value: null, headers: [[queueHeaders.cancel, jobId]], partition: jobPartition } as const;
     return sendPrepared(this.#context, tx, this.#name, () => {
       this.#watch(tx.signal);
-      return this.#check([record], "cancel({ tx })", tx.signal);
+      return this.#check([record], tx.signal);
     });
   }
 
@@ -88,29 +87,20 @@ export class TransactionAdder {
 
   /**
    * Prepares jobs for a transaction: turns their options into record headers, creates the queue if
-   * needed, and checks that the cluster supports those options. This happens before the send, because
+   * needed, and checks that the topic keeps delayed jobs. This happens before the send, because
    * a failed send would abort a pipeline's whole transaction rather than fail one input record.
    */
-  #check(
-    given: readonly JobRecord[],
-    feature: QueueFeature | undefined,
-    signal: AbortSignal,
-  ): MaybePromise<ProducerRecord[]> {
+  #check(given: readonly JobRecord[], signal: AbortSignal): MaybePromise<ProducerRecord[]> {
     const context = this.#context;
     const declaration = this.#declaration;
     const jobs = prepareJobs(context, given, {});
     const records = jobs.map(({ record }) => record);
-    if (
-      declaration.isDone &&
-      (feature === undefined || declaration.supports(feature)) &&
-      this.#checks.passes(this.#name, jobs)
-    )
-      return records;
+    if (declaration.isDone && this.#checks.passes(this.#name, jobs)) return records;
     // An outage is no fault of a pipeline's record, so it ends the transaction by its timeout, and costs no attempt.
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     const wasOpen = !signal.aborted;
     const checked = retryIndefinitely(context, backoff, signal, async () => {
-      await abandonable(feature === undefined ? declaration.ensure() : declaration.require(feature), signal);
+      await abandonable(declaration.ensure(), signal);
       await this.#checks.check(this.#name, jobs, signal).catch(async (error: unknown) => {
         if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
         declaration.invalidate();

@@ -1,7 +1,7 @@
 // Recognizes the queues that belong to a protocol gateway, and rejects the changes that would bypass it.
 
 import { listedDeclarationsMax } from "@varve/api";
-import { amqpCommonTopics, ClusterError, deletedQueueOwnerPrefix, temporaryQueueOwner, toFailure } from "@varve/model";
+import { amqpCommonTopics, ClusterError, deletedQueueOwnerPrefix, temporaryQueueOwner } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { AmqpAdmin } from "../../log/admin/amqp-admin.ts";
 import type { QueueState } from "./describe.ts";
@@ -26,7 +26,7 @@ export function gatewayOf({ groupId, config }: Pick<QueueState, "groupId" | "con
   const owner = config["share.owner"] ?? "";
   const named = /^(sqs|pubsub|pulsar):/.exec(owner)?.[1];
   if (named !== undefined) return named as QueueGateway;
-  // Released nodes give a shared subscription no owner.
+  // The stored queue of a shared subscription may have no owner.
   const isShared = /^mqtt\.[\w-]+\.[\w-]{11}$/.test(groupId) && config["share.retention.strict"] === "true";
   if (owner === temporaryQueueOwner || isShared) return "mqtt";
   if (/^zeromq(\.requests|\.[\w-]+\.(jobs|requests))?$/.test(groupId)) return "zeromq";
@@ -47,16 +47,14 @@ export async function gatewaysUsing(
   const gateways = new Map(queues.map((queue) => [queue.groupId, gatewayOf(queue)]));
   const mayBeDeclared = (queue: QueueState) => queue.partitions.some(({ topic }) => isAmqpTopic(topic, queue.groupId));
   if (!queues.some((queue) => gatewayOf(queue) === undefined && mayBeDeclared(queue))) return gateways;
-  try {
-    const query = { kind: "queue", limit: listedDeclarationsMax, signal } as const;
-    for (let after: string | undefined = ""; after !== undefined; ) {
-      const page = await new AmqpAdmin(context).list({ ...query, after });
-      for (const { groupId } of page.queues) if (groupId !== undefined) gateways.set(groupId, "amqp");
-      after = page.next || undefined;
-    }
-  } catch (error) {
-    if (toFailure(error).code !== "UNSUPPORTED_VERSION") throw error;
+
+  const query = { kind: "queue", limit: listedDeclarationsMax, signal } as const;
+  for (let after: string | undefined = ""; after !== undefined; ) {
+    const page = await new AmqpAdmin(context).list({ ...query, after });
+    for (const { groupId } of page.queues) if (groupId !== undefined) gateways.set(groupId, "amqp");
+    after = page.next || undefined;
   }
+
   return gateways;
 }
 

@@ -59,8 +59,7 @@ export interface TakeOptions extends CallOptions {
   /** The most bytes of jobs to acquire; at most, and by default, 1 MiB. The first job may exceed the limit. */
   readonly maxBytes?: number | undefined;
   /**
-   * The longest wait of one acquire request. An older broker cannot be interrupted, so `stopWaiting` may
-   * take this long there. Default 1,000.
+   * The longest wait of one acquire request. Default 1,000.
    */
   readonly pollMs?: number | undefined;
   /**

@@ -7,7 +7,6 @@ import { checkNames } from "../../base/options/option-names.ts";
 import { withDefaults } from "../../base/options/options.ts";
 import { FinalError } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { requireJobRules } from "../../log/job-records/job-checks.ts";
 import type { TopicRef } from "../../log/typed/topic.ts";
 import {
   checkText,
@@ -76,8 +75,6 @@ export class ScheduleAdmin {
   ): Promise<ScheduleChange> {
     const what = `storing schedule ${checkName(name)}`;
     const definition = await toDefinition(name, schedule);
-    if ((schedule.overlap ?? "allow") !== "allow")
-      await requireJobRules(this.#context, "overlap", definition.topic, signal);
     const callId = this.#context.ports.entropy.u32() || 1;
     return this.#calls.changeWithRetries(
       what,

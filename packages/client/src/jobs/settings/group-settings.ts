@@ -4,7 +4,6 @@ import {
   ClusterError,
   parseQueueConfig,
   type QueueConfigKey,
-  queueConfigTable,
   toFailure,
   topicNameProblem,
   unionOfJobFilters,
@@ -123,7 +122,7 @@ export class GroupSettings {
     } catch (error) {
       const { code, message } = toFailure(error);
       if (isTransient(error)) wait?.retrying({ code, message });
-      if (!code.endsWith("_AUTHORIZATION_FAILED")) throw explainOlderBroker(error);
+      if (!code.endsWith("_AUTHORIZATION_FAILED")) throw error;
       const settings = [...set].map(([key, text]) => `${key}=${text}`).join(", ");
       throw new ClusterError(
         code,
@@ -181,16 +180,4 @@ export class GroupSettings {
     const advice = `name one in the queue setting ${deadLetterKey} (the SDK's deadLetter option)`;
     throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(name)} cannot name a dead-letter topic; ${advice}`);
   }
-}
-
-/**
- * Turns an older broker's "is not a queue setting" error into UNSUPPORTED_VERSION if this SDK knows the
- * setting. Other errors are returned unchanged.
- */
-export function explainOlderBroker(error: unknown): unknown {
-  const key = error instanceof ClusterError && /"([a-z.]+)" is not a queue setting/.exec(error.message)?.[1];
-  if (!key || !Object.hasOwn(queueConfigTable, key)) return error;
-  return new ClusterError("UNSUPPORTED_VERSION", `the cluster is too old for ${key}; upgrade every node`, {
-    cause: error,
-  });
 }

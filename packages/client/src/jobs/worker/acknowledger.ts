@@ -55,16 +55,6 @@ export class Acknowledger {
   #unsettled = 0;
   #drained: PromiseWithResolvers<void> | undefined;
   #isScheduled = false;
-  /**
-   * Whether a broker has shown that it supports the ack type "postpone". Until then each such ack is
-   * sent alone, because an older broker would reject the whole request.
-   */
-  #canPostpone = false;
-  /**
-   * Whether the last ack request began with a "postpone" ack. While such acks must be sent alone (for
-   * older brokers), this flag makes them alternate with other acks, so that neither kind starves.
-   */
-  #wasPostponement = false;
   #isDisposed = false;
 
   constructor(options: AcknowledgerOptions) {
@@ -157,18 +147,11 @@ export class Acknowledger {
    * @returns the acks that must wait for a later request.
    */
   #take(leader: NodeId, acks: PendingAck[], byLeader: Map<NodeId, AckRange[]>): PendingAck[] {
-    // An older broker rejects the whole request, and with it the acks of other jobs.
-    const alone = this.#canPostpone ? [] : acks.filter(isPostponement);
-    const together = alone.length === 0 ? acks : acks.filter((ack) => !isPostponement(ack));
-    if (alone.length > 0 && !byLeader.has(leader) && (together.length === 0 || !this.#wasPostponement)) {
-      void this.#send(leader, [[alone[0]!]]);
-      return acks.filter((ack) => ack !== alone[0]);
-    }
     const request = byLeader.get(leader) ?? [];
-    const ranges = rangesOf(together);
+    const ranges = rangesOf(acks);
     const free = entriesPerCallMax - request.length;
     byLeader.set(leader, request.concat(ranges.slice(0, free)));
-    return ranges.slice(free).flat().concat(alone);
+    return ranges.slice(free).flat();
   }
 
   /**
@@ -190,7 +173,6 @@ export class Acknowledger {
     const request = { groupId, memberId, acknowledgements: ranges.map(acknowledgementOf) };
     const sentAtMs = context.ports.clock.monotonicMs();
     this.#sent.set(leader, ranges);
-    this.#wasPostponement = isPostponement(ranges[0]![0]!);
     const outcomes = await partitions.subscriptionAt(leader).call({
       partitions: [...new Set(ranges.map((range) => range[0]!.lease.grant.partition))],
       outcomeCount: ranges.length,
@@ -214,7 +196,6 @@ export class Acknowledger {
 
   #onSuccess(range: AckRange, confirmation: Confirmation): void {
     range[0]!.lease.grant.partition.ackRetry.reset();
-    this.#canPostpone ||= isPostponement(range[0]!);
     for (const ack of range) {
       this.#settle(ack, undefined, confirmation);
       if (ack.followers === undefined) continue;
@@ -258,8 +239,4 @@ export class Acknowledger {
     this.#drained?.resolve();
     this.#drained = undefined;
   }
-}
-
-function isPostponement({ action }: PendingAck): boolean {
-  return action.kind === "postpone";
 }

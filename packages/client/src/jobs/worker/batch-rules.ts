@@ -16,7 +16,7 @@ const narrowing = 4;
 export function batchSizeMaxOf(lease: Lease, batchSize: number): number {
   const { deliveryCount } = lease;
   if (deliveryCount <= 1) return batchSize;
-  // An older broker does not report its limit, so any retry may be the last.
+  // Without a known limit, any retry may be the last.
   const { attempts = deliveryCount } = lease;
   if (attempts === 1) return batchSize;
   if (deliveryCount >= attempts) return 1;

@@ -2,7 +2,7 @@
 // lock, and a result with the accept.
 
 import type { JobAction, JobReport } from "@varve/api";
-import { ClusterError, featureLevels, logTimeOf, newestLines } from "@varve/model";
+import { logTimeOf, newestLines } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { EncodedProgress } from "../../log/job-records/job-values.ts";
@@ -35,19 +35,16 @@ const logLineLengthMax = 2_000;
  */
 export class JobReports {
   readonly #context: ClientContext;
-  readonly #groupId: string;
   readonly #warn: (kind: string, message: string) => void;
   readonly #unconfirmed = new Map<Lease, Unconfirmed>();
   #lineCount = 0;
-  #isSupported: Promise<boolean> | undefined;
 
   /**
    * Creates the progress reporter of one worker.
    * @param warn must emit only the first warning of each kind.
    */
-  constructor(context: ClientContext, groupId: string, warn: (kind: string, message: string) => void) {
+  constructor(context: ClientContext, warn: (kind: string, message: string) => void) {
     this.#context = context;
-    this.#groupId = groupId;
     this.#warn = warn;
   }
 
@@ -97,8 +94,9 @@ export class JobReports {
   async #send(lease: Lease, report: Unconfirmed, renew: Renew): Promise<void> {
     const { clock } = this.#context.ports;
     report.isBusy = true;
-    this.#isSupported ??= this.#checkSupport();
-    if (!(await this.#isSupported) || this.#unconfirmed.get(lease) !== report) return;
+    // Reports that a handler makes in one turn share an update, and its final ack takes them along.
+    await Promise.resolve();
+    if (this.#unconfirmed.get(lease) !== report) return;
     const { progress, log } = report;
     renew(lease, contentOf(report), (error) => {
       if (error === undefined && report.progress === progress) report.progress = undefined;
@@ -110,24 +108,6 @@ export class JobReports {
         if (report.progress !== undefined || report.log !== "") void this.#send(lease, report, renew);
       });
     });
-  }
-
-  /**
-   * Whether the cluster stores job progress. An older broker would silently ignore it, so this warns. A
-   * negative result is not cached, since the cluster may be upgraded.
-   */
-  async #checkSupport(): Promise<boolean> {
-    const { brokers } = this.#context;
-    try {
-      const request = { groupId: this.#groupId, jobs: [], maxWaitMs: 0 };
-      await brokers.lookUp("checking for job progress", ({ jobs }, signal) => jobs.awaitJobs(request, signal));
-    } catch (error) {
-      if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") return true;
-      this.#warn("progress", `job.progress has no effect until the cluster is at feature level ${featureLevels.jobs}`);
-      this.#isSupported = undefined;
-      return false;
-    }
-    return true;
   }
 }
 

@@ -43,7 +43,7 @@ export interface LeaseOwner {
 export interface Grant {
   readonly partition: QueuePartition;
   readonly lockMs: number;
-  /** How many attempts the queue allows a job, or -1 for no limit. Undefined if the broker is too old to say. */
+  /** How many attempts the queue allows a job, or -1 for no limit. */
   readonly deliveryLimit: number | undefined;
   /** The earliest time at which the leader can have locked these jobs, on the worker's monotonic clock. */
   readonly lockedAtMs: number;

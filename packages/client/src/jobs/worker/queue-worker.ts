@@ -199,7 +199,7 @@ export class QueueWorker {
     });
     const warnings = new WorkerWarnings(context, groupId);
     const onBlocked = (lease: Lease, blockedMs: number) => warnings.blocked(lease, blockedMs);
-    const reports = new JobReports(context, groupId, (kind, message) => warnings.report(kind, message));
+    const reports = new JobReports(context, (kind, message) => warnings.report(kind, message));
     this.waits = context.waitReports.open({ kind: "queue", name: groupId, topics: this.#topics });
     const leases = new JobLeases({
       clock,

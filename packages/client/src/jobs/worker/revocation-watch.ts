@@ -16,8 +16,7 @@ const startDelayMs = 200;
 const pollMs = 10_000;
 const retryMs = 1_000;
 /**
- * The delay before the next poll for cancelled jobs after a lasting failure, such as a broker too old
- * for the call.
+ * The delay before the next poll for cancelled jobs after a lasting failure, such as a denied permission.
  */
 const unavailableMs = 60_000;
 

@@ -152,17 +152,12 @@ export class AmqpAdmin {
     return { exchanges, queues, bindings };
   }
 
-  async #call<Result>(
+  #call<Result>(
     what: string,
     call: (api: api.ExchangeApi, signal: AbortSignal) => Promise<Result>,
     signal: AbortSignal | undefined,
   ): Promise<Result> {
-    try {
-      return await this.#context.brokers.lookUp(what, ({ exchanges }, within) => call(exchanges, within), signal);
-    } catch (error) {
-      if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") throw error;
-      throw new ClusterError(error.code, `${what} needs every node to be upgraded: ${error.message}`, { cause: error });
-    }
+    return this.#context.brokers.lookUp(what, ({ exchanges }, within) => call(exchanges, within), signal);
   }
 }
 

@@ -68,11 +68,6 @@ export async function listConnections(context: ClientContext, options: Connectio
       return askBroker(context, broker, query, signal);
     }),
   );
-  if (
-    responses.length > 0 &&
-    responses.every((one) => one instanceof ClusterError && one.code === "UNSUPPORTED_VERSION")
-  )
-    throw new ClusterError("UNSUPPORTED_VERSION", "the brokers are too old to list their connections; upgrade them");
 
   const found: ListedConnection[] = [];
   const counts = new Map<string, number>();

@@ -61,7 +61,7 @@ export interface MirrorSpec {
         readonly clientId: string;
         readonly clientSecret: string;
         readonly scope?: string | undefined;
-        /** The API for which the token is requested. Auth0 needs it. From feature level 8. */
+        /** The API for which the token is requested. Auth0 needs it. */
         readonly audience?: string | undefined;
         /** PEM text of the CAs to trust for `tokenUrl`, instead of the public ones. */
         readonly ca?: string | undefined;

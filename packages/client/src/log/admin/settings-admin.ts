@@ -59,7 +59,7 @@ export class SettingsAdmin {
 function resourceOf(options: SettingsScope): SettingResource {
   const { broker, group } = options;
   // Ignoring a misnamed option would address the whole cluster instead of one broker.
-  const [unknown] = unknownOptionNames(options, optionNames, "present");
+  const [unknown] = unknownOptionNames(options, optionNames);
   if (unknown !== undefined)
     throw new ClusterError("INVALID_REQUEST", `${unknown} is not an option; the options are ${optionNames.join(", ")}`);
   if (broker !== undefined && group !== undefined)

@@ -129,13 +129,13 @@ export class TopicAdmin {
     const references = names.map((name) => ({ name }));
     for (const warning of options.warn === false ? [] : await this.#warnings.ofDeletion(names, options.signal))
       this.#context.warn(warning, { event: "topic.deleting-state" });
-    const { outcomes, address } = await this.#context.brokers.change(
+    const outcomes = await this.#context.brokers.change(
       "deleting topics",
-      async ({ admin, address }, signal) => ({ outcomes: await admin.deleteTopics(references, signal), address }),
+      ({ admin }, signal) => admin.deleteTopics(references, signal),
       options.signal,
     );
     for (const outcome of outcomes)
-      if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId, outcome, address);
+      if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId, outcome);
     for (const name of names) this.#context.metadata.invalidate(name);
     return outcomes.map(publicOutcome);
   }

@@ -81,8 +81,7 @@ export async function withSizes(
 const unknownSize: Size = { bytes: undefined, diskBytes: undefined, records: undefined };
 
 /**
- * Swallows a `ClusterError`, so that a broker that is down, stalls or is too old to report sizes only leaves its
- * replicas out.
+ * Swallows a `ClusterError`, so that a broker that is down or stalls only leaves its replicas out.
  */
 function ignoreClusterError(error: unknown): void {
   if (!(error instanceof ClusterError)) throw error;

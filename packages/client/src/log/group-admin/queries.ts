@@ -1,14 +1,6 @@
 // Reads group state from coordinators: the list of groups, one group, and its committed offsets.
 
-import {
-  type CommittedOffset,
-  exportGroupOfAnyRelease,
-  type GroupDescription,
-  type GroupHistory,
-  type GroupSummary,
-  inferHistory,
-  type TopicPartitions,
-} from "@varve/api";
+import type { CommittedOffset, GroupDescription, GroupHistory, GroupSummary, TopicPartitions } from "@varve/api";
 import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -77,10 +69,10 @@ export async function exportGroup(
   groupId: string,
   signal: AbortSignal | undefined,
 ): Promise<ExportedOffsets> {
-  const { offsets, history = inferHistory(offsets) } = await coordinators.call(
+  const { offsets, history } = await coordinators.call(
     groupId,
     `fetching the offsets of group ${groupId}`,
-    (groups, within) => exportGroupOfAnyRelease(groups, groupId, within),
+    (groups, within) => groups.exportGroup(groupId, within),
     { signal },
   );
   return { offsets: toGroupOffsets(offsets), history };

@@ -15,7 +15,6 @@ const implausibleTime =
 const timeMsMax = 8_640_000_000_000_000;
 /** The latest expiry time that fits into the 15 digits of a job's header, in Unix milliseconds. */
 const headerTimeMsMax = 999_999_999_999_999;
-const newOptions = ["jobId", "priority", "expiresInMs", "expiresAt"] as const;
 const encoder = new TextEncoder();
 
 /**
@@ -25,11 +24,6 @@ const encoder = new TextEncoder();
 export interface PreparedJob {
   readonly record: ProducerRecord;
   readonly jobId: string | undefined;
-  /**
-   * The name of one of this job's options that an older cluster would ignore, such as `priority`.
-   * Undefined if it has no such option.
-   */
-  readonly newOption: keyof JobOptions | undefined;
   /**
    * How old a delayed job's record will be when the job is due, for comparison with the topic's
    * retention. Undefined without a delay.
@@ -100,7 +94,6 @@ function prepare(context: ClientContext, given: ProducerRecord, options: JobOpti
   return {
     record,
     jobId,
-    newOption: keepResult ? "keepResult" : newOptions.find((name) => options[name] !== undefined),
     dueAgeMs: dueMs === undefined ? undefined : dueMs - Math.min(nowMs, record.timestamp ?? nowMs),
     clockNote: options.deliverAt === undefined ? "" : ` (deliverAt is ${dueMs}, and the client's clock shows ${nowMs})`,
   };

@@ -49,16 +49,15 @@ export class BatchRetries {
       this.#batches.retry.backOff(nowMs);
       if (isStaleMetadataError(code)) this.#queue.suspectLeader(nowMs);
       this.retry(nowMs, batch, failure);
-    } else if (blamesRecords(failure)) this.#onRecordsRejected(nowMs, batch, failure);
+    } else if (blamesRecords(failure)) this.#onRecordsRejected(batch, failure);
     else this.#batches.fail(batch, failure);
   }
 
-  #onRecordsRejected(nowMs: number, batch: PendingBatch, failure: Failure): void {
+  #onRecordsRejected(batch: PendingBatch, failure: Failure): void {
     this.#queue.splitter.setLimit(sizeLimitOf(failure), batch.sentMs);
     // An attempt with an unknown outcome may have been stored under other topic settings.
     const mayBeStored = batch.isInDoubt && this.#batches.run!.retryAction(batch) === "resend";
-    if (mayBeStored && this.#queue.splitter.compressToFit(batch)) return this.retry(nowMs, batch, failure);
-    const isFinal = batch.isWhole || (batch.recordCount === 1 && !this.#queue.splitter.mayCompress(batch));
+    const isFinal = batch.isWhole || batch.recordCount === 1;
     if (mayBeStored || isFinal) return this.#batches.fail(batch, this.#queue.splitter.explain(batch, failure));
     batch.rejection = failure;
     this.#batches.confirmedOn = undefined;

@@ -1,10 +1,10 @@
 // Rebuilds the batches of one partition so that no valid record fails because of its neighbours.
 // Only a batch that is certainly not in the log may be split; batch-queue.ts decides that.
 
-import { type Failure, invariant } from "@varve/model";
-import { attributesOf, BatchBuilder, codecOf, readRecords } from "@varve/record";
+import type { Failure } from "@varve/model";
+import { BatchBuilder } from "@varve/record";
 import { type Unit, unitsOf } from "./batch-records.ts";
-import { PendingBatch, producerOf } from "./pending-batch.ts";
+import { PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
 import { oversizedRecord, recordRuleOf, type SizeLimit, sizeLimitOf } from "./rejections.ts";
 import { bytesBoundOf } from "./whole-batch.ts";
@@ -49,35 +49,6 @@ export class BatchSplitter {
   }
 
   /**
-   * Whether a batch that was rejected as too large might fit if it is compressed. It was sent uncompressed because
-   * older brokers limit the compression ratio, and this cluster is now known to have no such limit.
-   */
-  mayCompress(batch: PendingBatch): boolean {
-    const isUncompressed = batch.format.codec !== "none" && codecOf(attributesOf(batch.bytes!, 0)) === "none";
-    return isUncompressed && this.#limit?.allowsAnyRatio === true && batch.sizeBytes > this.#bytesMax(batch);
-  }
-
-  /**
-   * Compresses a batch that was rejected as too large, if it then fits. It keeps its records and sequence number, so
-   * this is safe even if an earlier attempt is stored.
-   * @returns whether the batch has changed.
-   */
-  compressToFit(batch: PendingBatch): boolean {
-    if (batch.isWhole || !this.mayCompress(batch)) return false;
-    const { compression, isTransactional } = this.#options;
-    const { codec } = batch.format;
-    const bytesMax = this.#bytesMax(batch);
-    const builder = this.#builderFor(Number.POSITIVE_INFINITY);
-    for (const { timestamp, key, value, headers } of readRecords(batch.bytes!, 0, compression))
-      invariant(builder.append(timestamp, key, value, headers), "a record no longer fits its batch");
-    const producer = producerOf(batch.number);
-    const bytes = builder.finish({ codec, producer, isTransactional, uncompressedBytesMax: bytesMax });
-    if (bytes.length > bytesMax) return false;
-    batch.reencode(bytes);
-    return true;
-  }
-
-  /**
    * Splits or re-encodes a batch that the broker has rejected, or that exceeds the topic's size limit.
    * @returns the encoded replacement batches in order. Those with a `failure` must be failed instead of sent.
    */
@@ -116,7 +87,6 @@ export class BatchSplitter {
     const { codec } = original.format;
     const bytesMax = this.#bytesMax(original);
     const shared = this.#builderFor(bytesMax);
-    const uncompressedBytesMax = this.#limit?.allowsAnyRatio === true ? bytesMax : undefined;
     const parts: PendingBatch[] = [];
     for (let at = 0; at < units.length; ) {
       // A flow that may exceed the limit gets a batch of its own, and the broker decides on it.
@@ -134,11 +104,10 @@ export class BatchSplitter {
       appendUnit(part, units[at++]!);
       while (!isAlone && at < units.length && hasSpace(builder, units[at]!, bytesMax) && appendUnit(part, units[at]!))
         at += 1;
-      part.seal(undefined, codec, compression, this.#options.isTransactional, uncompressedBytesMax);
+      part.seal(undefined, codec, compression, this.#options.isTransactional);
       part.chargedBytes = part.sizeBytes;
       part.inDoubtTopicIds = original.inDoubtTopicIds;
-      part.failure =
-        failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!, codec) : undefined);
+      part.failure = failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!) : undefined);
       parts.push(part);
     }
     return parts;
@@ -148,7 +117,7 @@ export class BatchSplitter {
   explain(batch: PendingBatch, rejection: Failure): Failure {
     if (batch.recordCount > 1) return rejection;
     const limit = sizeLimitOf(rejection);
-    if (limit !== undefined) return oversizedRecord(batch.bytes!, limit, batch.format.codec);
+    if (limit !== undefined) return oversizedRecord(batch.bytes!, limit);
     return { code: rejection.code, message: recordRuleOf(rejection)?.message ?? rejection.message };
   }
 }

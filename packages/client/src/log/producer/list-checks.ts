@@ -63,12 +63,10 @@ function checkSize(
   if (limits === undefined) return undefined;
   const bytes = Math.min(limits.batchBytesMax, limits.segmentBytes);
   if (builder.sizeBytes <= bytes) return undefined;
-  const batch = builder.finish({ codec, uncompressedBytesMax: 0 });
+  const batch = builder.finish({ codec });
   const setting = batch.length > limits.batchBytesMax ? "max.message.bytes" : "segment.bytes";
   const limit = setting === "segment.bytes" ? limits.segmentBytes : limits.batchBytesMax;
-  return batch.length > bytes
-    ? oversizedRecord(batch, { key: setting, bytes: limit, allowsAnyRatio: true }, codec)
-    : undefined;
+  return batch.length > bytes ? oversizedRecord(batch, { key: setting, bytes: limit }) : undefined;
 }
 
 /** @param ageMs how far the broker's clock has advanced since it reported the limits. */

@@ -194,7 +194,6 @@ export class PendingBatch {
     codec: Codec,
     compression: Compression,
     isTransactional: boolean,
-    uncompressedBytesMax?: number,
   ): BatchBuilder | undefined {
     const producer = producerOf(number);
     this.number = number;
@@ -205,7 +204,6 @@ export class PendingBatch {
         codec,
         producer: producer ?? (isTransactional ? placeholder : undefined),
         isTransactional,
-        uncompressedBytesMax,
       });
       this.#builder = undefined;
       return builder;
@@ -216,12 +214,6 @@ export class PendingBatch {
     this.isBufferShared = false;
     stampProducer(this.#bytes!, 0, producer, compression);
     return undefined;
-  }
-
-  /** Replaces the batch's bytes with another encoding of the same records and sequence number. */
-  reencode(bytes: Uint8Array): void {
-    this.#bytes = bytes;
-    this.isBufferShared = false;
   }
 
   startAttempt(attempt: Attempt, nowMs: number): void {

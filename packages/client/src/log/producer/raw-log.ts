@@ -61,17 +61,14 @@ export class RawLog {
   /** Deletes the topic with this id if it exists, and never a later one of its name. */
   async deleteTopic(topicId: TopicId, signal: AbortSignal): Promise<void> {
     const { brokers, metadata } = this.#context;
-    const { outcome, address } = await brokers.change(
+    const [outcome] = await brokers.change(
       "deleting a topic",
-      async ({ admin, address }, within) => ({
-        outcome: (await admin.deleteTopics([{ topicId }], within))[0],
-        address,
-      }),
+      ({ admin }, within) => admin.deleteTopics([{ topicId }], within),
       signal,
     );
     if (outcome!.kind === "failed" && outcome!.failure.code !== "UNKNOWN_TOPIC_ID")
       throw new ClusterError(outcome!.failure.code, outcome!.failure.message);
-    metadata.deleted(topicId, outcome!, address);
+    metadata.deleted(topicId, outcome!);
   }
 
   /** Deletes a partition's records below `before`, and never those of a later topic of its name. */

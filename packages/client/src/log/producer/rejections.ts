@@ -1,15 +1,13 @@
 // Interprets a broker's rejection of a batch. A rejection without known details costs
 // round trips, not correctness: the batch is then bisected.
 
-import type { Codec, Failure } from "@varve/model";
-import { attributesOf, codecOf, type LogRecord } from "@varve/record";
+import type { Failure } from "@varve/model";
+import type { LogRecord } from "@varve/record";
 
 /** The largest batch that a topic accepts, and the setting that says so. */
 export interface SizeLimit {
   readonly key: string;
   readonly bytes: number;
-  /** Whether every broker of the cluster is known to read batches of any compression ratio. */
-  readonly allowsAnyRatio?: boolean;
 }
 
 export const sizeKeys: readonly string[] = ["max.message.bytes", "segment.bytes"];
@@ -39,7 +37,7 @@ export function blamesRecords(failure: Failure): boolean {
 
 export function sizeLimitOf({ details }: Failure): SizeLimit | undefined {
   if (details?.limit === undefined || !sizeKeys.includes(details.reason)) return undefined;
-  return { key: details.reason, bytes: details.limit, allowsAnyRatio: details.allowsAnyRatio === true };
+  return { key: details.reason, bytes: details.limit };
 }
 
 export function recordRuleOf({ code, details }: Failure): RecordRule | undefined {
@@ -60,11 +58,7 @@ export function recordRuleOf({ code, details }: Failure): RecordRule | undefined
 }
 
 /** The error for a batch of one record that exceeds the topic's limit. */
-export function oversizedRecord(batch: Uint8Array, { key, bytes, allowsAnyRatio }: SizeLimit, codec: Codec): Failure {
-  let message = `the record's batch has ${batch.length} bytes, and the topic's ${key} is ${bytes}; raise that setting to store it`;
-  if (allowsAnyRatio !== true && codec !== "none" && codecOf(attributesOf(batch, 0)) === "none") {
-    const cap = "1 MiB plus 16 times its compressed size";
-    message += `. ${codec} was not applied: a batch must shrink, and older readers accept at most ${cap}`;
-  }
+export function oversizedRecord(batch: Uint8Array, { key, bytes }: SizeLimit): Failure {
+  const message = `the record's batch has ${batch.length} bytes, and the topic's ${key} is ${bytes}; raise that setting to store it`;
   return { code: key === "segment.bytes" ? "RECORD_LIST_TOO_LARGE" : "MESSAGE_TOO_LARGE", message };
 }

@@ -1,7 +1,7 @@
 // Looks up a topic's batch size limit where no rejection would reveal it: with acks "none", and for
 // a batch that may exceed the broker's request size.
 
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import type { Brokers } from "../../connection/brokers/brokers.ts";
 import type { BatchQueue } from "./batch-queue.ts";
@@ -28,11 +28,6 @@ export class TopicLimits {
     { readonly limit: SizeLimit | undefined; readonly asOfMs: number; readonly isDenied: boolean }
   >();
   readonly #pending = new Set<string>();
-  /**
-   * Whether every broker is known to read batches of any compression ratio. Stays true, since a cluster's feature
-   * level never falls.
-   */
-  #allowsAnyRatio = false;
 
   constructor(clock: Clock, brokers: Brokers, onLookUp: () => void) {
     this.#clock = clock;
@@ -52,8 +47,7 @@ export class TopicLimits {
     if (known?.isDenied && batch.createdMs - known.asOfMs <= deniedRefreshMs) return true;
     const isOver = batch.sizeBytes > (known?.limit?.bytes ?? sharedBatchBytesMax);
     if (known === undefined || batch.createdMs - known.asOfMs > (isOver ? 0 : refreshMs)) {
-      if (!this.#pending.has(queue.topic))
-        void this.#lookUp(queue.topic, batch.format.codec === "none" ? 0 : batch.sizeBytes);
+      if (!this.#pending.has(queue.topic)) void this.#lookUp(queue.topic);
       if (known === undefined || isOver) return false;
     }
     queue.splitter.setLimit(known.limit, known.asOfMs);
@@ -64,13 +58,8 @@ export class TopicLimits {
     this.#known.delete(topic);
   }
 
-  /**
-   * Looks up and caches a topic's batch size limit. If the waiting batch could fit only once compressed, it may
-   * also check whether the cluster allows any compression ratio.
-   * @param compressibleBytes the uncompressed size of the batch that waits for this limit, if its producer
-   * compresses.
-   */
-  async #lookUp(topic: string, compressibleBytes: number): Promise<void> {
+  /** Looks up and caches a topic's batch size limit. */
+  async #lookUp(topic: string): Promise<void> {
     const asOfMs = this.#clock.monotonicMs();
     let limit: SizeLimit | undefined;
     let isDenied = false;
@@ -83,23 +72,13 @@ export class TopicLimits {
         .filter(({ key }) => sizeKeys.includes(key))
         .map(({ key, value }) => ({ key, bytes: Number(value) }));
       limit = limits.sort((one, other) => one.bytes - other.bytes)[0];
-      if (
-        limit !== undefined &&
-        compressibleBytes > Math.max(limit.bytes, sharedBatchBytesMax) &&
-        !this.#allowsAnyRatio
-      ) {
-        const health = await this.#brokers.lookUp("reading the feature level", ({ admin }, signal) =>
-          admin.describeHealth(signal),
-        );
-        this.#allowsAnyRatio = (health.featureLevel ?? 0) >= featureLevels.anyCompressionRatio;
-      }
     } catch (error) {
       // Without a limit the batch is sent as it is, and the broker decides.
       if (!(error instanceof ClusterError)) throw error;
       isDenied = error.code === "TOPIC_AUTHORIZATION_FAILED";
     }
     this.#pending.delete(topic);
-    this.#known.set(topic, { limit: limit && { ...limit, allowsAnyRatio: this.#allowsAnyRatio }, asOfMs, isDenied });
+    this.#known.set(topic, { limit, asOfMs, isDenied });
     this.#onLookUp();
   }
 }

@@ -187,18 +187,10 @@ export class SchemaAdmin {
         ? { subject, set: {}, clear: ["protobufMapEntries"] }
         : { subject, set: { protobufMapEntries: counting } };
     await this.#call("setting protobufMapEntries", (api, within) => api.changeSettings(change, within), signal);
-    // A broker of an earlier release ignores the field.
-    if (counting !== null && (await this.settings(subject, { signal })).own.protobufMapEntries === undefined)
-      throw new ClusterError("UNSUPPORTED_VERSION", "setting protobufMapEntries needs every node to be upgraded");
   }
 
-  async #call<Result>(what: string, call: Call<Result>, signal: AbortSignal | undefined): Promise<Result> {
-    try {
-      return await this.#context.brokers.lookUp(what, ({ schemas }, within) => call(schemas, within), signal);
-    } catch (error) {
-      if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") throw error;
-      throw new ClusterError(error.code, `${what} needs every node to be upgraded: ${error.message}`, { cause: error });
-    }
+  #call<Result>(what: string, call: Call<Result>, signal: AbortSignal | undefined): Promise<Result> {
+    return this.#context.brokers.lookUp(what, ({ schemas }, within) => call(schemas, within), signal);
   }
 }
 

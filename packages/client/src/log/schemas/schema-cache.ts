@@ -202,9 +202,7 @@ async function lookUp(
     const characters = schema.dependencies.reduce((sum, { text }) => sum + text.length, schema.text.length);
     return { lookup: { kind: "found", serde: await parse(schema), format: schema.format }, characters };
   } catch (error) {
-    // A cluster that is too old for the registry has no schemas.
-    const isAbsent =
-      error instanceof ClusterError && ["RESOURCE_NOT_FOUND", "UNSUPPORTED_VERSION"].includes(error.code);
+    const isAbsent = error instanceof ClusterError && error.code === "RESOURCE_NOT_FOUND";
     return { lookup: isAbsent ? { kind: "absent" } : { kind: "failed", error }, characters: 0 };
   }
 }

@@ -46,8 +46,7 @@ type SecurityCall<T> = (api: SecurityApi, signal: AbortSignal) => Promise<T>;
  * Manages users, access keys, ACLs and quotas, as `varve.admin.security`. Reads are retried across
  * brokers. A change is sent once, and resolves when every reachable broker enforces it; if the
  * request fails as a whole, it throws `ChangeError`. Calls can also throw
- * CLUSTER_AUTHORIZATION_FAILED, SECURITY_DISABLED, or UNSUPPORTED_VERSION before all nodes are
- * upgraded.
+ * CLUSTER_AUTHORIZATION_FAILED or SECURITY_DISABLED.
  */
 export class SecurityAdmin {
   readonly #context: ClientContext;
@@ -134,11 +133,7 @@ export class SecurityAdmin {
     try {
       for (let at = 0; at < acls.length; at += entriesMax) {
         const chunk = acls.slice(at, at + entriesMax);
-        const outcomes = await this.#send(
-          "creating ACLs",
-          (api, signal) => api.createAcls(chunk, signal),
-          options,
-        ).catch(explainOldNode(chunk.some(({ keyPrefix }) => keyPrefix !== undefined)));
+        const outcomes = await this.#send("creating ACLs", (api, signal) => api.createAcls(chunk, signal), options);
         created += outcomes.filter(({ kind }) => kind === "ok").length;
         for (const outcome of outcomes) unwrap(outcome);
       }
@@ -159,9 +154,7 @@ export class SecurityAdmin {
    */
   async deleteAcls(filter: AclFilter, options: CallOptions = {}): Promise<readonly Acl[]> {
     checkAclFilter(filter);
-    return this.#changeOne("deleting ACLs", (api, signal) => api.deleteAcls([filter], signal), options).catch(
-      explainOldNode(filter.keyPrefix !== undefined),
-    );
+    return this.#changeOne("deleting ACLs", (api, signal) => api.deleteAcls([filter], signal), options);
   }
 
   /**
@@ -170,9 +163,7 @@ export class SecurityAdmin {
    */
   async listAcls(filter: AclFilter = {}, options: CallOptions = {}): Promise<readonly Acl[]> {
     checkAclFilter(filter);
-    return this.#lookUp("listing ACLs", (api, signal) => api.listAcls(filter, signal), options).catch(
-      explainOldNode(filter.keyPrefix !== undefined),
-    );
+    return this.#lookUp("listing ACLs", (api, signal) => api.listAcls(filter, signal), options);
   }
 
   /**
@@ -181,16 +172,13 @@ export class SecurityAdmin {
    */
   async testAccess(test: AccessTest, options: CallOptions = {}): Promise<AccessDecision> {
     const query = accessQueryOf(test);
-    return this.#lookUp("testing access", (api, signal) => api.testAccess(query, signal), options).catch(
-      explainOldNode(query.key !== undefined),
-    );
+    return this.#lookUp("testing access", (api, signal) => api.testAccess(query, signal), options);
   }
 
   /**
    * Changes a quota. Each broker enforces the values separately. Rates are in bytes per second.
    * @param owner a user, where `*` is the default for users without a value of their own, or a
    * client id.
-   * @throws {ClusterError} UNSUPPORTED_VERSION for a client id, until every node supports that.
    */
   async setQuota(owner: string | QuotaClient, changes: QuotaChanges, options: CallOptions = {}): Promise<void> {
     const change = quotaChangeOf(owner, changes);
@@ -198,12 +186,7 @@ export class SecurityAdmin {
       `changing the quota of ${change.clientId ?? change.user}`,
       (api, signal) => api.alterQuotas([change], false, signal),
       options,
-    ).catch((error) => {
-      // The change is valid, so only a node that does not know client ids can call it invalid.
-      if (change.clientId === undefined || !(error instanceof ClusterError) || error.code !== "INVALID_REQUEST")
-        throw error;
-      throw new ClusterError("UNSUPPORTED_VERSION", "quotas for client ids need a newer release on every node");
-    });
+    );
   }
 
   /** The quotas of users, sorted by user. */
@@ -247,11 +230,7 @@ export class SecurityAdmin {
     options: CallOptions,
   ): Promise<void> {
     const change: UserChange = { ...keys, set: [], remove: [], requires: "present" };
-    await this.#changeOne(what, (api, signal) => api.alterUsers([change], signal), options).catch((error) => {
-      // A node that predates access keys sees a change that changes nothing.
-      if (!(error instanceof ClusterError) || error.code !== "INVALID_REQUEST") throw error;
-      throw new ClusterError("UNSUPPORTED_VERSION", "access keys need a newer release on every node");
-    });
+    await this.#changeOne(what, (api, signal) => api.alterUsers([change], signal), options);
   }
 
   #hashing(what: string): Hashing {
@@ -277,19 +256,6 @@ export class SecurityAdmin {
   #lookUp<T>(what: string, lookUp: SecurityCall<T>, { signal }: CallOptions): Promise<T> {
     return this.#context.brokers.lookUp(what, ({ security }, within) => lookUp(security, within), signal);
   }
-}
-
-/**
- * Returns a rejection handler that explains the error of a node too old for key prefixes. Such a node rejects the
- * resource type under which they are sent.
- */
-function explainOldNode(hasKeys: boolean): (error: unknown) => never {
-  return (error) => {
-    const isUnknown =
-      error instanceof ClusterError && error.code === "INVALID_REQUEST" && error.message.includes("resource_type");
-    if (!hasKeys || !isUnknown) throw error;
-    throw new ClusterError("UNSUPPORTED_VERSION", "ACLs with a key prefix need a newer release on every node");
-  };
 }
 
 function unwrap<T>(outcome: Outcome<T>): T {

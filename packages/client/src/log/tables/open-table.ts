@@ -35,7 +35,7 @@ export async function openTable<Value>(
 function checkOptions(options: TableOptions): void {
   const { onInvalid, onMisplaced, partitioner, invalidRows, freeze } = options;
   const known = ["signal", "onInvalid", "onMisplaced", "partitioner", "invalidRows", "freeze"];
-  for (const name of unknownOptionNames(options, known, "present"))
+  for (const name of unknownOptionNames(options, known))
     throw invalidConfig(`table has no option ${JSON.stringify(name)}`);
   for (const [name, value] of Object.entries({ onInvalid, onMisplaced, partitioner })) {
     if (value !== undefined && typeof value !== "function")

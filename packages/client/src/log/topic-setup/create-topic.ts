@@ -54,15 +54,12 @@ export async function sendNewTopics(
   validateOnly: boolean,
   signal: AbortSignal | undefined,
 ): Promise<readonly Outcome<TopicSummary>[]> {
-  const { outcomes, address } = await brokers.change(
+  const outcomes = await brokers.change(
     "creating topics",
-    async ({ admin, address }, within) => ({
-      outcomes: await admin.createTopics(topics, validateOnly, within),
-      address,
-    }),
+    ({ admin }, within) => admin.createTopics(topics, validateOnly, within),
     signal,
   );
-  for (const outcome of validateOnly ? [] : outcomes) metadata.created(outcome, address);
+  for (const outcome of validateOnly ? [] : outcomes) metadata.created(outcome);
   for (const { name } of topics) metadata.invalidate(name);
   return outcomes.map(publicOutcome);
 }

@@ -67,7 +67,7 @@ export function topic(
   checked("schema", schema);
   if (typeof options !== "object" || options === null || "~standard" in options)
     throw invalid("the third argument holds options, such as { reply: schema } or { codec }");
-  const [unknown] = unknownOptionNames(options, optionNames, "present");
+  const [unknown] = unknownOptionNames(options, optionNames);
   if (unknown !== undefined)
     throw invalid(`unknown option ${JSON.stringify(unknown)}; the options are ${optionNames.join(", ")}`);
   const { codec, reply, result } = options;

@@ -197,7 +197,7 @@ export class TaskSet {
     await state.measure();
     const { promotedEpoch = 0, stagedEpochs } = topics.changelog;
     const hasOldHeader = (state.header.promotedEpoch ?? 0) < promotedEpoch;
-    // An older SDK, or an instance that began before the promotion, commits here without updating the header.
+    // An instance that began before the promotion commits here without updating the header.
     const isFirstSincePromotion = hasOldHeader && writtenEpoch < promotedEpoch;
     const isCopied = !state.isNew && isFirstSincePromotion;
     task.mustCommit = !state.isNew && hasOldHeader;

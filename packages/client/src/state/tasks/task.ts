@@ -198,7 +198,7 @@ export class Task {
   }
 
   /**
-   * Builds a partition's state statistics for monitoring. The totals can be off if an older SDK, which
+   * Builds a partition's state statistics for monitoring. The totals can be off if an SDK up to 0.3.0, which
    * kept none, has changed the state.
    */
   #statusOf({ header }: PartitionState): TaskStatus {

@@ -178,7 +178,7 @@ export class CatalogShard {
     const decision = attempt === undefined ? decide() : decideAttempt(state, attempt, decide);
     const { write, receipt, response } = decision;
     // A caller that only deletes need not know the limits that follow from a setting.
-    const others = changes.some(({ kind }) => kind === "put") ? decideLimits(state, table, decision, image()) : [];
+    const others = changes.some(({ kind }) => kind === "put") ? decideLimits(state, table, decision) : [];
     if (receipt !== undefined) others.push(receipt);
     if (write === undefined) this.#replicated.accept(others);
     else this.#accept(write, others);

@@ -9,7 +9,7 @@ import type {
   CatalogWriteResult,
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import type { MemoryGate } from "@varve/runtime";
 import { entryBytes } from "./keys.ts";
 import { sweepBytesTarget, sweepEntriesMax, tablesMax } from "./limits.ts";
@@ -86,12 +86,11 @@ export function decideLimits(
   state: CatalogState,
   { name, entriesMax, bytesMax }: CatalogTable,
   { write }: WriteDecision,
-  image: MetadataImage,
 ): CatalogRecord[] {
   const { limits } = tableOf(state, name);
   const isStored = limits?.entriesMax === entriesMax && limits.bytesMax === bytesMax;
   const exists = write !== undefined || state.tables.has(name);
-  if (isStored || !exists || image.featureLevel < featureLevels.tableLimits) return [];
+  if (isStored || !exists) return [];
   return [{ kind: "limits", key: { table: name }, value: { entriesMax, bytesMax } }];
 }
 

@@ -63,11 +63,10 @@ import { existingGroup, type Group, Groups, groupOrNew, replay } from "./state.t
 
 export interface GroupShardOptions
   extends CoordinatorPorts,
-    Omit<DecisionContext, "nowMs" | "featureLevel">,
+    Omit<DecisionContext, "nowMs">,
     Pick<MembershipOptions, "configOf">,
     Pick<ClassicMembershipOptions, "onRebalance" | "uniqueId"> {
   readonly expiryIntervalMs: number;
-  readonly featureLevel: () => number;
 }
 
 export class GroupShard {
@@ -336,8 +335,8 @@ export class GroupShard {
   }
 
   #context(): DecisionContext {
-    const { clock, topics, memory, groupSizeMax, offsetsRetentionMs, featureLevel } = this.#options;
-    return { nowMs: clock.wallMs(), topics, memory, featureLevel: featureLevel(), groupSizeMax, offsetsRetentionMs };
+    const { clock, topics, memory, groupSizeMax, offsetsRetentionMs } = this.#options;
+    return { nowMs: clock.wallMs(), topics, memory, groupSizeMax, offsetsRetentionMs };
   }
 
   #commit(

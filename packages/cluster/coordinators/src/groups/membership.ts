@@ -232,7 +232,7 @@ export class Membership {
 
     const group = store.state.get(groupId)!;
     // This record changes no assignment, so `accept` must not report it as a rebalance.
-    store.accept(noteDeadLetterTopic(group, request, context()));
+    store.accept(noteDeadLetterTopic(group, request));
     const { disconnectTimeoutMs, instanceId } = group.members.get(memberId)!;
     const session = this.renew(groupId, memberId);
     session.release();

@@ -102,11 +102,6 @@ export const queueFills = {
    */
   overfull: 1.25,
   /**
-   * The ratio of state to its limit at which the coordinator rejects leaders' state writes. It applies only below
-   * `featureLevels.packedJobs`, where leaders may not slow down by themselves.
-   */
-  rejectsState: 1.4,
-  /**
    * The value reported in place of a ratio of state to its limit when the node's memory budget has no reserve
    * left, and spilling frees none. No other limit reports it.
    */

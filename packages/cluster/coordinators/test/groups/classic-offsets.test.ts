@@ -93,31 +93,3 @@ test(
     }
   }),
 );
-
-test(
-  "below the feature level for mixed groups, only an empty group changes protocol, and it keeps its offsets",
-  withShard(async (rig) => {
-    rig.featureLevel = 4;
-    const [a] = await stableGroup(rig, {});
-    await a.commit(9);
-    await expect(rig.join("sdk")).rejects.toThrow(
-      "needs feature level 5, and the cluster is at 4; stop its members first",
-    );
-    expect([await rig.commit([{ partition: 0, offset: 0 }]), await codeOf(rig.shard.deleteGroup("g"))]).toEqual([
-      "NON_EMPTY_GROUP",
-      "NON_EMPTY_GROUP",
-    ]);
-    await a.leave();
-    const sdk = await rig.join("sdk");
-    await rig.failOver();
-    expect(await rig.shard.listLocalGroups()).toMatchObject([{ type: "consumer", state: "stable" }]);
-    expect(await codeOf(stableGroup(rig, {}))).toBe("INCONSISTENT_GROUP_PROTOCOL");
-    await sdk.heartbeat({ memberEpoch: -1 });
-    await stableGroup(rig, {});
-    await rig.failOver();
-    expect([await rig.shard.listLocalGroups(), await rig.offsets()]).toMatchObject([
-      [{ type: "classic", state: "Stable" }],
-      [9],
-    ]);
-  }),
-);

@@ -9,17 +9,13 @@ const redriveTargets = Array.from({ length: 1_000 }, (_, at) => ({
   endOffset: 1_000 - at,
 }));
 const request = { groupId: "q.redrive", offsets: [{}], redriveTargets };
-const context = { featureLevel: 7, topics: new Map() };
+const context = { topics: new Map() };
 
 test("a bounded list covers every copy of a redrive to many partitions", () => {
   const ends = redriveEndsOf(request, context);
   expect(ends).toHaveLength(161);
   expect(redriveTargets.filter(({ id, endOffset }) => !hasCopiesFrom(ends, id, endOffset - 1))).toEqual([]);
   expect(hasCopiesFrom(ends, redriveTargets[1].id, 999)).toBe(false);
-});
-
-test("redrive targets are ignored at feature level 6", () => {
-  expect(redriveEndsOf(request, { ...context, featureLevel: 6 })).toBeUndefined();
 });
 
 test.each([{ groupId: "q" }, { offsets: [{}, {}] }])("a commit with redrive targets and %j is rejected", (change) => {

@@ -1,7 +1,7 @@
 // A group shard on an in-memory log and a virtual clock, with members that a test drives.
 
 import { emptyImage, SortedMap } from "@varve/metadata";
-import { featureLevels, groupConfigOf, uuidToText } from "@varve/model";
+import { groupConfigOf, uuidToText } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { nodeCompression as compression } from "@varve/runtime/node";
 import { diskOnly } from "@varve/sim";
@@ -52,7 +52,6 @@ class Member {
 
 class Rig {
   image = emptyImage;
-  featureLevel = featureLevels.mixedGroups;
   groupSettings = {};
   batches = [];
   memory = { rejectionOfNew() {}, rejectionOfGrowth() {}, rejectionOfEssential() {}, rejectionOfDependency() {} };
@@ -93,7 +92,6 @@ class Rig {
       ...changedLimits,
       uniqueId,
       configOf: () => groupConfigOf(Object.entries(this.groupSettings)),
-      featureLevel: () => this.featureLevel,
       onRebalance() {},
     });
   }

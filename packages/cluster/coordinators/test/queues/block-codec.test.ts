@@ -18,7 +18,7 @@ test("a head of version 1 has a stable form", () => {
     floats("4000", "4008", "4010", "4014", "4018", "401c", "4020"),
     floats("4008"),
   ].join("");
-  expect(hex(encodeHead(head, bookkeeping, 1).bytes)).toBe(bytes);
+  expect(hex(encodeHead(head, bookkeeping).bytes)).toBe(bytes);
   expect(decodeHead({ index: 0, bytes: Buffer.from(bytes, "hex") })).toEqual({ head, bookkeeping });
 });
 

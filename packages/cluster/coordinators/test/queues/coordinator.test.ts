@@ -78,15 +78,13 @@ test("a large state loads in pages", () => {
   expect([blocks.length, more, last.blocks[0].index, last.more]).toEqual([1, true, 5, false]);
 });
 
-test("a full shard rejects new partitions and the growth of large ones, but lets queues drain", () => {
+test("a full shard rejects new partitions, but accepts the writes of those that it has", () => {
   const shard = new Shard();
   const { stateEpoch } = shard.load();
   shard.write(stateEpoch, ...Array.from({ length: queueLimits.guaranteedBlocks + 1 }, (_, index) => block(index)));
   shard.state.bytes += 2 * queueLimits.queueShardBytesMax;
   shard.state.groups.get("g").bytes += queueLimits.queueShardBytesMax;
   expect(() => shard.load({ groupId: "h" })).toThrow(failure("POLICY_VIOLATION"));
-  expect(() => shard.write(stateEpoch, block(100))).toThrow(failure("POLICY_VIOLATION"));
-  shard.write(stateEpoch, block(1, 0), block(2, 50));
   shard.write(stateEpoch, block(100));
   expect(shard.load().blocks.at(-1).index).toBe(100);
 });

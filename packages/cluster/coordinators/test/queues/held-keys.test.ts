@@ -19,7 +19,7 @@ beforeEach(() => {
 
 /** A queue in which the first job of each of the keys 1 to `keys` waits for a minute. */
 function holding(keys: number, action: object = { kind: "release", cause: "" }, config: object = ordered) {
-  const queue = new StoredQueue(config, { isPacked: true });
+  const queue = new StoredQueue(config);
   addRound(queue, keys);
   for (const offset of queue.acquire("w", keys)) queue.acknowledge("w", offset, action);
   queue.store();
@@ -129,7 +129,7 @@ test("without memory, due retries and keyless jobs pass the due jobs that would 
 function history(seed: number, isPacked: boolean) {
   limit("keyLineObjectsMax", isPacked ? seed % 3 : Number.POSITIVE_INFINITY);
   const random = new Random(seed);
-  const queue = new StoredQueue(ordered, { isPacked });
+  const queue = new StoredQueue(ordered, { packsBacklogs: isPacked });
   return range(300).map((step) => {
     const result = operate(queue, random);
     queue.store();

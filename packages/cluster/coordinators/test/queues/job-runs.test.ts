@@ -15,7 +15,6 @@ test.each(["none", "key"])("with share.order=%s, runs leave the same state as si
     const random = new Random(seed);
     const config = { "share.order": order, "share.partition.max.record.locks": 300 };
     const [runs, singles] = [new StoredQueue(config), new StoredQueue(config)];
-    if (seed % 2 === 0) runs.jobs.forms.storesRuns = true;
     const held: { member: string; offset: number }[] = [];
     for (let step = 0; step < 120; step += 1) {
       const member = random.pick(["a", "b"]);

@@ -19,7 +19,7 @@ beforeEach(() => {
 
 /** A queue whose paused key "a" has 2,010 jobs. */
 function backedUp(config, job = (_at: number) => ({})) {
-  const queue = new StoredQueue({ ...config, ...paused }, { isPacked: true });
+  const queue = new StoredQueue({ ...config, ...paused });
   queue.append(...range(10).map(() => ({ keyHash: a })));
   expect(queue.acquire("w", 1)).toEqual([]);
   queue.append(...range(2_000).map((at) => ({ keyHash: a, ...job(at) })));
@@ -139,7 +139,7 @@ function operate(queue, random) {
 
 function* history(seed: number, isPacked: boolean) {
   const random = new Random(seed);
-  const queue = new StoredQueue(ordered, { isPacked });
+  const queue = new StoredQueue(ordered, { packsBacklogs: isPacked });
   for (let step = 0; step < 300; step += 1) {
     const result = operate(queue, random);
     queue.nowMs += random.pick([0, 0, 150]);
@@ -182,7 +182,7 @@ test("a block queue returns its numbers in ascending order, however they were pu
 
 test("the short backlogs of many postponed keys are packed, and run in order afterwards", () => {
   vi.restoreAllMocks();
-  const queue = new StoredQueue(ordered, { isPacked: true });
+  const queue = new StoredQueue(ordered);
   queue.jobs.packing.blockedJobsMax = 0;
   const addRound = () => queue.append(...range(300).map((key) => ({ keyHash: key + 1 })));
   addRound();

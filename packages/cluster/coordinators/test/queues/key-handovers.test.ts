@@ -19,7 +19,6 @@ function orderedQueue(jobs: number, config: object = {}): StoredQueue {
 }
 
 function failOver(queue: StoredQueue): void {
-  queue.jobs.forms.storesRevoked = true;
   queue.store();
   queue.reload();
 }

@@ -1,6 +1,6 @@
 // The ledger of job ids on a shard in virtual time: repeated claims, reloads, expiry and its limits.
 
-import { featureLevels, parseQueueConfig, uuidToText } from "@varve/model";
+import { parseQueueConfig, uuidToText } from "@varve/model";
 import { readRecords } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { nodeCompression as compression } from "@varve/runtime/node";
@@ -50,7 +50,6 @@ class Rig {
         .filter((id) => this.partitions.get(id.partition).leader !== undefined)
         .map((id) => ({ id, logStart: 0, highWatermark: this.ends[id.partition] }));
     const image = {
-      featureLevel: featureLevels.noteSlots,
       topics: new Map([[topicId, { name: "t", partitions: this.partitions }]]),
     };
     const options = { clock: this.clock, compression, image: () => image, logBounds, spill: this.spill };

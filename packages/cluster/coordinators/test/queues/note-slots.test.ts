@@ -31,7 +31,8 @@ test("a copy that resumes in a compacted log has the live notes, also across the
         expected[`${key.groupId} ${kind} ${key.offset}`] = value?.timeMs;
         return { kind, key, value };
       });
-      for (const record of state.slots.translate(records, step > 20)) {
+      // Below feature level 8, each note was stored under a key of its own.
+      for (const record of step > 20 ? state.slots.translate(records) : records) {
         log.push(queueMachine.encode(record));
         queueMachine.replay(state, record);
       }

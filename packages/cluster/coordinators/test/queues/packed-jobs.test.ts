@@ -8,6 +8,20 @@ import { droppedJobsPerStep, queueLimits, stepJobs } from "../../src/queues/inde
 import { decodeBlock } from "../../src/queues/partition/block-codec.ts";
 import { StoredQueue, settingsOf } from "./stored-queue.ts";
 
+/** Lets a history run without packing, as the reference for one with it. */
+const packing = vi.hoisted(() => ({ isOn: () => true }));
+vi.mock("../../src/queues/partition/packed-block.ts", async (importOriginal) => {
+  const real = await importOriginal();
+  return {
+    ...real,
+    isPackable: (job, rules) => packing.isOn() && real.isPackable(job, rules),
+    isPackableRetry: (job, rules) => packing.isOn() && real.isPackableRetry(job, rules),
+  };
+});
+afterEach(() => {
+  packing.isOn = () => true;
+});
+
 const monthMs = 30 * 86_400_000;
 const config = { "share.record.lock.duration.ms": 1_000, "share.retry.backoff.ms": 200 };
 const range = (length: number) => Array.from({ length }, (_, at) => at);
@@ -68,13 +82,14 @@ function* history(seed: number, isPacked: boolean) {
   const random = new Random(seed);
   const endings = [];
   const observer = { finished: (...ending) => endings.push(JSON.stringify(ending)) };
+  const queue = new StoredQueue({ ...config, "share.order": random.pick(["none", "key"]) }, { observer });
+  const first = queue.jobs;
   // Every third history starts on the state of a release that does not pack.
-  const options = { isPacked: isPacked && seed % 3 > 0, observer };
-  const queue = new StoredQueue({ ...config, "share.order": random.pick(["none", "key"]) }, options);
-  queue.isPacked = isPacked;
+  const isOn = () => isPacked && (seed % 3 > 0 || queue.jobs !== first);
   queue.jobs.reset(random.pick([0, 2 ** 32 - 300, 2 ** 40]), 0);
   queue.store();
   for (let step = 0; step < 200; step += 1) {
+    packing.isOn = isOn;
     const result = operate(queue, random);
     queue.nowMs += random.chance(0.01) ? monthMs : random.pick([0, 0, 150]);
     queue.jobs.advance(queue.now);
@@ -96,7 +111,7 @@ test("random histories are the same with and without packing", () => {
 /** A queue whose 600 jobs, two for each key, have failed once and wait for a minute. */
 function retrying() {
   packAllRetries();
-  const queue = new StoredQueue({}, { isPacked: true });
+  const queue = new StoredQueue();
   queue.append(...range(600).map((at) => ({ keyHash: 1 + (at % 300) })));
   for (const offset of queue.acquire("a", 600))
     queue.acknowledge("a", offset, { kind: "release", cause: "", delayMs: offset < 300 ? 60_000 : 30_000 });
@@ -128,7 +143,7 @@ test.each(["loaded", "unloaded"])("packed retries hold their keys once a %s queu
 test("turning on order by key leaves retries packed, and no job overtakes them meanwhile", () => {
   packAllRetries();
   const count = 2 * stepJobs;
-  const queue = new StoredQueue({}, { isPacked: true });
+  const queue = new StoredQueue();
   queue.append(...range(count).map((at) => ({ keyHash: 1 + at })));
   const release = (offset, delayMs) => queue.acknowledge("a", offset, { kind: "release", cause: "", delayMs });
   for (let left = count; left > 0; left -= 512) for (const offset of queue.acquire("a", 512)) release(offset, 60_000);
@@ -167,7 +182,7 @@ test("a clock that steps back does not prolong the backoff of packed retries", (
 
 test("a job that is due at any time within a month is stored in about four bytes", () => {
   const random = new Random(1);
-  const queue = new StoredQueue({}, { isPacked: true });
+  const queue = new StoredQueue();
   queue.append(...range(10_000).map(() => ({ delayMs: 1 + random.below(monthMs), rules: { attempts: 3 } })), {});
   queue.store();
   queue.reload();
@@ -177,7 +192,7 @@ test("a job that is due at any time within a month is stored in about four bytes
 });
 
 test("more due jobs than the index may hold stay packed, and run in the order of their key", () => {
-  const queue = new StoredQueue({ "share.order": "key" }, { isPacked: true });
+  const queue = new StoredQueue({ "share.order": "key" });
   queue.jobs.packing.dueJobsMax = 100;
   queue.jobs.packing.setOutOfMemory(true);
   queue.append(...range(1_000).map((at) => ({ keyHash: 1, delayMs: 2_000 - at })));
@@ -190,7 +205,7 @@ test("more due jobs than the index may hold stay packed, and run in the order of
 });
 
 test("a packed block that ends early is malformed", () => {
-  const queue = new StoredQueue({}, { isPacked: true });
+  const queue = new StoredQueue();
   queue.append({ delayMs: 1 }, { delayMs: 1_000, keyHash: 5 });
   queue.store();
   const bytes = queue.blocks.get(1)!;
@@ -199,7 +214,7 @@ test("a packed block that ends early is malformed", () => {
 });
 
 test("deleted jobs are dropped in steps, and none of them is delivered meanwhile", () => {
-  const queue = new StoredQueue({}, { isPacked: true });
+  const queue = new StoredQueue();
   queue.append(...range(droppedJobsPerStep + 101).map((at) => ({ delayMs: at % 2 })));
   expect(queue.jobs.dropBelow(droppedJobsPerStep + 100, 0)).toBe(droppedJobsPerStep);
   expect(queue.jobs.next(queue.now)).toBeUndefined();

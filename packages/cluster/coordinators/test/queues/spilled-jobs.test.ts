@@ -44,7 +44,7 @@ function operateWidely(queue, random) {
 
 function history(seed: number, spills: boolean): string[] {
   const [random, spillDraws] = [new Random(seed), new Random(-seed)];
-  const queue = new StoredQueue(ordered, { isPacked: seed % 4 > 0 });
+  const queue = new StoredQueue(ordered);
   const scratch = new Scratch(new MemoryScratchPorts());
   return range(200).map((step) => {
     const result = operateWidely(queue, random);
@@ -84,7 +84,7 @@ test.each([
 ])("%s take no memory once they are spilled, and then run in order and free their disk", (_, gap, jobAt) => {
   limit("indexedRetriesMax", 0);
   limit("blockedJobsMax", 0);
-  const queue = new StoredQueue(ordered, { isPacked: true });
+  const queue = new StoredQueue(ordered);
   const ports = new MemoryScratchPorts();
   const scratch = new Scratch(ports);
   for (const at of range(5_000)) {
@@ -114,7 +114,7 @@ test.each([
 
 /** A stored queue with one delayed job in each of 10,000 blocks. */
 function sparseQueue(): StoredQueue {
-  const queue = new StoredQueue({}, { isPacked: true });
+  const queue = new StoredQueue({});
   for (const block of range(10_000)) {
     queue.jobs.append([], 256 * block, 0);
     queue.append({ delayMs: 60_000 });

@@ -12,17 +12,14 @@ export class StoredQueue {
   /** How far the wall clock is off. */
   wallErrorMs = 0;
   jobs: JobQueue;
-  /** Whether delayed jobs are packed. A change applies from the next `reload`. */
-  isPacked: boolean;
   readonly #create: (settings) => JobQueue;
 
-  constructor(config: Record<string, string | number> = {}, { isPacked = false, observer = {} } = {}) {
+  constructor(config: Record<string, string | number> = {}, { packsBacklogs = true, observer = {} } = {}) {
     this.#create = (settings) => {
       const jobs = new JobQueue(settings, { ...silent, ...observer });
-      if (this.isPacked) jobs.forms.packsJobs = true;
+      if (!packsBacklogs) jobs.packing.blockedJobsMax = Number.POSITIVE_INFINITY;
       return jobs;
     };
-    this.isPacked = isPacked;
     this.jobs = this.#create(settingsOf(config));
     this.jobs.reset(0, 0);
   }

@@ -123,8 +123,6 @@ export class HeldJobs {
   #users = 0;
   #leaders: unknown;
   readonly #unwatch: () => void;
-  #lockMs = 0;
-  #renewal: Timer | undefined;
   #linger: Timer | undefined;
 
   /**
@@ -152,7 +150,7 @@ export class HeldJobs {
       clock: this.#clock,
       subscribe: (leader, ended) => node.subscribe(topic, leader, ended),
       hold: (subscription, link) => this.#hold(subscription, link),
-      renew: (subscription, partitions, hasHold) => this.#renew(subscription, partitions, hasHold),
+      renew: (subscription, partitions) => this.#renew(subscription, partitions),
       split: (link, partitions) => {
         const other = this.#linkTo(link.leader, partitions);
         other.isInDoubt = true;
@@ -213,7 +211,7 @@ export class HeldJobs {
    * Decodes one partition's acquired jobs, and adds them to the jobs that this node has locked.
    * @throws {ClusterError} CORRUPT_MESSAGE, in which case no job is added.
    */
-  receive(link: LeaderLink, id: PartitionId, acquired: AcquiredJobs): ReceivedJob[] {
+  receive(id: PartitionId, acquired: AcquiredJobs): ReceivedJob[] {
     const jobs: ReceivedJob[] = [];
     this.decoding.forEachJob(
       this.#node.ports,
@@ -230,9 +228,7 @@ export class HeldJobs {
     for (const job of this.#acks.requeueing)
       if (job.id.partition === id.partition && isAgain(job)) this.#acks.end(job, undefined);
     for (const { location } of jobs) this.#jobs.add(location);
-    this.#lockMs = acquired.lockMs;
     this.deliveryLimit = acquired.deliveryLimit ?? this.deliveryLimit;
-    if (link.needsRenewals) this.#scheduleRenewal();
     return jobs;
   }
 
@@ -296,7 +292,7 @@ export class HeldJobs {
     return new LeaderLink(this.#owner, leader, partitions, () => noLeaderError(this.topic, partitions[0]));
   }
 
-  #hold(subscription: JobSubscription, { partitions, isInDoubt }: LeaderLink): ReturnType<JobSubscription["hold"]> {
+  #hold(subscription: JobSubscription, { partitions }: LeaderLink): ReturnType<JobSubscription["hold"]> {
     const { groupId, memberId, ifOwner } = this;
     const held = Map.groupBy(
       this.#jobs.filter(() => true),
@@ -305,47 +301,24 @@ export class HeldJobs {
     const received = partitions.map(({ partition }) => receivedOf(held.get(partition) ?? []));
     const generation = this.#node.nextGeneration();
     // The start is fixed, so `from` applies only to new partitions and a recreated topic, whose records are all later.
-    return subscription.hold({
-      groupId,
-      memberId,
-      ifOwner,
-      from: "earliest",
-      generation,
-      partitions,
-      received,
-      isInDoubt,
-    });
+    return subscription.hold({ groupId, memberId, ifOwner, from: "earliest", generation, partitions, received });
   }
 
   /**
    * Renews the locks of the unacknowledged jobs in these partitions.
-   * @param hasHold whether the leader keeps locks for as long as the subscription lasts. A missing lock then
-   *   means that the job was taken from this node, so its consumer is closed.
+   * A missing lock means that the job was taken from this node, so its consumer is closed.
    */
-  async #renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void> {
+  async #renew(subscription: JobSubscription, partitions: readonly PartitionId[]): Promise<void> {
     const indexes = new Set(partitions.map(({ partition }) => partition));
     const jobs = this.#jobs.filter(({ id, ackType }) => ackType === undefined && indexes.has(id.partition));
     const done = (job: HeldJob, failure: Failure | undefined) => {
       if (failure === undefined || job.ackType !== undefined || !job.isHeld) return;
       if (failure.code !== "INVALID_RECORD_STATE") throw errorOf(failure);
-      if (!hasHold) return;
       this.#acks.end(job, undefined);
       job.consumer?.fail(lostError());
     };
     const { groupId, memberId } = this;
     await acknowledgeAll({ subscription, groupId, memberId, actionOf: () => renewal, done }, jobs);
-  }
-
-  #scheduleRenewal(): void {
-    this.#renewal ??= this.#clock.setTimer(this.#lockMs / 4, () => {
-      this.#renewal = undefined;
-      const links = this.links.filter(({ needsRenewals }) => needsRenewals);
-      for (const link of links) {
-        const { subscription, ready } = link;
-        if (subscription) this.#renew(subscription, ready, false).catch((error) => link.fail(subscription, error));
-      }
-      if (links.length > 0 && this.#jobs.size > 0) this.#scheduleRenewal();
-    });
   }
 
   #failed(link: LeaderLink, error: ClusterError, id: PartitionId | undefined): void {
@@ -374,7 +347,6 @@ export class HeldJobs {
   #changed(): void {
     const isNeeded = this.#readers.size + this.#jobs.size > 0;
     for (const link of this.links) if (isNeeded || link.isInDoubt) link.open();
-    if (this.#jobs.size > 0 && this.links.some(({ needsRenewals }) => needsRenewals)) this.#scheduleRenewal();
     this.#acks.flush();
     for (const reader of this.#readers) reader.pump();
     this.#updateLinger();
@@ -402,8 +374,6 @@ export class HeldJobs {
     this.#unwatch();
     this.#stopLingering();
     this.#acks.close();
-    this.#renewal?.cancel();
-    this.#renewal = undefined;
     this.#onClosed();
   }
 }

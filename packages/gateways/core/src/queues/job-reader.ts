@@ -154,8 +154,6 @@ export class JobReader implements AttachedReader {
         continue;
       }
       if (link.ready.length === 0 || held.isRequeueingAt(link)) continue;
-      // A leader of an older release would ignore `follows`, and send any job.
-      if (link.needsRenewals && this.#selection.follows !== undefined) continue;
       const waitsForJobs = demand.mayWait && !needsCheck && (links.length === 1 || !state.hasBacklog);
       const jobs = waitsForJobs ? demand.jobs : Math.min(free, Math.ceil(demand.jobs / Math.max(1, backlogs)));
       if (jobs <= 0) continue;
@@ -229,7 +227,7 @@ export class JobReader implements AttachedReader {
         } else if (outcome.value.ranges.length > 0) {
           isUnread = true;
           const chunks = outcome.value.chunks.map(copyOutOfPool);
-          const received = held.receive(link, request.partitions[at]!, { ...outcome.value, chunks });
+          const received = held.receive(request.partitions[at]!, { ...outcome.value, chunks });
           isUnread = false;
           jobs = jobs.length === 0 ? received : jobs.concat(received);
         }

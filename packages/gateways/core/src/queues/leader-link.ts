@@ -1,7 +1,7 @@
 // A node's subscription to one queue at one leader. After any doubt it subscribes again and says which jobs it
 // has, so that no job stays locked without a holder, and none is overtaken because its response was lost.
 
-import type { JobSubscription, Outcome } from "@varve/api";
+import type { JobSubscription } from "@varve/api";
 import { type ClusterError, errorOf, failureOf, invariant, type NodeId, type PartitionId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
@@ -15,12 +15,11 @@ export interface LinkOwner {
   subscribe(leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
   hold(subscription: JobSubscription, link: LeaderLink): ReturnType<JobSubscription["hold"]>;
   /**
-   * Renews the node's job locks in these partitions.
-   * @param hasHold whether the leader keeps locks for as long as the subscription lasts. A missing lock
-   *   then means that the job was taken from this node, so the job is dropped and its consumer closed.
+   * Renews the node's job locks in these partitions. A missing lock means that the job was taken from this node,
+   * so the job is dropped and its consumer closed.
    * @throws {ClusterError}
    */
-  renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void>;
+  renew(subscription: JobSubscription, partitions: readonly PartitionId[]): Promise<void>;
   /** Reports that a subscription at a leader has become usable, or that a failed one may now be retried. */
   changed(): void;
   /**
@@ -36,12 +35,6 @@ export interface LinkOwner {
 }
 
 const backoffMsMin = 50;
-/**
- * The shortest wait before this node subscribes again to a queue at a broker of an older release. A
- * long poll of the failed subscription may still be waiting there, and could lock jobs that no
- * consumer receives. The wait lets that poll expire first.
- */
-const releasedBackoffMsMin = 600;
 const backoffMsMax = 1_000;
 
 /**
@@ -66,11 +59,6 @@ export class LeaderLink {
    */
   ready: readonly PartitionId[] = [];
   subscription: JobSubscription | undefined;
-  /**
-   * Whether locks must be renewed on a timer, because the leader's older release cannot tie them to the
-   * subscription.
-   */
-  needsRenewals = false;
   /** Whether a response may have been lost, so that the leader has locked jobs that never reached this node. */
   isInDoubt = false;
   /** When the current series of failures at this leader began, in monotonic milliseconds. Undefined after a success. */
@@ -149,12 +137,11 @@ export class LeaderLink {
 
   async #hold(subscription: JobSubscription): Promise<void> {
     const { partitions } = this;
-    const outcomes: readonly Outcome<void>[] | undefined = await this.#owner.hold(subscription, this);
-    const ready = partitions.filter((_, at) => outcomes?.[at]?.kind !== "failed");
-    const failed = partitions.filter((_, at) => outcomes?.[at]?.kind === "failed");
-    if (this.subscription === subscription) await this.#owner.renew(subscription, ready, outcomes !== undefined);
+    const outcomes = await this.#owner.hold(subscription, this);
+    const ready = partitions.filter((_, at) => outcomes[at]?.kind !== "failed");
+    const failed = partitions.filter((_, at) => outcomes[at]?.kind === "failed");
+    if (this.subscription === subscription) await this.#owner.renew(subscription, ready);
     if (this.subscription !== subscription) return;
-    this.needsRenewals = outcomes === undefined;
     this.isInDoubt = false;
     this.ready = ready;
     this.#readyMs = this.#owner.clock.monotonicMs();
@@ -164,7 +151,7 @@ export class LeaderLink {
       const failing = ready.length === 0 ? this : this.#owner.split(this, failed);
       failing.failingSinceMs = this.failingSinceMs;
       failing.#backOff();
-      for (const [at, outcome] of outcomes!.entries())
+      for (const [at, outcome] of outcomes.entries())
         if (outcome.kind === "failed") this.#owner.failed(failing, errorOf(outcome.failure), partitions[at]);
     }
     this.#owner.changed();
@@ -174,8 +161,7 @@ export class LeaderLink {
   #backOff(): void {
     const { clock } = this.#owner;
     this.failingSinceMs ??= clock.monotonicMs();
-    const baseMs = this.needsRenewals ? releasedBackoffMsMin : backoffMsMin;
-    const delayMs = Math.min(baseMs + (clock.monotonicMs() - this.failingSinceMs) / 10, backoffMsMax);
+    const delayMs = Math.min(backoffMsMin + (clock.monotonicMs() - this.failingSinceMs) / 10, backoffMsMax);
     this.#backoff = clock.setTimer(Math.ceil(delayMs), () => {
       this.#backoff = undefined;
       this.#owner.changed();

@@ -9,7 +9,7 @@ import { BatchCleaner } from "../../src/compaction/batch-cleaner.ts";
 function batchAt(offset: number, records: readonly (readonly [string, Uint8Array | null])[]): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, nodeCompression);
   for (const [key, value] of records) builder.append(5, key, value);
-  const batch = builder.finish({ codec: "zstd", uncompressedBytesMax: 0 });
+  const batch = builder.finish({ codec: "zstd" });
   stampBatch(batch, 0, offset, 0);
   return batch;
 }

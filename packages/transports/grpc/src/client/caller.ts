@@ -124,7 +124,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     },
     transactions: callerOf(transactionOperations, call),
     queues,
-    subscribe: (ended) => new SubscriptionCall(connection, queues, ended),
+    subscribe: (ended) => new SubscriptionCall(connection, ended),
     jobs: callerOf(jobOperations, call),
     schedules: callerOf(scheduleOperations, call),
     security: callerOf(securityOperations, call),

@@ -2,7 +2,6 @@
 
 import type { ErrorReason } from "@varve/model";
 import { type StatusName, type StreamStatus, statusNumbers } from "@varve/runtime";
-import { releasedStatusReason } from "../wire/released-errors.ts";
 import type { Headers } from "./session.ts";
 import { statusMessageCharactersMax } from "./settings.ts";
 
@@ -41,7 +40,7 @@ export function toStatus(code: number, message: string, trailer: (name: string) 
     error,
     ...(trailer(tlsFailureTrailer) !== undefined && { isTlsFailure: true }),
   };
-  const reason = (trailer(reasonTrailer) as ErrorReason | undefined) ?? releasedStatusReason(named);
+  const reason = trailer(reasonTrailer) as ErrorReason | undefined;
   return reason === undefined ? named : { ...named, reason };
 }
 

@@ -113,7 +113,6 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       result: "results",
       send: (call, groupId, partitions) => inBatches((batch) => call(groupId, batch), partitions),
     },
-    appendDeadLetters: { route: "leader", request: ["id", "batch"], result: "nothing", large: "request" },
     storeDeadLetters: {
       route: "leader",
       request: ["*"],

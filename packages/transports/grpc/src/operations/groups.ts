@@ -32,7 +32,14 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
       bounds: { topics: groupTopicsMax },
       result: "offsets",
     },
-    exportGroup: { route: "coordinator", request: ["groupId"], result: "*" },
+    exportGroup: {
+      route: "coordinator",
+      request: ["groupId"],
+      result: {
+        decode: ({ offsets, history = { topics: [], topicPattern: undefined } }) => ({ offsets, history }),
+        encode: (group) => group,
+      },
+    },
     deleteOffsets: {
       route: "coordinator",
       request: {

@@ -436,7 +436,6 @@ export interface CoordinationService {
   readonly writeMarkers: Rpc<ValueCodec<WriteMarkersRequestInput, WriteMarkersRequest, "markers" | "topicIds">, ValueCodec<WriteMarkersResponseInput, WriteMarkersResponse, "results">>;
   readonly queueStatus: Rpc<ValueCodec<QueueStatusRequestInput, QueueStatusRequest, "partitions">, ValueCodec<QueueStatusResponseInput, QueueStatusResponse, "results" | "problems">>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
-  readonly appendDeadLetters: Rpc<ValueCodec<AppendDeadLettersRequestInput, AppendDeadLettersRequest, never>, ValueCodec<AppendDeadLettersResponseInput, AppendDeadLettersResponse, never>>;
   readonly storeDeadLetters: Rpc<ValueCodec<StoreDeadLettersRequestInput, StoreDeadLettersRequest, never>, ValueCodec<StoreDeadLettersResponseInput, StoreDeadLettersResponse, "jobOffsets">>;
   readonly releaseReservation: Rpc<ValueCodec<ReleaseReservationRequestInput, ReleaseReservationRequest, never>, ValueCodec<ReleaseReservationResponseInput, ReleaseReservationResponse, never>>;
   readonly appendTicks: Rpc<ValueCodec<AppendTicksRequestInput, AppendTicksRequest, never>, ValueCodec<AppendTicksResponseInput, AppendTicksResponse, never>>;
@@ -460,7 +459,6 @@ return {
   writeMarkers: rpc(proto.coordinationMethods.WriteMarkers, toWriteMarkersRequest, fromWriteMarkersRequest, toWriteMarkersResponse, fromWriteMarkersResponse),
   queueStatus: rpc(proto.coordinationMethods.QueueStatus, toQueueStatusRequest, fromQueueStatusRequest, toQueueStatusResponse, fromQueueStatusResponse),
   resetQueue: rpc(proto.coordinationMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
-  appendDeadLetters: rpc(proto.coordinationMethods.AppendDeadLetters, toAppendDeadLettersRequest, fromAppendDeadLettersRequest, toAppendDeadLettersResponse, fromAppendDeadLettersResponse),
   storeDeadLetters: rpc(proto.coordinationMethods.StoreDeadLetters, toStoreDeadLettersRequest, fromStoreDeadLettersRequest, toStoreDeadLettersResponse, fromStoreDeadLettersResponse),
   releaseReservation: rpc(proto.coordinationMethods.ReleaseReservation, toReleaseReservationRequest, fromReleaseReservationRequest, toReleaseReservationResponse, fromReleaseReservationResponse),
   appendTicks: rpc(proto.coordinationMethods.AppendTicks, toAppendTicksRequest, fromAppendTicksRequest, toAppendTicksResponse, fromAppendTicksResponse),
@@ -12484,40 +12482,6 @@ export function fromQueueStatusRequest(value: QueueStatusRequestInput): contract
 return {
   groupId: value.groupId,
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionId(item)),
-};
-}
-
-export type AppendDeadLettersResponse = {
-};
-export type AppendDeadLettersResponseInput = {
-};
-export function toAppendDeadLettersResponse(_message: contract.AppendDeadLettersResponse, _bounds: Bounds): AppendDeadLettersResponse {
-return {
-};
-}
-export function fromAppendDeadLettersResponse(_value: AppendDeadLettersResponseInput): contract.AppendDeadLettersResponseInput {
-return {
-};
-}
-
-export type AppendDeadLettersRequest = {
-  readonly id: PartitionId;
-  readonly batch: Uint8Array;
-};
-export type AppendDeadLettersRequestInput = {
-  readonly id: PartitionId;
-  readonly batch?: Uint8Array | undefined;
-};
-export function toAppendDeadLettersRequest(message: contract.AppendDeadLettersRequest, _bounds: Bounds): AppendDeadLettersRequest {
-return {
-  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
-  batch: toBytes(message.batch),
-};
-}
-export function fromAppendDeadLettersRequest(value: AppendDeadLettersRequestInput): contract.AppendDeadLettersRequestInput {
-return {
-  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
-  batch: value.batch,
 };
 }
 

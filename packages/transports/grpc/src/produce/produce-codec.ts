@@ -22,8 +22,7 @@ export type DecodedProduce =
 
 const acksNames: readonly Acks[] = ["all", "leader", "none"];
 /**
- * The wire value for acks=all in a transaction. Older brokers reject it; they would ignore the transaction's own
- * fields.
+ * The wire value for acks=all in a transaction.
  */
 const transactionalAcks = 3;
 const acksNumbers: Readonly<Record<Acks, number>> = { all: 0, leader: 1, none: 2 };

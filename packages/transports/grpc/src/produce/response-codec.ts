@@ -3,7 +3,6 @@
 import type { ProduceResult } from "@varve/api";
 import { ClusterError, type ErrorDetails, errorName, errorTable, type Offset } from "@varve/model";
 import { decodeErrorDetails, encodeErrorDetails } from "../wire/error-details.ts";
-import { releasedProduceDetails } from "../wire/released-errors.ts";
 import { WireReader } from "../wire/wire-reader.ts";
 import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
 
@@ -142,7 +141,6 @@ function decodeResult(reader: WireReader): ProduceResult {
   }
   if (errorCode !== 0) {
     const failure = { code: errorName(errorCode), message };
-    details ??= releasedProduceDetails(failure);
     return { kind: "failed", failure: details === undefined ? failure : { ...failure, details } };
   }
   if (Number.isNaN(appendTimeMs)) throw new ClusterError("INVALID_REQUEST", "append_time_ms is beyond 2^53");

@@ -1,5 +1,4 @@
-// The client's end of a Subscribe stream, on which a worker acquires and acknowledges jobs. With an older broker,
-// which lacks that stream, each request is a unary call.
+// The client's end of a Subscribe stream, on which a worker acquires and acknowledges jobs.
 
 import type {
   AcknowledgeRequest,
@@ -8,23 +7,14 @@ import type {
   HoldRequest,
   JobSubscription,
   Outcome,
-  QueueApi,
   SubscriptionEnded,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { queueMethods } from "@varve/proto";
-import {
-  anySignal,
-  type MessageConnection,
-  type OutgoingMessage,
-  type OutgoingStream,
-  type StreamEvents,
-  type StreamStatus,
-} from "@varve/runtime";
+import type { MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { onePerItem } from "../admin/values.ts";
 import { fromStatus, toClusterError } from "../wire/status.ts";
 import { withinRequestLimits } from "./acknowledgements.ts";
-import { returnUnreceived } from "./released-hold.ts";
 import {
   decodeSubscriptionResponse,
   encodeAcknowledge,
@@ -33,37 +23,29 @@ import {
   interruptRequest,
 } from "./subscription-codec.ts";
 
-type UnaryCalls = Pick<QueueApi, "acquire" | "acknowledge" | "listJobs">;
-
 interface Pending {
   readonly items: readonly unknown[];
   readonly resolve: (outcomes: never) => void;
   readonly reject: (error: unknown) => void;
-  /** Makes the request again, as a unary call. */
-  readonly fallBack: () => Promise<unknown>;
 }
 
-/** The wait of each poll at a broker of an older release, whose polls cannot be interrupted. */
-const pollMs = 500;
 const limitFields: ReadonlySet<string> = new Set(["maxRecords", "maxBytes", "maxWaitMs"]);
 
 export class SubscriptionCall implements JobSubscription, StreamEvents {
   readonly #address: string;
-  readonly #unary: UnaryCalls;
   readonly #stream: OutgoingStream;
   readonly #pending = new Map<number, Pending>();
-  readonly #lifetime = new AbortController();
+  /** Why the subscription has ended. */
+  #error: ClusterError | undefined;
   #ended: SubscriptionEnded | undefined;
   /** The acquire parameters (terms) that the server currently has for this stream. */
   #terms: AcquireRequest | undefined;
   #lastCorrelation = 0;
-  #isUnary = false;
   /** Why the stream was cancelled here. */
   #cause: ClusterError | undefined;
 
-  constructor(connection: MessageConnection, unary: UnaryCalls, ended: SubscriptionEnded) {
+  constructor(connection: MessageConnection, ended: SubscriptionEnded) {
     this.#address = connection.address;
-    this.#unary = unary;
     this.#ended = ended;
     this.#stream = connection.open(queueMethods.Subscribe.path, this);
   }
@@ -71,15 +53,11 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
   acquire(request: AcquireRequest): Promise<readonly Outcome<AcquiredJobs>[]> {
     const terms = this.#terms !== undefined && hasSameTerms(this.#terms, request) ? undefined : request;
     this.#terms = request;
-    return this.#send(request.partitions, encodeCredit(this.#nextCorrelation(), terms, request), () =>
-      this.#call((signal) =>
-        this.#unary.acquire({ ...request, maxWaitMs: Math.min(request.maxWaitMs, pollMs) }, signal),
-      ),
-    );
+    return this.#send(request.partitions, encodeCredit(this.#nextCorrelation(), terms, request));
   }
 
   interrupt(): void {
-    if (!this.#isUnary && !this.#lifetime.signal.aborted) this.#stream.write(interruptRequest);
+    if (this.#error === undefined) this.#stream.write(interruptRequest);
   }
 
   acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
@@ -87,12 +65,10 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
     return parts.length === 1 ? this.#acknowledge(request) : this.#acknowledgeInTurn(request, parts);
   }
 
-  hold(request: HoldRequest): Promise<readonly Outcome<void>[] | undefined> {
+  hold(request: HoldRequest): Promise<readonly Outcome<void>[]> {
     const { groupId, memberId, from, ifOwner, partitions } = request;
     this.#terms = { groupId, memberId, from, ifOwner, partitions, maxRecords: 0, maxBytes: 0, maxWaitMs: 0 };
-    return this.#send(partitions, encodeHold(this.#nextCorrelation(), this.#terms, request), () =>
-      this.#call((signal) => returnUnreceived(this.#unary, request, signal)),
-    );
+    return this.#send(partitions, encodeHold(this.#nextCorrelation(), this.#terms, request));
   }
 
   close(): void {
@@ -125,19 +101,13 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
   ended(): void {}
 
   closed(status: StreamStatus): void {
-    const error = this.#cause ?? fromStatus(status, this.#address);
-    if (error.details?.reason !== "unknown-method") return this.#end(error);
-    this.#isUnary = true;
-    for (const { fallBack, resolve, reject } of this.#pending.values()) fallBack().then(resolve as never, reject);
-    this.#pending.clear();
+    this.#end(this.#cause ?? fromStatus(status, this.#address));
   }
 
   #acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
     const isOfTerms = this.#terms?.groupId === request.groupId && this.#terms.memberId === request.memberId;
     const sent = isOfTerms ? ({ acknowledgements: request.acknowledgements } as AcknowledgeRequest) : request;
-    return this.#send(request.acknowledgements, encodeAcknowledge(this.#nextCorrelation(), sent), () =>
-      this.#call((signal) => this.#unary.acknowledge(request, signal)),
-    );
+    return this.#send(request.acknowledgements, encodeAcknowledge(this.#nextCorrelation(), sent));
   }
 
   async #acknowledgeInTurn(
@@ -154,30 +124,17 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
     return this.#lastCorrelation;
   }
 
-  #send<Result>(items: readonly unknown[], message: OutgoingMessage, fallBack: () => Promise<Result>): Promise<Result> {
-    const { signal } = this.#lifetime;
-    if (signal.aborted) return Promise.reject(signal.reason);
-    if (this.#isUnary) return fallBack();
+  #send<Result>(items: readonly unknown[], message: OutgoingMessage): Promise<Result> {
+    if (this.#error !== undefined) return Promise.reject(this.#error);
     this.#stream.write(message);
     return new Promise((resolve, reject) => {
-      this.#pending.set(this.#lastCorrelation, { items, resolve, reject, fallBack });
-    });
-  }
-
-  /**
-   * Makes a unary call in place of a stream request. A lost connection ends the subscription, so that the next one
-   * finds an upgraded broker.
-   */
-  #call<Result>(call: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    return call(anySignal([this.#lifetime.signal])).catch((error) => {
-      if (error instanceof ClusterError && error.code === "NETWORK_EXCEPTION") this.#end(error);
-      throw error;
+      this.#pending.set(this.#lastCorrelation, { items, resolve, reject });
     });
   }
 
   #end(error: ClusterError): void {
-    if (this.#lifetime.signal.aborted) return;
-    this.#lifetime.abort(error);
+    if (this.#error !== undefined) return;
+    this.#error = error;
     for (const { reject } of this.#pending.values()) reject(error);
     this.#pending.clear();
     this.#ended?.(error);

@@ -20,8 +20,7 @@ import type * as wire from "../operations/values.gen.ts";
 const permissions = ["allow", "deny"] as const;
 const patternTypes = ["literal", "prefixed"] as const;
 /**
- * The resource type on the wire for an ACL with a key or a key prefix. An older node would ignore those fields,
- * but rejects this type.
+ * The resource type on the wire for an ACL with a key or a key prefix. 0.5.0 sends and expects it.
  */
 const topicKeys = "topic-keys";
 
@@ -146,8 +145,7 @@ export function toQuotaChange({ user, clientId, clientUser, set, unset }: wire.Q
 }
 
 /**
- * Encodes a quota change. With a client id the user goes in another field, since an older broker would ignore the
- * id and change the user's own quota.
+ * Encodes a quota change. With a client id the user goes in another field, where 0.5.0 expects it.
  */
 export function fromQuotaChange({ user, clientId, set, unset }: QuotaChange): wire.QuotaChangeInput {
   return { ...(clientId === undefined ? { user } : { clientId, clientUser: user }), set: fromQuotaValues(set), unset };

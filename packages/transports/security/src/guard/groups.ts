@@ -24,8 +24,7 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
   const visible = <Topic extends TopicPartitions>(assigned: readonly Topic[]) =>
     assigned.filter(({ topicId }) => topics.isIdVisible(topicId));
   const isNameVisible = ({ topicName }: { readonly topicName: string }) => topics.isVisible(topicName);
-  const visibleHistory = (history: GroupHistory | undefined) =>
-    history && { ...history, topics: history.topics.filter(isNameVisible) };
+  const visibleHistory = (history: GroupHistory) => ({ ...history, topics: history.topics.filter(isNameVisible) });
   const mayRead = ({ topicName: name }: { readonly topicName: string }) => topics.check("read", { name });
 
   function requireMember(groupId: string, topicNames: readonly string[] = []): void {
@@ -46,7 +45,10 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       caller,
       "set-offsets",
       request.groupId,
-      groups.commitOffsets({ ...request, history: visibleHistory(request.history), user: caller.user }, signal),
+      groups.commitOffsets(
+        { ...request, history: request.history && visibleHistory(request.history), user: caller.user },
+        signal,
+      ),
     );
   }
 

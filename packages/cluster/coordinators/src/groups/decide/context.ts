@@ -8,7 +8,6 @@ export interface DecisionContext {
   readonly nowMs: number;
   readonly topics: TopicCatalog;
   readonly memory: MemoryGate;
-  readonly featureLevel: number;
   readonly groupSizeMax: number;
   readonly offsetsRetentionMs: number;
 }

@@ -3,7 +3,7 @@
 // must go back. Record headers cannot, since any producer may set them.
 
 import type { CommitOffsetsRequest } from "@varve/api";
-import { ClusterError, featureLevels, type Offset, type PartitionId, redriveProgressSuffix } from "@varve/model";
+import { ClusterError, type Offset, type PartitionId, redriveProgressSuffix } from "@varve/model";
 import { outputTopicsMax, redrivePartitionsMax } from "../limits.ts";
 import type { OffsetRecord, RedriveEnd } from "../records/record.ts";
 import type { DecisionContext } from "./context.ts";
@@ -15,9 +15,9 @@ import type { DecisionContext } from "./context.ts";
  */
 export function redriveEndsOf(
   { groupId, offsets, redriveTargets }: CommitOffsetsRequest,
-  { featureLevel, topics }: DecisionContext,
+  { topics }: DecisionContext,
 ): RedriveEnd[] | undefined {
-  if (!redriveTargets?.length || featureLevel < featureLevels.rewoundGroups) return undefined;
+  if (!redriveTargets?.length) return undefined;
   if (offsets.length !== 1 || !groupId.endsWith(redriveProgressSuffix))
     throw new ClusterError(
       "INVALID_REQUEST",

@@ -2,7 +2,7 @@
 // (KIP-848, "online upgrade"). Every member keeps its partitions and its generation.
 
 import type { ClientIdentity, GroupProtocol, MemberSettings } from "@varve/api";
-import { ClusterError, featureLevels, type PartitionId, partitionKey, topicNameProblem } from "@varve/model";
+import { ClusterError, type PartitionId, partitionKey, topicNameProblem } from "@varve/model";
 import {
   consumerProtocolType,
   decodeAssignment,
@@ -45,13 +45,7 @@ export function classicSettings(
   groupId: string,
   protocolType: string,
   { protocols, instanceId, clientId, clientHost, sessionTimeoutMs, rebalanceTimeoutMs }: ClassicOffer,
-  { featureLevel }: DecisionContext,
 ): MemberSettings {
-  if (featureLevel < featureLevels.mixedGroups)
-    throw cannotMix(
-      groupId,
-      `that needs feature level ${featureLevels.mixedGroups}, and the cluster is at ${featureLevel}`,
-    );
   const topicNames = decodeSubscription(protocolType, protocols[0]!.metadata);
   const classicProtocols = protocols.map(({ name }) => name);
   if (topicNames === undefined || classicProtocols.includes(streamsProtocolName))
@@ -92,7 +86,7 @@ export function toConsumerProtocol(
   const taken = new Set<string>();
   const take = (id: PartitionId) => !taken.has(partitionKey(id)) && taken.add(partitionKey(id));
   for (const member of classicMembers) {
-    members.set(member.memberId, classicSettings(groupId, protocolType, member, context));
+    members.set(member.memberId, classicSettings(groupId, protocolType, member));
     const assigned = context.topics.existing(decodeAssignment(protocolType, member.assignment));
     const hasOwnData = protocolName !== stickyProtocolName && !isPlainAssignment(member.assignment);
     if (hasOwnData || !assigned.every(take))

@@ -82,7 +82,7 @@ export class MixedGroups implements ClassicAdapter {
     const { groupId, protocolType, protocols } = request;
     const memberId = newId ?? request.memberId;
     const { instanceId } = newId === undefined ? find(group, request) : request;
-    const settings = classicSettings(groupId, protocolType, { ...request, instanceId }, context());
+    const settings = classicSettings(groupId, protocolType, { ...request, instanceId });
     requireSharedProtocol(group, (instanceId && holderOf(group, instanceId)) ?? memberId, settings);
     const joining = { groupId, memberId, settings, memberEpoch: joinEpoch, assignmentVersion: 0 };
     membership.accept(

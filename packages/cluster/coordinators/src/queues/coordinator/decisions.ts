@@ -21,16 +21,10 @@ import {
   type TopicId,
 } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
-import {
-  queueFills,
-  queueLimits,
-  queuePartitionsPerShardMax,
-  queuesPerShardMax,
-  smallQueuesReserve,
-} from "../limits.ts";
+import { queueLimits, queuePartitionsPerShardMax, queuesPerShardMax, smallQueuesReserve } from "../limits.ts";
 import { keepable } from "../partition/block-bytes.ts";
 import { hashText } from "../partition/hash.ts";
-import { shardFillOf, sharedBytesOf } from "./capacity.ts";
+import { sharedBytesOf } from "./capacity.ts";
 import type { QueueRecord } from "./records.ts";
 import { type ShardState, type StoredGroup, type StoredPartition, takeBlocks } from "./state.ts";
 
@@ -195,24 +189,12 @@ function* blocksFrom({ blocks }: StoredPartition, start: number): Iterable<Queue
   for (const index of blocks.keysFrom(start)) yield { index, bytes: blocks.peek(index)! };
 }
 
-/**
- * Decides a leader's write of queue state.
- * @param leadersHeedFill whether all leaders slow down by themselves when a write reports that the coordinator is
- * full, so that no write has to be rejected.
- */
+/** Decides a leader's write of queue state. A full coordinator accepts it too: leaders slow down by themselves. */
 export function writeState(
   state: ShardState,
   { groupId, id, stateEpoch, blocks }: QueueStateWrite,
-  leadersHeedFill = false,
 ): Decision<QueueRecord, QueueConfig> {
-  const stored = requireEpoch(state, groupId, id, stateEpoch).blocks;
-  if (!leadersHeedFill && shardFillOf(state, groupId) >= queueFills.rejectsState) {
-    const growth = blocks.reduce(
-      (sum, { index, bytes }) => sum + Number(bytes.length > 0) - Number(stored.has(index)),
-      0,
-    );
-    if (growth > 0 && stored.size > queueLimits.guaranteedBlocks) throw shardFull(groupId);
-  }
+  requireEpoch(state, groupId, id, stateEpoch);
   const records = blocks.map(
     ({ index, bytes }): QueueRecord => ({
       kind: "block",

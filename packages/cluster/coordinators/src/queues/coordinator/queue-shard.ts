@@ -22,7 +22,6 @@ import {
   deletedQueueOwnerPrefix,
   errorOf,
   failureOf,
-  featureLevels,
   type Offset,
   type PartitionId,
   parseQueueConfig,
@@ -121,8 +120,7 @@ export class QueueShard {
    * @throws {ClusterError} if the log cannot be read or decoded.
    */
   static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
-    const translate = ({ slots }: ShardState, records: readonly QueueRecord[]) =>
-      slots.translate(records, options.image().featureLevel >= featureLevels.noteSlots);
+    const translate = ({ slots }: ShardState, records: readonly QueueRecord[]) => slots.translate(records);
     const state = queueMachine.initial();
     const spills = options.spill && new ShardSpiller(state, options.spill);
     function replay(_: ShardState, record: QueueRecord): void {
@@ -361,7 +359,7 @@ export class QueueShard {
     return this.ledger
       .write(write, (ledgerRecords) =>
         this.#replicated.execute((state) => {
-          const decision = writeState(state, write, this.#options.image().featureLevel >= featureLevels.packedJobs);
+          const decision = writeState(state, write);
           this.#unread.update(write);
           return ledgerRecords.length === 0
             ? decision
@@ -381,7 +379,7 @@ export class QueueShard {
    * coordinator's log rejects the deletion, it is retried in the background.
    */
   topicsChanged(): void {
-    const { topics, featureLevel } = this.#options.image();
+    const { topics } = this.#options.image();
     const { state } = this.#replicated;
     const { groups, readers } = state;
     for (const { kind, key } of topics.changesSince(this.#checkedTopics))
@@ -390,8 +388,7 @@ export class QueueShard {
     try {
       for (const [topicId, name] of this.#unchecked) {
         for (const groupId of topics.has(topicId) ? [] : [...(readers.get(topicId) ?? [])]) {
-          if (featureLevel >= featureLevels.deletedQueueTopics)
-            this.#replicated.accept(rememberDeleted(state, groupId, name));
+          this.#replicated.accept(rememberDeleted(state, groupId, name));
           const records = topicTombstones(groupId, groups.get(groupId)!, [topicId]);
           this.#replicated.accept(records, true);
           this.#unread.forgetDeleted(this.#replicated.state);

@@ -3,7 +3,7 @@
 
 import type { JobClaims, LogBounds } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, failureOf, featureLevels, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, failureOf, type PartitionId, partitionKey } from "@varve/model";
 import { type Clock, type Timer, TimeSlicer } from "@varve/runtime";
 import type { ReplicatedState } from "../../shard/index.ts";
 import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
@@ -148,8 +148,7 @@ export class LedgerKeeper {
   requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {
     const { ledger } = this.#replicated.state;
     const { entryBytesMax, guaranteedBytes } = ledgerLimits;
-    // Below that level, the next coordinator may run a release that keeps all ids in memory.
-    if (this.#options.image().featureLevel >= featureLevels.packedJobs && this.#options.canSpill?.()) return;
+    if (this.#options.canSpill?.()) return;
     if (this.#limitedBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
     const times = this.timesOf({ groupId, ...id });
     for (const { offset, timestamp } of claims.slice(0, rejectedRecordsNoted))
@@ -199,7 +198,6 @@ export class LedgerKeeper {
    */
   get #limitedBytes(): number {
     const { entryBytes, unfinished } = this.#replicated.state.ledger;
-    if (this.#options.image().featureLevel < featureLevels.packedJobs) return entryBytes;
     const excessBytes = unfinished * unfinishedEntryBytes - evictionTargetShare * ledgerLimits.entryBytesMax;
     return entryBytes - Math.max(0, excessBytes);
   }

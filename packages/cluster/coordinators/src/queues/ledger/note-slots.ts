@@ -35,9 +35,8 @@ export class NoteSlots {
   /**
    * Rewrites the records of job results, progress and logs so that each has a reusable, numbered key (a slot)
    * instead of a key per job. Replay or discard the result before the next call.
-   * @param mayAssign whether new values get slots, which needs `featureLevels.noteSlots`.
    */
-  translate(records: readonly QueueRecord[], mayAssign: boolean): readonly QueueRecord[] {
+  translate(records: readonly QueueRecord[]): readonly QueueRecord[] {
     if (!records.some(isNote)) return records;
     const slotCount = Math.ceil(slotsPerNote * (this.#notes.size + records.length));
     const assigned = new Map<string, number>();
@@ -46,7 +45,7 @@ export class NoteSlots {
       const { kind, key, value } = record;
       const stored = this.#stored(kind, key);
       let slot = stored?.slot;
-      if (stored === undefined && mayAssign) {
+      if (stored === undefined) {
         const name = `${kind} ${key.offset} ${partitionKey(key)} ${key.groupId}`;
         slot = assigned.get(name) ?? this.#nextFree(slotCount);
         assigned.set(name, slot);

@@ -200,7 +200,7 @@ export class Admission {
       keepsKeyPlace: false,
     };
     invariant(count === 1 || (rules === undefined && state === "ready"), "a job with a rule is part of a run");
-    if (store.forms.packsJobs && state === "delayed" && isPackable(job, rules)) {
+    if (state === "delayed" && isPackable(job, rules)) {
       if (packing.add(job, rules, added)) this.#report(added, admission);
       return;
     }

@@ -49,14 +49,11 @@ export interface JobDetails {
   failureOf(offset: number): JobFailure;
   revocationOf(offset: number): Revocation | undefined;
   rulesOf(offset: number): JobRules | undefined;
-  /** Whether the cluster's feature level allows storing a job's postponement and debounce deadline. */
-  storesWaits?(): boolean;
 }
 
 /**
- * The highest format version of a stored block of jobs, apart from the compact one (`packedVersion`). A version is
- * written only once the cluster has reached its level in `featureLevels`: version 1 needs `jobs`, 2 `jobRules`, 3
- * `inheritedWaits`, and 4 `storedRuns`.
+ * The highest format version of a stored block of jobs, apart from the compact one (`packedVersion`). Version 1
+ * adds the second flag byte, 2 `JobRules`, 3 postponements and debounce deadlines, and 4 runs.
  */
 const versionMax = 4;
 /**
@@ -78,21 +75,21 @@ const hasLockTimes = 8;
 /**
  * The value stored in place of a lock's duration when the lock's worker may be gone. It tells the decoder
  * that the next field is a deadline that every later leader keeps (`orphanedUntilMs`), and not one that
- * the worker chose. Needs `featureLevels.orphanedLocks`.
+ * the worker chose.
  */
 const orphanedDuration = 0xffff_ffff;
 const keyPlaceKept = 16;
 /**
  * Selects the top three bits of a stored job's second flag byte. For a locked job they give the kind of
  * lock, such as that of a cancelled job. For a failed job they say whether its dead letter's partition is
- * stored. Needs `featureLevels.jobHandovers`.
+ * stored.
  */
 const markMask = 224;
 const revocationMarks: Readonly<Record<Revocation, number>> = { cancelled: 32, purged: 64 };
 const acceptedMark = 96;
 /**
  * The flag value of a stored lock that lasts as long as its consumer stays connected, rather than until a
- * deadline. Needs `featureLevels.orphanedLocks`.
+ * deadline.
  */
 const heldMark = 128;
 const targetMark = 32;
@@ -120,8 +117,7 @@ export function encodeJobs(
     hasRules = details.rulesOf(jobs[at]!.offset) !== undefined;
     hasTraits ||= traitsOf(jobs[at]!, details) !== 0;
   }
-  const isWithWaits =
-    hasRules && details.storesWaits?.() && jobs.some(({ offset }) => hasWaits(details.rulesOf(offset)));
+  const isWithWaits = hasRules && jobs.some(({ offset }) => hasWaits(details.rulesOf(offset)));
   const hasRuns = runLengths?.some((length) => length > 1) ?? false;
   const version = hasRuns ? runsVersion : isWithWaits ? 3 : hasRules ? 2 : Number(hasTraits);
   writer.restart();

@@ -36,7 +36,7 @@ export class DeadJobs {
 
   /**
    * Records where these jobs' dead letters will be sent, so that a retry can look for them there. Skips
-   * jobs that are no longer dead. Needs `featureLevels.jobHandovers`.
+   * jobs that are no longer dead.
    */
   setLetterTarget(offsets: readonly number[], target: LetterTarget): void {
     for (const offset of offsets) if (this.#store.index.dead.setTarget(offset, target)) this.#store.touch(offset);

@@ -96,14 +96,11 @@ export const emptyBookkeeping: Bookkeeping = {
 
 export const headIndex = 0;
 
-/**
- * The head block's highest format version. A version is written only once the cluster has reached its
- * level in `featureLevels`: version 1 needs `jobs`, and 2 `queueReservations`.
- */
+/** The head block's highest format version. Version 1 adds the counters, and 2 the reservation. 0 is only read. */
 const versionMax = 2;
 /**
  * The byte at which a queue's counters and other `Bookkeeping` fields start, right after its encoded read
- * position. State written by release 0.2 ends here, and that release ignores any further bytes.
+ * position. State written by release 0.2 ends here.
  */
 const bookkeepingAt = 21;
 const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
@@ -126,12 +123,8 @@ const bookkeepingFields = [
   [...firstFields, ...counters, "reservedEnd", "reservedOwner"],
 ] as const;
 
-export function encodeHead(
-  { floor, readOffset, readEpoch }: Head,
-  bookkeeping: Bookkeeping,
-  versionMin: 0 | 1,
-): QueueStateBlock {
-  const version = bookkeeping.reservedEnd > 0 ? 2 : versionMin;
+export function encodeHead({ floor, readOffset, readEpoch }: Head, bookkeeping: Bookkeeping): QueueStateBlock {
+  const version = bookkeeping.reservedEnd > 0 ? 2 : 1;
   const fields = bookkeepingFields[version];
   writer.restart();
   writer.int8(version);

@@ -84,10 +84,9 @@ export class JobPacking {
    * index.
    */
   joinsBacklog(job: Job, rules: JobRules | undefined): boolean {
-    const { index, forms, nowMs } = this.#store;
+    const { index, nowMs } = this.#store;
     const { backlogs, keys, blockedCount } = index;
-    if (!forms.packsJobs || job.keyHash === 0 || (backlogs.size === 0 && blockedCount < this.blockedJobsMax))
-      return false;
+    if (job.keyHash === 0 || (backlogs.size === 0 && blockedCount < this.blockedJobsMax)) return false;
     const needsBacklog = blockedCount >= this.blockedJobsMax && keys.lineLength(job.keyHash) >= queueLimits.keyLineMax;
     if (!needsBacklog && !backlogs.has(job.keyHash)) return false;
     const hasExpired = job.expiresMs > 0 && job.expiresMs <= nowMs;
@@ -146,8 +145,8 @@ export class JobPacking {
    * the partition has many. Packing each retry when it begins would rewrite its block once per job.
    */
   packRetries(): void {
-    const { index, packed, forms, dirtyBlocks, nowMs } = this.#store;
-    if (!forms.packsJobs || index.delayedCount < queueLimits.indexedRetriesMax) return;
+    const { index, packed, dirtyBlocks, nowMs } = this.#store;
+    if (index.delayedCount < queueLimits.indexedRetriesMax) return;
     for (const block of dirtyBlocks) {
       const retries: PackedJob[] = [];
       for (const job of index.table.delayedIn(block, nowMs + packedWaitMsMin)) {

@@ -35,7 +35,6 @@ import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { ReservedJobs } from "./reserved-jobs.ts";
 import type { Selection } from "./selection.ts";
-import type { StoredForms } from "./stored-forms.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
 const anyJob: Selection = {};
@@ -58,7 +57,6 @@ export class JobQueue {
   readonly #admission: Admission;
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore((backlog, isOptional) => this.packing.refill(backlog, isOptional));
-  readonly forms: StoredForms = this.#store.forms;
   readonly times: Timekeeper = new Timekeeper(this.#store);
   readonly owners: LockOwners = new LockOwners(this.#store);
   readonly #acks = new Acknowledgements({

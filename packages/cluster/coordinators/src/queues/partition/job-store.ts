@@ -16,7 +16,6 @@ import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./
 import { isPackable, type PackedBlock, type PackedJob } from "./packed-block.ts";
 import { PackedJobs } from "./packed-jobs.ts";
 import { SpilledBusyKeys } from "./reserved-jobs.ts";
-import { StoredForms } from "./stored-forms.ts";
 import { VoidBlocks } from "./void-blocks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
@@ -43,7 +42,6 @@ export class JobStore {
   nowMs = 0;
   head: Head = unstarted;
   bookkeeping: Bookkeeping = emptyBookkeeping;
-  readonly forms: StoredForms = new StoredForms();
   /**
    * The hashes of the member ids whose locks have been tied to a connection instead of a deadline, under
    * this leader or an earlier one. A new leader checks which of these members are gone, and gives their
@@ -81,10 +79,9 @@ export class JobStore {
   #resetHead: Head | undefined;
   readonly #details: JobDetails = {
     lockOf: (offset) => this.index.locks.get(offset) ?? this.index.revoked.locks.get(offset)!,
-    isHolder: (owner) => this.forms.storesHolders && this.knownHolders.size > 0 && this.knownHolders.has(owner),
+    isHolder: (owner) => this.knownHolders.size > 0 && this.knownHolders.has(owner),
     failureOf: (offset) => this.index.dead.get(offset)!,
     revocationOf: (offset) => this.index.revoked.get(offset)?.ending,
-    storesWaits: () => this.forms.storesWaits,
     rulesOf: (offset) => this.index.rules.get(offset),
   };
 
@@ -164,7 +161,7 @@ export class JobStore {
         if (revocation === undefined) voided += 1;
         continue;
       }
-      if (this.forms.packsJobs && job.state === "delayed" && isPackable(job, rules)) {
+      if (job.state === "delayed" && isPackable(job, rules)) {
         packable.push({ job, rules, isUnregistered: false });
         continue;
       }
@@ -234,7 +231,7 @@ export class JobStore {
    * `reservedEnd`: the offset below which the next leader must assume that unread jobs were delivered.
    */
   lastHeadWithReservation(reservedEnd: number): QueueStateBlock {
-    return encodeHead(this.#storedHead, { ...this.#storedBookkeeping, reservedEnd }, this.forms.headVersion);
+    return encodeHead(this.#storedHead, { ...this.#storedBookkeeping, reservedEnd });
   }
 
   /**
@@ -250,14 +247,13 @@ export class JobStore {
       this.spilledBusyKeys?.close();
       this.spilledBusyKeys = undefined;
     }
-    if (this.#resetHead !== undefined)
-      blocks.push(encodeHead(this.#resetHead, this.bookkeeping, this.forms.headVersion));
+    if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.bookkeeping));
     this.keyWindow.log.takeChanges(blocks);
     for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
       blocks.push(withPacked(this.packed.bytesOf(block), this.#encode(block)));
     this.finished.log.takeChanges(blocks);
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.bookkeeping !== this.#storedBookkeeping)
-      blocks.push(encodeHead(this.head, this.bookkeeping, this.forms.headVersion));
+      blocks.push(encodeHead(this.head, this.bookkeeping));
     this.#dirtyBlocks.clear();
     this.#lastTouched = -1;
     this.#storedHead = this.head;
@@ -309,8 +305,7 @@ export class JobStore {
 
   #encode(block: number): QueueStateBlock {
     const { table, rules, revoked } = this.index;
-    if (!this.forms.storesRuns || rules.size + revoked.locks.size > 0)
-      return encodeJobs(block, this.#jobsIn(block), this.#details);
+    if (rules.size + revoked.locks.size > 0) return encodeJobs(block, this.#jobsIn(block), this.#details);
     const { firsts, lengths } = table.runsInBlock(block, this.#details.lockOf, encodedJobs);
     return encodeJobs(block, firsts, this.#details, lengths);
   }
@@ -318,7 +313,7 @@ export class JobStore {
   #jobsIn(block: number): Job[] {
     const { table, revoked } = this.index;
     const jobs = table.inBlock(block, encodedJobs);
-    if (!this.forms.storesRevoked || revoked.locks.size === 0) return jobs;
+    if (revoked.locks.size === 0) return jobs;
     return [...jobs, ...revoked.inBlock(block).map(({ job }) => job)].sort((one, other) => one.offset - other.offset);
   }
 }

@@ -54,7 +54,7 @@ export class LockOwners {
 
   /**
    * Gives the locks of a member that vanished at `goneAtMs` (monotonic) a stored deadline, one lock
-   * duration later, so that a change of leader does not extend them. Needs `featureLevels.orphanedLocks`.
+   * duration later, so that a change of leader does not extend them.
    */
   orphanLocks(memberId: string, goneAtMs: number, now: Instant): void {
     this.#touchAll(this.#store.index.locks.orphan(hashText(memberId), goneAtMs, now));
@@ -62,7 +62,7 @@ export class LockOwners {
 
   /**
    * Gives a stored deadline to each lock from the previous leader whose worker may be dead. Otherwise
-   * every change of leader would restart the lock. Needs `featureLevels.orphanedLocks`.
+   * every change of leader would restart the lock.
    * @param memberIds the member ids of the live nodes, whose locks get no such deadline.
    */
   orphanRestoredLocks(memberIds: readonly string[], now: Instant): void {

@@ -68,12 +68,11 @@ const unixTime = /^\d{1,15}$/;
  * Derives a job from a record's timestamp and headers. An invalid header sets `cause`, which dead-letters
  * the job.
  * @param delayMsMax how long the topic keeps the record of a delayed job; Infinity if it has no limit.
- * @param hasTraits whether the cluster's feature level has priorities and expiry.
  */
-export function toJob(source: JobSource, delayMsMax: number, nowMs: number, hasTraits = true): NewJob {
+export function toJob(source: JobSource, delayMsMax: number, nowMs: number): NewJob {
   const { offset, count, timestamp, keyHash, rules } = source;
   const writtenMs = timestamp < 0 ? nowMs : timestamp;
-  const { priority, expiresMs, cause } = hasTraits ? traitsOf(rules) : noTraits;
+  const { priority, expiresMs, cause } = traitsOf(rules);
   const job = {
     offset,
     count,

@@ -16,8 +16,7 @@ export interface PackedJob {
 }
 
 /**
- * The format version of a stored block that starts with waiting jobs in compact (packed) form. Needs
- * `featureLevels.packedJobs`.
+ * The format version of a stored block that starts with waiting jobs in compact (packed) form.
  */
 export const packedVersion = 5;
 

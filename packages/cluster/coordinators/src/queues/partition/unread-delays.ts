@@ -63,15 +63,14 @@ export class UnreadDelays {
   /**
    * Adds an unread delayed job to the estimate. Call in offset order.
    * @param headers the record's headers that the queue acts on (`ruleHeaders`).
-   * @param packsJobs whether the cluster's feature level allows storing delayed jobs in compact (packed) form.
    */
-  add(job: NewJob, headers: readonly RecordHeader[], packsJobs: boolean): void {
+  add(job: NewJob, headers: readonly RecordHeader[]): void {
     const { offset, dueMs, keyHash, priority = 0, expiresMs = 0 } = job;
     const last = this.#ranges.at(-1);
     const blocks = last === undefined || blockOf(last.end - 1) !== blockOf(offset) ? 1 : 0;
     const isLinked = headers.some(({ key }) => linkHeaders.includes(key));
     const entries = isLinked || headers.some(({ key }) => key === queueHeaders.jobId) ? 1 : 0;
-    const isPacked = packsJobs && !isLinked && (expiresMs === 0 || expiresMs > dueMs);
+    const isPacked = !isLinked && (expiresMs === 0 || expiresMs > dueMs);
     const { dueTime, key, expiry, packedBlock } = storedBytesOf;
     const rowBytes = dueTime + (keyHash && key) + (expiresMs && expiry) + (priority && storedBytesOf.priority);
     const bufferBytes = isPacked ? rowBytes + blocks * packedBlock : 0;

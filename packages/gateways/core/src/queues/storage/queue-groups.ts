@@ -5,7 +5,7 @@
 
 import type { QueueConfig } from "@varve/api";
 import type { TopicId, TopicPin, Varve } from "@varve/client";
-import { featureLevels, hasOwnQueueSettings, isQueueKeyGated, queueConfigTable } from "@varve/model";
+import { featureLevels, hasOwnQueueSettings, queueConfigTable } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import { hasCode } from "../../error-codes.ts";
 import type { NodeClient } from "../../node-client.ts";
@@ -147,7 +147,7 @@ export class QueueGroups {
   ): Promise<void> {
     const { jobs } = (await this.#client(signal)).raw;
     // The node's client may send the change to an older broker.
-    const unset = allKeys.filter((key) => !kept.includes(key) && !isQueueKeyGated(key, this.#node.featureLevel));
+    const unset = allKeys.filter((key) => !kept.includes(key));
     // A conditional change cannot create the group. An empty one can, and harms no successor.
     if (owner === "") await jobs.configureIfOwner(groupId, undefined, new Map(), signal);
     await jobs.configureIfOwner(groupId, owner, set, signal, unset);

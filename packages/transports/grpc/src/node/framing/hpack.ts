@@ -1,5 +1,5 @@
 // HTTP/2's header compression. Varve's streams are long-lived, so it sends plain literals, but it
-// reads whatever an older broker or a proxy sends. Source: RFC 7541.
+// reads whatever a proxy or a gRPC library sends. Source: RFC 7541.
 
 import { Buffer } from "node:buffer";
 import { errorCodes, type Headers } from "../session.ts";

@@ -13,8 +13,7 @@ const metadataVersion = 29;
 
 /**
  * The Kafka features (KIP-584) and their levels that ApiVersions reports. They are constant, because the response
- * precedes the login. While Varve's feature level is too low for one of them, its requests get
- * UNSUPPORTED_VERSION.
+ * precedes the login.
  */
 const levels = Object.entries({
   "group.version": 1,
