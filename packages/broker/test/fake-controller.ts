@@ -32,7 +32,11 @@ export class FakeController {
 
   constructor(records: readonly MetadataRecord[] = [], nodeId: NodeId = 1) {
     this.nodeId = nodeId;
-    this.image = replayAll(emptyImage, [{ kind: "cluster", clusterId }, ...records]);
+    this.image = replayAll(emptyImage, [
+      { kind: "cluster", clusterId },
+      { kind: "feature-level", level: 8 },
+      ...records,
+    ]);
   }
 
   readonly api: ControllerApi = {
