@@ -144,6 +144,13 @@ test("above the floor, an absent node or a report from an earlier incarnation ho
   expect(raise([3, { levelMax: top + 1, incarnation: incarnationOf(3) }]).records).toMatchObject([{ level: top + 1 }]);
 });
 
+test("the unfenced registration of a killed broker does not keep stored data below the floor", () => {
+  const image = { ...clusterOf(3), featureLevel: floor - 1 };
+  expect(image.brokers.get(3)).toMatchObject({ isFenced: false });
+  const reports = new Map([0, 1, 2, 3].map((nodeId) => [nodeId, { levelMax: top, incarnation: uuidOf(nodeId) }]));
+  expect(raiseFeatureLevel(image, [0], reports, new Set(), "unused").records).toMatchObject([{ level: top }]);
+});
+
 test("a level above this version's range is not replayed", () => {
   const bytes = encodeRecords([{ kind: "feature-level", level: top + 1 }]);
   expect(() => [...decodeRecords(bytes)]).toThrow(`this node supports only level ${top}`);

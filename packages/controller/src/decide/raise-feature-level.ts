@@ -55,6 +55,8 @@ function blocker(image: MetadataImage, nodeId: NodeId, report: LevelReport | und
   if (levelMax < floor) return `node ${nodeId} supports only level ${levelMax} (${upgradeStep})`;
   if (levelMax <= image.featureLevel)
     return `node ${nodeId} supports only level ${levelMax} (upgrade it, or unset its feature.level.max)`;
+  // Below the floor no broker registers or is fenced, so a killed broker's registration would block the raise for good.
+  if (isBelowFloor(image)) return undefined;
   const broker = image.brokers.get(nodeId);
   // The node may have been rolled back, and registered again, since it responded.
   const isStale = broker?.isFenced === false && incarnation !== undefined && broker.incarnation !== incarnation;
