@@ -3,7 +3,7 @@
 import type { IntactBatchesQuery } from "@varve/api";
 import type { RepairSource } from "@varve/log";
 import type { PartitionImage } from "@varve/metadata";
-import { ClusterError, type Offset, type PartitionId, toTopicId } from "@varve/model";
+import { type Offset, type PartitionId, toTopicId } from "@varve/model";
 import { createWorld } from "@varve/sim";
 import { expect, test } from "vitest";
 import { Repairs, type RepairsOptions, repairBackoffMsMax } from "../src/repair/repairs.ts";
@@ -73,14 +73,6 @@ test("a new finding is tried at once, while other logs retry against a stalled s
   expect(repairs.isExpected(idOf(0), range.from)).toBe(true);
   find(20);
   expect(attempts.at(-1)).toEqual({ partition: 20, atMs: world.nowMs });
-});
-
-test("a leader whose in-sync peer runs an older release hands over, at most once a minute", async () => {
-  const { world, repairs, resigned, find } = leader(() => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", "")));
-  find(0);
-  await world.runFor(repairBackoffMsMax - 1_000);
-  expect(resigned).toEqual([{ id: idOf(0), leaderEpoch: 3 }]);
-  expect(repairs.failureOf(idOf(0))?.problems).toEqual([expect.stringContaining("broker 2 runs an older release")]);
 });
 
 test("a range is not lost while a quarantined copy offers batches that were not installed", async () => {

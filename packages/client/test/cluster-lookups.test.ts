@@ -151,14 +151,7 @@ test("a stale broker cannot revert the client to a deleted topic, even if no oth
     expect(cluster.values("orders")).toEqual(["a", "b", "c", "d"]);
   }));
 
-test.each([
-  ["a lone broker with an old topic id is not believed at first", 4_000, undefined],
-  [
-    "a client misled to an old topic id recovers without duplicates once the broker catches up",
-    25_000,
-    { code: "UNKNOWN_TOPIC_ID", outcome: "unknown" },
-  ],
-])("%s", (_, pauseMs, error) =>
+test.each([4_000, 25_000])("a lone broker with an old topic id is not believed for %i ms", (pauseMs) =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
@@ -173,7 +166,7 @@ test.each([
     const turned = rejection(varve.send("orders", { value: "b" }));
     await world.runFor(pauseMs + 1_000);
     cluster.broker(3).catchUp();
-    expect({ error: await run(turned) }).toMatchObject({ error });
+    expect(await run(turned)).toBeUndefined();
     expect(await run(varve.send("orders", { value: "c" }))).toMatchObject({ offset: 2 });
     expect(cluster.values("orders")).toEqual(["a", "b", "c"]);
   }),

@@ -22,7 +22,7 @@ test.each<[object, string]>([
   [{ tls: { cert, key: key.replaceAll("PRIVATE", "ENCRYPTED PRIVATE") } }, "tls.key is encrypted"],
   [{ tls: { serverName: "" } }, "tls.serverName must be a host name"],
   [{ auth: "alice:hunter2" }, "auth must be { username, password } or { token }"],
-  [{ auth: { user: "alice", password: "hunter2" } }, "auth needs a username"],
+  [{ auth: { user: "alice", password: "hunter2" } }, "auth has no option user; use username"],
   [{ auth: { username: "alice" } }, "auth.password must be"],
   [
     { auth: { username: "alice", password: "hunter2", mechanism: "scram-sha-256" } },

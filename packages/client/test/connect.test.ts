@@ -5,7 +5,8 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { parseBootstrap } from "../src/facade/bootstrap.ts";
-import { connect, connectBounds, consumerBounds, producerBounds } from "../src/index.ts";
+import { connect } from "../src/index.ts";
+import { connectBounds, consumerBounds, producerBounds } from "../src/tooling.ts";
 import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";
 

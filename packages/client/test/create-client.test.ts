@@ -37,7 +37,7 @@ test.each([
   ["a", { signal: new AbortController().signal }, "no option signal"],
   ["a", { tls: { cafile: "ca.crt" } }, "tls has no option cafile"],
   ["a", { auth: { username: "ada" } }, "auth.password"],
-  ["a", null, "createClient is an object"],
+  ["a", null, "options of createClient are an object"],
 ])("the address %j with the options %j is rejected at once", (address, options, message) => {
   expect(() => createClient(address, options as object)).toThrow(message);
 });

@@ -20,6 +20,8 @@ import { type FakePartition, failed } from "./fake-partition.ts";
 
 /** What a broker knows of the cluster. */
 export interface View {
+  /** The metadata index, which is higher in a later view. */
+  readonly index: number;
   readonly brokers: readonly BrokerDescription[];
   readonly topics: readonly TopicDescription[];
 }

@@ -77,8 +77,11 @@ export class FakeCluster implements BrokerHost {
   }
 
   /** The current metadata. */
+  #lastIndex = 0;
+
   get view(): View {
     return {
+      index: ++this.#lastIndex,
       brokers: this.brokers.map(({ address, epoch, id }) => ({ address, epoch, id })),
       topics: [...this.topics.values()].map((topic) => described(topic)),
     };
@@ -178,6 +181,11 @@ export class FakeCluster implements BrokerHost {
 
   /** The admin API of `broker`. Changes take effect immediately. */
   adminOf(broker: FakeBroker): Omit<ClusterApi, keyof FakeBroker["data"]> {
+    const versioned = <T>(outcomes: Outcome<T>[], { index } = this.view) =>
+      outcomes.map((outcome) => ({
+        ...outcome,
+        metadataVersion: { quorumId: this.clusterId, index, brokerId: broker.id },
+      }));
     return {
       describeCluster: async () => ({
         clusterId: this.clusterId,
@@ -193,19 +201,25 @@ export class FakeCluster implements BrokerHost {
       },
       describeTopics: async (references) => {
         broker.lookUps += 1;
-        return references.map((reference): Outcome<TopicDescription> => {
-          const topic = broker.view.topics.find((one) => isMeant(one, reference));
-          return topic === undefined ? missing() : { kind: "ok", value: topic };
-        });
+        return versioned(
+          references.map((reference): Outcome<TopicDescription> => {
+            const topic = broker.view.topics.find((one) => isMeant(one, reference));
+            return topic === undefined ? missing() : { kind: "ok", value: topic };
+          }),
+          broker.view,
+        );
       },
-      createTopics: async (topics, validateOnly) => topics.map((topic) => this.#createOne(topic, validateOnly)),
+      createTopics: async (topics, validateOnly) =>
+        versioned(topics.map((topic) => this.#createOne(topic, validateOnly))),
       deleteTopics: async (references) =>
-        references.map((reference) => {
-          const topic = [...this.topics.values()].find((one) => isMeant(one, reference));
-          if (topic === undefined) return missing();
-          this.delete(topic.name);
-          return { kind: "ok", value: { name: topic.name, topicId: topic.topicId } };
-        }),
+        versioned(
+          references.map((reference) => {
+            const topic = [...this.topics.values()].find((one) => isMeant(one, reference));
+            if (topic === undefined) return missing();
+            this.delete(topic.name);
+            return { kind: "ok", value: { name: topic.name, topicId: topic.topicId } };
+          }),
+        ),
       createPartitions: async (name, count) => {
         const { partitions } = this.topics.get(name)!;
         while (partitions.length < count) partitions.push(new FakePartition());

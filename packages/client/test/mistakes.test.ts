@@ -38,6 +38,31 @@ test.each<[string, (varve: Varve) => unknown]>([
   withBroker(({ varve }) => expect(async () => act(varve)).rejects.toThrow(text)),
 );
 
+test.each<[string, (varve: Varve) => unknown]>([
+  ["connect has no option ssl; use tls: true", () => connect("broker:7070", { ssl: true } as never)],
+  ["work has no option limiter; use rateLimit", (varve) => varve.work("t", { group: "g", limiter: {} } as never)],
+  [
+    "retry has no option retries; use attempts",
+    (varve) => varve.work("t", { group: "g", retry: { retries: 1 } } as never),
+  ],
+])("rejects an unknown option: %s", (text, act) =>
+  withBroker(({ varve }) => expect(async () => act(varve)).rejects.toThrow(text)),
+);
+
+test("a broker that sends no metadata version is rejected with the upgrade step", () =>
+  withBroker(async ({ cluster, run, varve }) => {
+    cluster.create("t");
+    const { describeTopics } = cluster.api;
+    cluster.api.describeTopics = async (...args) =>
+      (await describeTopics(...args)).map((outcome) => ({ ...outcome, metadataVersion: undefined }));
+    await run(
+      expect(varve.send("t", { value: "x" })).rejects.toMatchObject({
+        code: "UNSUPPORTED_VERSION",
+        message: expect.stringContaining("upgrade every node to 0.5.0"),
+      }),
+    );
+  }));
+
 test("deleteRecords with offset instead of before deletes nothing", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("t");

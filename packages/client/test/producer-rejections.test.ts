@@ -38,37 +38,6 @@ test("an oversized record is rejected by the client or the leader, and others pr
     expect(last).toMatchObject({ status: "fulfilled", value: { offset: 1 } });
   }));
 
-test.each([false, true])(
-  "a record that fits only compressed is stored once after an unknown outcome (first attempt stored: %s)",
-  (isStored) =>
-    withBroker(async ({ cluster, run, varve }) => {
-      cluster.create("orders");
-      const limit = cluster.batchBytesMax;
-      cluster.onProduce = (_entry, store) => {
-        if (cluster.produceRequests.length === 1) {
-          cluster.batchBytesMax = Number.POSITIVE_INFINITY;
-          if (isStored) store();
-          cluster.batchBytesMax = limit;
-          return failed("NOT_LEADER_OR_FOLLOWER");
-        }
-        const result = store();
-        if (result.kind !== "failed") return result;
-        return {
-          ...result,
-          failure: { ...result.failure, details: { ...result.failure.details, allowsAnyRatio: true } },
-        };
-      };
-      const send = (value: string) => run(varve.send("orders", { value }, { compression: "gzip" }));
-      expect(await send("x".repeat(2 * limit))).toMatchObject({ offset: 0 });
-      expect(cluster.produceRequests.map(({ entries }) => entries[0]!.batch.length > limit)).toEqual([
-        true,
-        true,
-        false,
-      ]);
-      expect(await send("next")).toMatchObject({ offset: 1 });
-    }),
-);
-
 test.each([
   [20_000, "the producer's batchBytesMax"],
   [5_000, "the topic's max.message.bytes"],

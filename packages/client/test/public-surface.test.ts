@@ -1,7 +1,6 @@
 // Compile-time checks of the public types, and a runtime check of the `send` overloads.
 
 import { expect, expectTypeOf, test } from "vitest";
-import * as root from "../src/index.ts";
 import {
   type ClusterError,
   type ConsumedBatch,
@@ -18,7 +17,6 @@ import {
   toOffset,
   type Varve,
 } from "../src/index.ts";
-import * as tooling from "../src/tooling.ts";
 import { withBroker } from "./broker-fixture.ts";
 
 test("one record gives one receipt, a list gives a list", () =>
@@ -83,8 +81,4 @@ test("errors carry a code, help and an outcome", () => {
     outcome: "unknown",
   });
   expect(error.help).toContain("timed out");
-});
-
-test("the root has every name of the tooling entry, which the packed package re-exports from it", () => {
-  expect(Object.keys(tooling).filter((name) => !(name in root))).toEqual([]);
 });

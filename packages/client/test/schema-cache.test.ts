@@ -3,7 +3,8 @@
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { decodedJson, RecordDecoder, SchemaCache, schemaCacheLimits } from "../src/index.ts";
+import { RecordDecoder } from "../src/index.ts";
+import { decodedJson, SchemaCache, schemaCacheLimits } from "../src/tooling.ts";
 
 /** An Avro int with the value 1. */
 const recordOf = (id: number) => ({ key: null, value: Uint8Array.of(0, 0, 0, 0, id, 2) });
@@ -64,12 +65,6 @@ test("a known schema outlasts an outage, but not a revoked permission", async ()
   registry.nowMs += schemaCacheLimits.schemaMs;
   registry.failure = new ClusterError("TOPIC_AUTHORIZATION_FAILED", "denied");
   await expect(read(1)).rejects.toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED" });
-});
-
-test("a cluster without a registry has no schemas", async () => {
-  const { registry, read } = setUp();
-  registry.failure = new ClusterError("UNSUPPORTED_VERSION", "unknown method");
-  expect(await read(1)).toBeUndefined();
 });
 
 test("the oldest schemas make way once the text exceeds the limit", async () => {

@@ -174,14 +174,3 @@ test("a change succeeds although one broker rejects the sync and another never r
   await rig.run(rig.security.deleteUser("alice"));
   expect(Math.round(rig.world.nowMs / 100) * 100).toBe(syncAccessMsMax);
 });
-
-test("a node that predates key prefixes is named as the cause", async () => {
-  using rig = fixture();
-  const { world, api, security } = rig;
-  const rejection = new ClusterError("INVALID_REQUEST", "resource_type must be one of topic, group");
-  api.createAcls.mockRejectedValue(rejection);
-  api.deleteAcls.mockRejectedValue(rejection);
-  const unsupported = { code: "UNSUPPORTED_VERSION", message: expect.stringContaining("newer release") };
-  await expect(world.run(security.createAcls([{ ...spec, keyPrefix: "a/" }]))).rejects.toMatchObject(unsupported);
-  await expect(world.run(security.deleteAcls({ keyPrefix: "a/" }))).rejects.toMatchObject(unsupported);
-});

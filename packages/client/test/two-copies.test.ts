@@ -2,6 +2,7 @@
 
 import { registerHooks } from "node:module";
 import { expect, test } from "vitest";
+import { blendWithCause } from "../src/base/errors/errors.ts";
 import * as ours from "../src/index.ts";
 import * as ourState from "../src/state/index.ts";
 import { withBroker } from "./broker-fixture.ts";
@@ -48,6 +49,15 @@ test("the brand is no property of an error, and matches no other value", () => {
   expect(JSON.stringify(error)).toBe('{"name":"ClusterError","code":"INVALID_CONFIG"}');
   for (const value of [null, undefined, "x", { ...error }, Object.create(null), ours.ClusterError.prototype])
     expect(value instanceof ours.ClusterError).toBe(false);
+});
+
+test("a failed pipeline's error has both of its classes in another copy", () => {
+  const cause = Object.freeze(new ours.ClusterError("INVALID_CONFIG", "x"));
+  const position = { topic: "orders", partition: 0, offset: ours.toOffset(0) };
+  const error = blendWithCause(new ours.HandlerError(position, "failed", cause));
+  expect(error).toBeInstanceOf(theirs.HandlerError);
+  expect(error).toBeInstanceOf(theirs.ClusterError);
+  expect(cause).not.toBeInstanceOf(ours.HandlerError);
 });
 
 test("a client takes another copy's queue definition", () =>

@@ -1,8 +1,6 @@
 // A copy of a group reads what the group would: partitions and topics that are newer than its subscription.
 
-import { GroupShard } from "@varve/coordinators";
-import { ClusterError } from "@varve/model";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { twoSiteWorld, values } from "../../../packages/mirror/test/scenarios/world.ts";
 
 /** Group "billing" has read a pattern and stopped. Then its topic got 30 records in 3 partitions, and a new one 5. */
@@ -30,13 +28,6 @@ async function stoppedGroup() {
     return { ...target, warnings };
   };
   return { ...sites, source, create, read, promote };
-}
-
-function removeExportCall(): void {
-  const details = { reason: "unknown-method" } as const;
-  const spy = vi.spyOn(GroupShard.prototype, "exportGroup");
-  spy.mockRejectedValue(new ClusterError("UNSUPPORTED_VERSION", "unknown method", { details }));
-  onTestFinished(() => spy.mockRestore());
 }
 
 test.each([
@@ -68,15 +59,5 @@ test("a group that a seek has copied reads added partitions and new topics", asy
 test("a seek of one topic copies nothing about the others", async () => {
   using m = await stoppedGroup();
   await m.run(m.source.admin.groups.seek("renamed", { group: "billing" }, { topics: ["orders-eu"] }));
-  expect(await m.read(m.source, "renamed")).toBe(30);
-});
-
-test("from an older release, both copies get the added partitions, and the mirror warns of patterns", async () => {
-  using m = await stoppedGroup();
-  removeExportCall();
-  const target = await m.promote();
-  expect(target.warnings).toEqual([expect.stringContaining("upgrade the source")]);
-  expect(await m.read(target)).toBe(30);
-  await m.run(m.source.admin.groups.seek("renamed", { group: "billing" }));
   expect(await m.read(m.source, "renamed")).toBe(30);
 });

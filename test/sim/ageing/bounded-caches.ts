@@ -11,8 +11,6 @@ export const boundedCaches: Readonly<Record<string, string>> = {
   "entries of #addresses in client/src/connection/brokers/coordinator-calls.ts": "cleared at `cachedIdsMax`",
   "entries of #statusAtMs in client/src/connection/brokers/broker-order.ts": "one entry for each current broker",
   "entries of #topics in client/src/connection/metadata/metadata-cache.ts": "the oldest go above `topicsMax`",
-  "entries of #incumbents in client/src/connection/metadata/topic-id-vote.ts": "the oldest go above `topicsMax`",
-  "entries of #retired in client/src/connection/metadata/topic-id-vote.ts": "the oldest go above `topicsMax`",
   "entries of #newest in client/src/connection/metadata/topic-ids.ts": "the oldest go above `topicsMax`",
   "entries of #lookups in client/src/log/job-records/job-checks.ts": "cleared at `topicsMax`",
   "entries of #entries in gateways/core/src/fairness/sized-cache.ts": "the least recently used go above its allowance",

@@ -117,8 +117,6 @@ export interface SourceGroup {
   readonly offsets: readonly SourceOffset[];
   /** What the source's group has subscribed to. Absent for a Kafka source, whose groups keep no such history. */
   readonly history?: GroupHistory | undefined;
-  /** Whether the source's release cannot export histories, so that `history` comes from `inferHistory`. */
-  readonly isHistoryInferred?: boolean | undefined;
 }
 
 /** A source's ACLs in Varve's terms. They never allow more than the source does. */

@@ -207,7 +207,7 @@ export interface ArchivedTopic {
 }
 
 /**
- * Returns once the controller has started the plan. Needs feature level 5.
+ * Returns once the controller has started the plan.
  */
 export interface BalanceClusterRequestInput {
   /**
@@ -230,7 +230,7 @@ export interface BalanceClusterRequestInput {
 }
 
 /**
- * Returns once the controller has started the plan. Needs feature level 5.
+ * Returns once the controller has started the plan.
  */
 export interface BalanceClusterRequest {
   /**
@@ -640,7 +640,7 @@ export interface CreatePartitionsRequestInput {
   partitionCount?: number | undefined;
   validateOnly?: boolean | undefined;
   /**
-   * One per new partition; empty for automatic placement. Needs feature level 2.
+   * One per new partition; empty for automatic placement.
    */
   assignments?: readonly ReplicaListInput[] | undefined;
 }
@@ -653,7 +653,7 @@ export interface CreatePartitionsRequest {
   partitionCount: number;
   validateOnly: boolean;
   /**
-   * One per new partition; empty for automatic placement. Needs feature level 2.
+   * One per new partition; empty for automatic placement.
    */
   assignments: readonly ReplicaList[];
 }
@@ -966,9 +966,6 @@ export interface DescribeHealthResponseInput {
    * What the live brokers report, problems first. At most 100.
    */
   findings?: readonly HealthFindingInput[] | undefined;
-  /**
-   * Older brokers omit it.
-   */
   view?: HealthViewInput | null | undefined;
   _controllerId?: "controllerId" | undefined;
   _featureLevel?: "featureLevel" | undefined;
@@ -1006,9 +1003,6 @@ export interface DescribeHealthResponse {
    * What the live brokers report, problems first. At most 100.
    */
   findings: readonly HealthFinding[];
-  /**
-   * Older brokers omit it.
-   */
   view: HealthView | null;
   _controllerId?: "controllerId" | undefined;
   _featureLevel?: "featureLevel" | undefined;
@@ -1864,7 +1858,7 @@ export interface NewTopicInput {
   replicationFactor?: number | undefined;
   config?: Readonly<Record<string, string>> | undefined;
   /**
-   * One per partition; empty for automatic placement. Needs feature level 2.
+   * One per partition; empty for automatic placement.
    */
   assignments?: readonly ReplicaListInput[] | undefined;
 }
@@ -1881,7 +1875,7 @@ export interface NewTopic {
   replicationFactor: number;
   config: Readonly<Record<string, string>>;
   /**
-   * One per partition; empty for automatic placement. Needs feature level 2.
+   * One per partition; empty for automatic placement.
    */
   assignments: readonly ReplicaList[];
 }
@@ -2127,7 +2121,7 @@ export interface ReassignmentInput {
   replicas?: readonly number[] | undefined;
   /**
    * Limits what each broker sends, and what each receives, for all moves with this rate; 0 for no
-   * limit. Needs feature level 5: older brokers ignore it.
+   * limit.
    */
   throttleBytesPerSecond?: number | undefined;
 }
@@ -2141,7 +2135,7 @@ export interface Reassignment {
   replicas: readonly number[];
   /**
    * Limits what each broker sends, and what each receives, for all moves with this rate; 0 for no
-   * limit. Needs feature level 5: older brokers ignore it.
+   * limit.
    */
   throttleBytesPerSecond: number;
 }
@@ -2545,7 +2539,7 @@ export interface SaveMirrorResponse {
 }
 
 /**
- * Demotes a node's brokers until this is reversed, or ends any demotion of them. Needs feature level 8.
+ * Demotes a node's brokers until this is reversed, or ends any demotion of them.
  */
 export interface SetDemotedRequestInput {
   nodeId?: number | undefined;
@@ -2553,7 +2547,7 @@ export interface SetDemotedRequestInput {
 }
 
 /**
- * Demotes a node's brokers until this is reversed, or ends any demotion of them. Needs feature level 8.
+ * Demotes a node's brokers until this is reversed, or ends any demotion of them.
  */
 export interface SetDemotedRequest {
   nodeId: number;
@@ -3096,19 +3090,13 @@ export interface AlterMirrorRequestInput {
   promotion?: string | undefined;
   validateOnly?: boolean | undefined;
   /**
-   * Of topics that the source has deleted. From feature level 7.
+   * Of topics that the source has deleted.
    */
   topicIds?: readonly Uint8Array[] | undefined;
-  /**
-   * From feature level 7.
-   */
   action?: MirrorActionInput | null | undefined;
-  /**
-   * From feature level 7.
-   */
   tornRanges?: readonly TornRangeInput[] | undefined;
   /**
-   * Keys to add to the mirror's notes. From feature level 7.
+   * Keys to add to the mirror's notes.
    */
   notes?: readonly string[] | undefined;
   _action?: "action" | undefined;
@@ -3140,19 +3128,13 @@ export interface AlterMirrorRequest {
   promotion: string;
   validateOnly: boolean;
   /**
-   * Of topics that the source has deleted. From feature level 7.
+   * Of topics that the source has deleted.
    */
   topicIds: readonly Uint8Array[];
-  /**
-   * From feature level 7.
-   */
   action?: MirrorAction | null | undefined;
-  /**
-   * From feature level 7.
-   */
   tornRanges: readonly TornRange[];
   /**
-   * Keys to add to the mirror's notes. From feature level 7.
+   * Keys to add to the mirror's notes.
    */
   notes: readonly string[];
   _action?: "action" | undefined;
@@ -3325,7 +3307,7 @@ export interface CopyLimitInput {
   partition?: number | undefined;
   endOffset?: number | undefined;
   /**
-   * How far the start of a repartition topic may rise. From feature level 7.
+   * How far the start of a repartition topic may rise.
    */
   startOffset?: number | undefined;
   _startOffset?: "startOffset" | undefined;
@@ -3336,7 +3318,7 @@ export interface CopyLimit {
   partition: number;
   endOffset: number;
   /**
-   * How far the start of a repartition topic may rise. From feature level 7.
+   * How far the start of a repartition topic may rise.
    */
   startOffset?: number | undefined;
   _startOffset?: "startOffset" | undefined;
@@ -3351,7 +3333,7 @@ export interface CopyReportInput {
   isSealed?: boolean | undefined;
   problem?: string | undefined;
   /**
-   * The source has removed records that the copy needs within its limit. From feature level 7.
+   * The source has removed records that the copy needs within its limit.
    */
   needsLaterCut?: boolean | undefined;
 }
@@ -3365,7 +3347,7 @@ export interface CopyReport {
   isSealed: boolean;
   problem: string;
   /**
-   * The source has removed records that the copy needs within its limit. From feature level 7.
+   * The source has removed records that the copy needs within its limit.
    */
   needsLaterCut: boolean;
 }
@@ -3412,7 +3394,7 @@ export interface DescribeNodeResponseInput {
   featureLevels?: FeatureLevelRangeInput | null | undefined;
   phase?: NodePhaseInput | undefined;
   /**
-   * The wall clock of the node's machine, without the node's correction. An older release omits it.
+   * The wall clock of the node's machine, without the node's correction.
    */
   machineTimeMs?: number | undefined;
   /**
@@ -3431,7 +3413,7 @@ export interface DescribeNodeResponse {
   featureLevels: FeatureLevelRange | null;
   phase: NodePhase;
   /**
-   * The wall clock of the node's machine, without the node's correction. An older release omits it.
+   * The wall clock of the node's machine, without the node's correction.
    */
   machineTimeMs?: number | undefined;
   /**
@@ -3978,7 +3960,7 @@ export interface LogBoundsResultInput {
   logStart?: number | undefined;
   highWatermark?: number | undefined;
   /**
-   * The end for read-committed consumers. Older brokers omit it.
+   * The end for read-committed consumers.
    */
   stableEnd?: number | undefined;
   _stableEnd?: "stableEnd" | undefined;
@@ -3990,7 +3972,7 @@ export interface LogBoundsResult {
   logStart: number;
   highWatermark: number;
   /**
-   * The end for read-committed consumers. Older brokers omit it.
+   * The end for read-committed consumers.
    */
   stableEnd?: number | undefined;
   _stableEnd?: "stableEnd" | undefined;
@@ -4504,7 +4486,7 @@ export interface ProbeLinkResponse {
 }
 
 /**
- * From a follower of a tiered partition to its leader. Needs feature level 5.
+ * From a follower of a tiered partition to its leader.
  */
 export interface ProducerStateRequestInput {
   topicId?: Uint8Array | undefined;
@@ -4517,7 +4499,7 @@ export interface ProducerStateRequestInput {
 }
 
 /**
- * From a follower of a tiered partition to its leader. Needs feature level 5.
+ * From a follower of a tiered partition to its leader.
  */
 export interface ProducerStateRequest {
   topicId: Uint8Array;
@@ -4575,9 +4557,6 @@ export interface ProtocolListener {
   address: string;
 }
 
-/**
- * Needs feature level 5.
- */
 export interface PublishSettingsRequestInput {
   brokerId?: number | undefined;
   brokerEpoch?: number | undefined;
@@ -4587,9 +4566,6 @@ export interface PublishSettingsRequestInput {
   file?: Readonly<Record<string, string>> | undefined;
 }
 
-/**
- * Needs feature level 5.
- */
 export interface PublishSettingsRequest {
   brokerId: number;
   brokerEpoch: number;
@@ -4700,7 +4676,7 @@ export interface RecentLatency {
 }
 
 /**
- * Replaces a node's settings of the resource type "node-memory". Needs feature level 8.
+ * Replaces a node's settings of the resource type "node-memory".
  */
 export interface RecordMemoryRequestInput {
   nodeId?: number | undefined;
@@ -4711,7 +4687,7 @@ export interface RecordMemoryRequestInput {
 }
 
 /**
- * Replaces a node's settings of the resource type "node-memory". Needs feature level 8.
+ * Replaces a node's settings of the resource type "node-memory".
  */
 export interface RecordMemoryRequest {
   nodeId: number;
@@ -5086,7 +5062,7 @@ export interface ReportDuplicateResponse {
 }
 
 /**
- * Takes back the progress of groups on records that a returning cluster discards. From feature level 7.
+ * Takes back the progress of groups on records that a returning cluster discards.
  */
 export interface RewindGroupsRequestInput {
   topicId?: Uint8Array | undefined;
@@ -5117,7 +5093,7 @@ export interface RewindGroupsRequestInput {
 }
 
 /**
- * Takes back the progress of groups on records that a returning cluster discards. From feature level 7.
+ * Takes back the progress of groups on records that a returning cluster discards.
  */
 export interface RewindGroupsRequest {
   topicId: Uint8Array;
@@ -5167,11 +5143,11 @@ export interface StoreMirroredOffsetsRequestInput {
   sequence?: number | undefined;
   groups?: readonly MirroredGroupInput[] | undefined;
   /**
-   * Stores only the offsets of partitions in which the group has none. From feature level 7.
+   * Stores only the offsets of partitions in which the group has none.
    */
   isProvisional?: boolean | undefined;
   /**
-   * Deletes the offsets of these partitions, and a group that has no others. From feature level 7.
+   * Deletes the offsets of these partitions, and a group that has no others.
    */
   isDeletion?: boolean | undefined;
 }
@@ -5182,11 +5158,11 @@ export interface StoreMirroredOffsetsRequest {
   sequence: number;
   groups: readonly MirroredGroup[];
   /**
-   * Stores only the offsets of partitions in which the group has none. From feature level 7.
+   * Stores only the offsets of partitions in which the group has none.
    */
   isProvisional: boolean;
   /**
-   * Deletes the offsets of these partitions, and a group that has no others. From feature level 7.
+   * Deletes the offsets of these partitions, and a group that has no others.
    */
   isDeletion: boolean;
 }
@@ -5585,17 +5561,8 @@ export interface JobChangeInput {
   cause?: string | undefined;
   result?: JobResultInput | null | undefined;
   progress?: Uint8Array | undefined;
-  /**
-   * Needs feature level 6.
-   */
   entry?: JobEntryInput | null | undefined;
-  /**
-   * Needs feature level 6.
-   */
   nextOffset?: number | undefined;
-  /**
-   * Needs feature level 6.
-   */
   log?: string | undefined;
   _ending?: "ending" | undefined;
   _nextOffset?: "nextOffset" | undefined;
@@ -5612,17 +5579,8 @@ export interface JobChange {
   cause: string;
   result: JobResult | null;
   progress: Uint8Array;
-  /**
-   * Needs feature level 6.
-   */
   entry: JobEntry | null;
-  /**
-   * Needs feature level 6.
-   */
   nextOffset?: number | undefined;
-  /**
-   * Needs feature level 6.
-   */
   log?: string | undefined;
   _ending?: "ending" | undefined;
   _nextOffset?: "nextOffset" | undefined;
@@ -5770,7 +5728,7 @@ export interface OpenTransaction {
 }
 
 /**
- * From feature level 6. The server skips the groups that it does not coordinate.
+ * The server skips the groups that it does not coordinate.
  */
 export interface QueueHeartbeatsRequestInput {
   /**
@@ -5780,7 +5738,7 @@ export interface QueueHeartbeatsRequestInput {
 }
 
 /**
- * From feature level 6. The server skips the groups that it does not coordinate.
+ * The server skips the groups that it does not coordinate.
  */
 export interface QueueHeartbeatsRequest {
   /**
@@ -5954,7 +5912,7 @@ export interface QueueStatusResponse {
 }
 
 /**
- * From feature level 6. A former leader tells its successor which reserved jobs no worker has.
+ * A former leader tells its successor which reserved jobs no worker has.
  */
 export interface ReleaseReservationRequestInput {
   groupId?: string | undefined;
@@ -5971,7 +5929,7 @@ export interface ReleaseReservationRequestInput {
 }
 
 /**
- * From feature level 6. A former leader tells its successor which reserved jobs no worker has.
+ * A former leader tells its successor which reserved jobs no worker has.
  */
 export interface ReleaseReservationRequest {
   groupId: string;
@@ -5994,7 +5952,7 @@ export interface ReleaseReservationResponse {
 }
 
 /**
- * From feature level 6. The leader appends the batch unless the partition has one of its letters.
+ * The leader appends the batch unless the partition has one of its letters.
  */
 export interface StoreDeadLettersRequestInput {
   topicId?: Uint8Array | undefined;
@@ -6010,7 +5968,7 @@ export interface StoreDeadLettersRequestInput {
 }
 
 /**
- * From feature level 6. The leader appends the batch unless the partition has one of its letters.
+ * The leader appends the batch unless the partition has one of its letters.
  */
 export interface StoreDeadLettersRequest {
   topicId: Uint8Array;
@@ -6104,7 +6062,7 @@ export interface TransactionMarkerInput {
    */
   transactionNumber?: number | undefined;
   /**
-   * In a commit marker for the offsets topic: the other topics of the transaction. From feature level 7.
+   * In a commit marker for the offsets topic: the other topics of the transaction.
    */
   topicIds?: readonly Uint8Array[] | undefined;
 }
@@ -6124,7 +6082,7 @@ export interface TransactionMarker {
    */
   transactionNumber: number;
   /**
-   * In a commit marker for the offsets topic: the other topics of the transaction. From feature level 7.
+   * In a commit marker for the offsets topic: the other topics of the transaction.
    */
   topicIds: readonly Uint8Array[];
 }
@@ -6768,7 +6726,7 @@ export interface ProduceResultInput {
   appendTimeMs?: number | undefined;
   logStartOffset?: number | undefined;
   /**
-   * Set if the batch violates a topic config. Brokers before 0.3.0 never set it.
+   * Set if the batch violates a topic config.
    */
   errorDetails?: ErrorDetailsInput | null | undefined;
   _appendTimeMs?: "appendTimeMs" | undefined;
@@ -6790,7 +6748,7 @@ export interface ProduceResult {
   appendTimeMs?: number | undefined;
   logStartOffset: number;
   /**
-   * Set if the batch violates a topic config. Brokers before 0.3.0 never set it.
+   * Set if the batch violates a topic config.
    */
   errorDetails: ErrorDetails | null;
   _appendTimeMs?: "appendTimeMs" | undefined;
@@ -7293,7 +7251,7 @@ export interface CommitOffsetsRequestInput {
   sequence?: number | undefined;
   /**
    * Where a redrive has copied the dead letters that this commit counts as done. At most 10,000,
-   * and only with a single offset of a group `ID.redrive`. Ignored below feature level 7.
+   * and only with a single offset of a group `ID.redrive`.
    */
   redriveTargets?: readonly RedriveTargetInput[] | undefined;
   /**
@@ -7320,7 +7278,7 @@ export interface CommitOffsetsRequest {
   sequence?: number | undefined;
   /**
    * Where a redrive has copied the dead letters that this commit counts as done. At most 10,000,
-   * and only with a single offset of a group `ID.redrive`. Ignored below feature level 7.
+   * and only with a single offset of a group `ID.redrive`.
    */
   redriveTargets: readonly RedriveTarget[];
   /**
@@ -8562,7 +8520,7 @@ export interface DescribeJobRequestInput {
   timestamp?: number | undefined;
   /**
    * If the log has lost its tail and the record at `position` has another timestamp, the job is "unknown" and
-   * has no position. An older server ignores it.
+   * has no position.
    */
   checksTimestamp?: boolean | undefined;
   /**
@@ -8589,7 +8547,7 @@ export interface DescribeJobRequest {
   timestamp?: number | undefined;
   /**
    * If the log has lost its tail and the record at `position` has another timestamp, the job is "unknown" and
-   * has no position. An older server ignores it.
+   * has no position.
    */
   checksTimestamp?: boolean | undefined;
   /**
@@ -9795,11 +9753,11 @@ export interface AcknowledgementInput {
   result?: JobResultInput | null | undefined;
   /**
    * With RETURN or POSTPONE: no handler saw the job, so it does not count against the rate limit, however late it
-   * returns. An older server counts every postponed job.
+   * returns.
    */
   isUnstarted?: boolean | undefined;
   /**
-   * With RENEW: restores a lock that has expired, unless the job has been delivered since. An older server ignores it.
+   * With RENEW: restores a lock that has expired, unless the job has been delivered since.
    */
   mayRelock?: boolean | undefined;
   /**
@@ -9817,12 +9775,12 @@ export interface AcknowledgementInput {
   durationMs?: number | undefined;
   /**
    * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has lost
-   * them and other records have their offsets. An older server ignores it.
+   * them and other records have their offsets.
    */
   leaderEpoch?: number | undefined;
   /**
    * With RELEASE, for the gateways of other nodes: the node's shutdown has ended the delivery. It is no attempt, but
-   * the job's next delivery count is above 1. An older server counts it.
+   * the job's next delivery count is above 1.
    */
   isInterrupted?: boolean | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
@@ -9875,11 +9833,11 @@ export interface Acknowledgement {
   result: JobResult | null;
   /**
    * With RETURN or POSTPONE: no handler saw the job, so it does not count against the rate limit, however late it
-   * returns. An older server counts every postponed job.
+   * returns.
    */
   isUnstarted: boolean;
   /**
-   * With RENEW: restores a lock that has expired, unless the job has been delivered since. An older server ignores it.
+   * With RENEW: restores a lock that has expired, unless the job has been delivered since.
    */
   mayRelock: boolean;
   /**
@@ -9897,12 +9855,12 @@ export interface Acknowledgement {
   durationMs?: number | undefined;
   /**
    * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has lost
-   * them and other records have their offsets. An older server ignores it.
+   * them and other records have their offsets.
    */
   leaderEpoch?: number | undefined;
   /**
    * With RELEASE, for the gateways of other nodes: the node's shutdown has ended the delivery. It is no attempt, but
-   * the job's next delivery count is above 1. An older server counts it.
+   * the job's next delivery count is above 1.
    */
   isInterrupted: boolean;
   _deliveryCount?: "deliveryCount" | undefined;
@@ -9952,38 +9910,35 @@ export interface AcquireRequestInput {
   storedCodecs?: readonly string[] | undefined;
   /**
    * The duration of these locks, up to 12 hours. Absent selects the group's.
-   * Needs feature level 5; an older server ignores it.
    */
   lockMs?: number | undefined;
   /**
    * A filter on key and headers, as JSON. Jobs that it rejects stay for other workers.
-   * Needs feature level 5; an older server ignores it.
    */
   filter?: string | undefined;
   /**
    * With order per key, up to this many consecutive jobs of a key. 0 means 1.
-   * Needs feature level 5; an older server ignores it.
    */
   jobsPerKey?: number | undefined;
   /**
    * From 1 on, it numbers the repeats of a request that failed or got no response. The server first returns
    * every job that the member holds in these partitions, and ends its requests with a lower number.
-   * `max_records` may then be 0. An older server ignores it.
+   * `max_records` may then be 0.
    */
   retry?: number | undefined;
   /**
    * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner, so that the request cannot
-   * create it. A server without feature level 6 ignores it.
+   * create it.
    */
   ifOwner?: string | undefined;
   /**
    * With order per key, a key's first unfinished job is delivered again although later jobs of its run are
-   * still locked. An older server ignores it.
+   * still locked.
    */
   ignoresLaterLocks?: boolean | undefined;
   /**
    * Takes only jobs that wait for the keys of these, which the member holds. At most 1,000. The worker must run each
-   * key's jobs in order. An older server ignores it.
+   * key's jobs in order.
    */
   follows?: readonly FollowedJobInput[] | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -10030,38 +9985,35 @@ export interface AcquireRequest {
   storedCodecs: readonly string[];
   /**
    * The duration of these locks, up to 12 hours. Absent selects the group's.
-   * Needs feature level 5; an older server ignores it.
    */
   lockMs?: number | undefined;
   /**
    * A filter on key and headers, as JSON. Jobs that it rejects stay for other workers.
-   * Needs feature level 5; an older server ignores it.
    */
   filter: string;
   /**
    * With order per key, up to this many consecutive jobs of a key. 0 means 1.
-   * Needs feature level 5; an older server ignores it.
    */
   jobsPerKey: number;
   /**
    * From 1 on, it numbers the repeats of a request that failed or got no response. The server first returns
    * every job that the member holds in these partitions, and ends its requests with a lower number.
-   * `max_records` may then be 0. An older server ignores it.
+   * `max_records` may then be 0.
    */
   retry: number;
   /**
    * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner, so that the request cannot
-   * create it. A server without feature level 6 ignores it.
+   * create it.
    */
   ifOwner?: string | undefined;
   /**
    * With order per key, a key's first unfinished job is delivered again although later jobs of its run are
-   * still locked. An older server ignores it.
+   * still locked.
    */
   ignoresLaterLocks: boolean;
   /**
    * Takes only jobs that wait for the keys of these, which the member holds. At most 1,000. The worker must run each
-   * key's jobs in order. An older server ignores it.
+   * key's jobs in order.
    */
   follows: readonly FollowedJob[];
   _lockMs?: "lockMs" | undefined;
@@ -10110,7 +10062,7 @@ export interface AcquireResultInput {
    */
   timeMs?: number | undefined;
   /**
-   * The group's share.delivery.count.limit. Absent from an older server.
+   * The group's share.delivery.count.limit.
    */
   deliveryLimit?: number | undefined;
   _timeMs?: "timeMs" | undefined;
@@ -10145,7 +10097,7 @@ export interface AcquireResult {
    */
   timeMs?: number | undefined;
   /**
-   * The group's share.delivery.count.limit. Absent from an older server.
+   * The group's share.delivery.count.limit.
    */
   deliveryLimit?: number | undefined;
   _timeMs?: "timeMs" | undefined;
@@ -10182,17 +10134,17 @@ export interface AlterQueueConfigRequestInput {
   unset?: readonly string[] | undefined;
   validateOnly?: boolean | undefined;
   /**
-   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner. Needs feature level 5.
+   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner.
    */
   ifOwner?: string | undefined;
   /**
    * The member whose start causes the change, or empty for a declaration. Neither changes a declared policy,
-   * and a member's change yields to workers that disagree. An older server ignores it.
+   * and a member's change yields to workers that disagree.
    */
   workerId?: string | undefined;
   /**
-   * A key whose entry in share.paused.keys changes, while the others stay. Needs feature level 7.
-   * `set` must hold just that setting, with an empty value, so that an older server rejects the request.
+   * A key whose entry in share.paused.keys changes, while the others stay.
+   * `set` must hold just that setting, with an empty value.
    */
   pauseKey?: string | undefined;
   /**
@@ -10211,17 +10163,17 @@ export interface AlterQueueConfigRequest {
   unset: readonly string[];
   validateOnly: boolean;
   /**
-   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner. Needs feature level 5.
+   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner.
    */
   ifOwner?: string | undefined;
   /**
    * The member whose start causes the change, or empty for a declaration. Neither changes a declared policy,
-   * and a member's change yields to workers that disagree. An older server ignores it.
+   * and a member's change yields to workers that disagree.
    */
   workerId?: string | undefined;
   /**
-   * A key whose entry in share.paused.keys changes, while the others stay. Needs feature level 7.
-   * `set` must hold just that setting, with an empty value, so that an older server rejects the request.
+   * A key whose entry in share.paused.keys changes, while the others stay.
+   * `set` must hold just that setting, with an empty value.
    */
   pauseKey?: string | undefined;
   /**
@@ -10401,11 +10353,11 @@ export interface DescribeQueueResponseInput {
   partitions?: readonly QueuePartitionInput[] | undefined;
   /**
    * The names of the deleted topics that the group has read, until it reads a topic with that name again.
-   * An empty name stands for topics whose names are unknown. From feature level 8.
+   * An empty name stands for topics whose names are unknown.
    */
   deletedTopics?: readonly string[] | undefined;
   /**
-   * Whether `deleted_topics` is kept. Below feature level 8, it is always empty.
+   * Always true. The SDK of 0.5.0 reads it.
    */
   keepsDeletedTopics?: boolean | undefined;
   /**
@@ -10427,11 +10379,11 @@ export interface DescribeQueueResponse {
   partitions: readonly QueuePartition[];
   /**
    * The names of the deleted topics that the group has read, until it reads a topic with that name again.
-   * An empty name stands for topics whose names are unknown. From feature level 8.
+   * An empty name stands for topics whose names are unknown.
    */
   deletedTopics: readonly string[];
   /**
-   * Whether `deleted_topics` is kept. Below feature level 8, it is always empty.
+   * Always true. The SDK of 0.5.0 reads it.
    */
   keepsDeletedTopics: boolean;
   /**
@@ -10503,7 +10455,7 @@ export const JobAction = {
    */
   JOB_ACTION_RETURN: 5,
   /**
-   * The job returns after `delay_ms`, and the delivery is not counted. An older server rejects it.
+   * The job returns after `delay_ms`, and the delivery is not counted.
    */
   JOB_ACTION_POSTPONE: 6,
 } as const;
@@ -10531,7 +10483,7 @@ export type JobActionInput =
    */
   | 5
   /**
-   * The job returns after `delay_ms`, and the delivery is not counted. An older server rejects it.
+   * The job returns after `delay_ms`, and the delivery is not counted.
    */
   | 6
 
@@ -10758,7 +10710,7 @@ export interface ListJobsRequestInput {
    */
   readsAhead?: boolean | undefined;
   /**
-   * Leaves out the jobs that a gateway's node holds for a connection. Brokers below feature level 6 may ignore it.
+   * Leaves out the jobs that a gateway's node holds for a connection.
    */
   skipsHeld?: boolean | undefined;
   /**
@@ -10789,7 +10741,7 @@ export interface ListJobsRequest {
    */
   readsAhead?: boolean | undefined;
   /**
-   * Leaves out the jobs that a gateway's node holds for a connection. Brokers below feature level 6 may ignore it.
+   * Leaves out the jobs that a gateway's node holds for a connection.
    */
   skipsHeld?: boolean | undefined;
   /**
@@ -11267,7 +11219,7 @@ export interface QueueSummaryInput {
   groupId?: string | undefined;
   memberCount?: number | undefined;
   /**
-   * Empty if the queue has none. Absent from an older node, or if the caller may not describe the queue.
+   * Empty if the queue has none. Absent if the caller may not describe the queue.
    */
   deadLetterTopic?: string | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
@@ -11277,7 +11229,7 @@ export interface QueueSummary {
   groupId: string;
   memberCount: number;
   /**
-   * Empty if the queue has none. Absent from an older node, or if the caller may not describe the queue.
+   * Empty if the queue has none. Absent if the caller may not describe the queue.
    */
   deadLetterTopic?: string | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
@@ -12046,12 +11998,11 @@ export interface RegistrySettingsInput {
   mode?: string | undefined;
   normalize?: boolean | undefined;
   /**
-   * "STRICT" or "LENIENT". Needs feature level 6.
+   * "STRICT" or "LENIENT".
    */
   compatibilityPolicy?: string | undefined;
   /**
    * "COUNTED" or "SKIPPED": whether the message indexes of a record count the entry messages of maps.
-   * Needs feature level 6.
    */
   protobufMapEntries?: string | undefined;
   _compatibility?: "compatibility" | undefined;
@@ -12066,12 +12017,11 @@ export interface RegistrySettings {
   mode?: string | undefined;
   normalize?: boolean | undefined;
   /**
-   * "STRICT" or "LENIENT". Needs feature level 6.
+   * "STRICT" or "LENIENT".
    */
   compatibilityPolicy?: string | undefined;
   /**
    * "COUNTED" or "SKIPPED": whether the message indexes of a record count the entry messages of maps.
-   * Needs feature level 6.
    */
   protobufMapEntries?: string | undefined;
   _compatibility?: "compatibility" | undefined;
@@ -12319,7 +12269,7 @@ export interface AclInput {
    */
   patternType?: string | undefined;
   /**
-   * Narrows "read" or "write" on a topic to the keys that start with this. Needs feature level 5.
+   * Narrows "read" or "write" on a topic to the keys that start with this.
    */
   keyPrefix?: string | undefined;
   _keyPrefix?: "keyPrefix" | undefined;
@@ -12357,7 +12307,7 @@ export interface Acl {
    */
   patternType: string;
   /**
-   * Narrows "read" or "write" on a topic to the keys that start with this. Needs feature level 5.
+   * Narrows "read" or "write" on a topic to the keys that start with this.
    */
   keyPrefix?: string | undefined;
   _keyPrefix?: "keyPrefix" | undefined;

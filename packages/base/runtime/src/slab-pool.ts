@@ -45,7 +45,7 @@ export class SlabPool {
   /**
    * Takes a reference-counted view from the pool. Its content is arbitrary, possibly another client's: fill it
    * before passing it on. If it is never released, the garbage collector frees it.
-   * @param onReleased called by the last release, if the length is one that gets a pooled buffer.
+   * @param onReleased runs at the last release, if the length is one that gets a pooled buffer.
    */
   take(length: number, onReleased?: () => void): Uint8Array {
     if (length < slabBytesMin || length > slabBytesMax) return new Uint8Array(length);

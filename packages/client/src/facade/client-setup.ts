@@ -43,7 +43,9 @@ export function parseSetup(
   options: ConnectOptions,
 ): ClientSetup {
   const addresses = parseBootstrap(bootstrap);
-  rejectUnknownOptions(call, "connect", options);
+  if (typeof options !== "object" || options === null)
+    throw new ClusterError("INVALID_CONFIG", `the options of ${call} are an object, not ${describeValue(options)}`);
+  rejectUnknownOptions(call, call, options);
   for (const place of ["tls", "auth"] as const) rejectUnknownOptions(place, place, options[place]);
   const { onUnreachable, onWarning, logger, tls: tlsOptions, auth, rack, ...rest } = options;
   const { tracing: tracingOption, signal: _signal, ports: _ports, ...numbers } = rest;

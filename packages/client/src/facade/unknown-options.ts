@@ -36,6 +36,7 @@ import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.
 
 interface OptionsByPlace {
   connect: ConnectOptions;
+  createClient: Omit<ConnectOptions, "signal">;
   tls: TlsOptions;
   auth: AuthOptions;
   producer: ProducerOptions;
@@ -84,11 +85,14 @@ const worker = {
   ...names("rateLimit", "filter", "deadLetterExpired", "deduplicationWindowMs", "resultRetentionMs"),
 };
 
+const client = {
+  ...names("ports", "onUnreachable", "onWarning", "logger", "tracing", "tls", "auth", "rack"),
+  ...connectBounds,
+};
+
 const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
-  connect: {
-    ...names("signal", "ports", "onUnreachable", "onWarning", "logger", "tracing", "tls", "auth", "rack"),
-    ...connectBounds,
-  },
+  connect: { ...names("signal"), ...client },
+  createClient: client,
   tls: names("ca", "cert", "key", "passphrase", "serverName"),
   auth: names("username", "password", "mechanism", "token"),
   producer: {

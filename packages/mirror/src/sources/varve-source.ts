@@ -240,8 +240,7 @@ export class VarveSource implements MirrorSource {
         offset,
         metadata,
       }));
-      if (offsets.length + history.topics.length > 0)
-        groups.push({ kind: "ok", value: { groupId, offsets, history, isHistoryInferred: false } });
+      if (offsets.length + history.topics.length > 0) groups.push({ kind: "ok", value: { groupId, offsets, history } });
     };
     // A login that may describe the cluster lists every group, also one whose offsets it may not read.
     const readOrFail = (group: { readonly groupId: string }) =>

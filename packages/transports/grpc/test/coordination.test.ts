@@ -237,7 +237,6 @@ const peerRows: readonly Row[] = [
   ["queues", "listShardQueues", [3, "a"], { queues: [{ groupId: "g", memberCount: 0 }], more: false }],
   ["queues", "queueStatus", ["g", [id, id]], [ok(status), failed]],
   ["queues", "releaseReservation", ["g", id, 3, 2 ** 40], undefined],
-  ["queues", "appendDeadLetters", [id, Uint8Array.of(1, 2, 3)], undefined],
   [
     "queues",
     "storeDeadLetters",
@@ -376,7 +375,8 @@ test("brokers split long batches, and accept a dead letter of the largest size",
   expect([(checked.result as unknown[]).length, checked.calls.length]).toEqual([2_500, 3]);
   const tooLarge = () => Promise.reject(new ClusterError("MESSAGE_TOO_LARGE", "reached the API"));
   expect(
-    (await asPeer("queues", "appendDeadLetters", [id, new Uint8Array(12_582_912)], tooLarge)).result,
+    (await asPeer("queues", "storeDeadLetters", [{ id, batch: new Uint8Array(12_582_912), searchFrom: 0 }], tooLarge))
+      .result,
   ).toMatchObject({
     message: expect.stringContaining("reached the API"),
   });

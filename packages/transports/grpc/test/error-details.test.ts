@@ -28,40 +28,15 @@ describe("a produce result", () => {
     const failure = { code: "INVALID_RECORD", message: "reworded", details } as const;
     expect(received(failure)).toEqual({ kind: "failed", failure });
   });
-
-  test.each<Failure>([
-    {
-      code: "MESSAGE_TOO_LARGE",
-      message: "the batch has 900 bytes; max.message.bytes is 800",
-      details: { reason: "max.message.bytes", limit: 800 },
-    },
-    {
-      code: "RECORD_LIST_TOO_LARGE",
-      message: "the batch has 900 bytes; segment.bytes is 700",
-      details: { reason: "segment.bytes", limit: 700 },
-    },
-    { code: "INVALID_RECORD", message: "record 1 of 2 in the batch has no key", details: { reason: "cleanup.policy" } },
-    {
-      code: "INVALID_TIMESTAMP",
-      message: "maxTimestamp 5 is more than 10 ms behind 99",
-      details: { reason: "message.timestamp.before.max.ms", limit: 10, nowMs: 99 },
-    },
-    { code: "NOT_LEADER_OR_FOLLOWER", message: "the leader is 2" },
-  ])("of a released broker is understood: $message", (failure) => {
-    expect(received({ code: failure.code, message: failure.message })).toEqual({ kind: "failed", failure });
-  });
 });
 
 describe("a status", () => {
   const code = "THROTTLING_QUOTA_EXCEEDED";
 
-  test("identifies the connection quota by its reason, or by a released broker's message", () => {
+  test("identifies the connection quota by its reason", () => {
     expect(
       receivedError(new ClusterError(code, "reworded", { details: { reason: "connection-quota" } })),
     ).toBeInstanceOf(ConnectionQuotaError);
-    expect(receivedError(new ClusterError(code, "User:a has reached its quota of 2 connections"))).toBeInstanceOf(
-      ConnectionQuotaError,
-    );
     expect(receivedError(new ClusterError(code, "too many requests"))).not.toBeInstanceOf(ConnectionQuotaError);
   });
 

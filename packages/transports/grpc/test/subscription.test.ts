@@ -1,4 +1,4 @@
-// A Subscribe stream: its requests and responses, its limits, its end, and a released broker without it.
+// A Subscribe stream: its requests and responses, its limits, and its end.
 
 import { ClusterError } from "@varve/model";
 import { queueMethods } from "@varve/proto";
@@ -167,41 +167,3 @@ test("the broker's end of a subscription reaches the client with its cause", () 
     await world.runFor(100);
     expect(endings).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
   }));
-
-test("a released broker gets unary calls with a short wait, and has no holds", () =>
-  onSubscription(
-    async ({ world, subscription, calls, endings }) => {
-      const first = subscription.acquire(credit);
-      expect(await world.run(subscription.hold({ ...credit, generation: 1, received: [[]] }))).toBeUndefined();
-      const second = subscription.acknowledge(acks);
-      await world.runFor(100);
-      expect(calls).toMatchObject([
-        { name: "unary acquire", request: { ...credit, maxWaitMs: 500 } },
-        { name: "unary acknowledge", request: acks },
-      ]);
-      calls[0].resolve(jobs);
-      calls[1].resolve(done);
-      expect(await world.run(Promise.all([first, second]))).toEqual([jobs, done]);
-      expect(endings).toEqual([]);
-    },
-    { isReleased: true },
-  ));
-
-test("a hold at a released broker returns the locked jobs that the member lacks", () =>
-  onSubscription(
-    async ({ world, subscription, calls }) => {
-      const request = { ...credit, generation: 1, received: [[4, 5, 1]], isInDoubt: true };
-      const held = subscription.hold(request);
-      await world.runFor(100);
-      const returned = [3, 6].map((firstOffset) => ({ firstOffset, deliveryCount: 1, action: { kind: "return" } }));
-      expect(calls).toMatchObject([{ name: "unary acknowledge", request: { ...member, acknowledgements: returned } }]);
-      const failed = (code) => ({ kind: "failed", failure: { code, message: "no" } });
-      calls[0].resolve([...done, failed("INVALID_RECORD_STATE")]);
-      expect(await world.run(held)).toBeUndefined();
-      const again = subscription.hold(request).catch(({ code }) => code);
-      await world.runFor(100);
-      calls[1].resolve([...done, failed("REQUEST_TIMED_OUT")]);
-      expect(await world.run(again)).toBe("REQUEST_TIMED_OUT");
-    },
-    { isReleased: true, locked: [3, 4, 5, 6] },
-  ));

@@ -27,10 +27,10 @@ test("pino gets fields and a message, in place of a process warning", () =>
     const warnings = processWarnings();
     const lines: unknown[] = [];
     const logger = pino({}, { write: (line) => lines.push(JSON.parse(line)) }).child({ app: "shop" });
-    await cluster.connect({ logger, ssl: true } as never);
+    (await cluster.connect({ logger })).producer({ linger: 5 } as never);
     expect(lines).toMatchObject([
-      { level: 40, app: "shop", event: "option.ignored", msg: expect.stringContaining('unknown option "ssl"') },
       { level: 30, event: "client.connected", msg: "connected" },
+      { level: 40, app: "shop", event: "option.ignored", msg: expect.stringContaining('unknown option "linger"') },
     ]);
     expect(warnings()).toEqual([]);
   }));

@@ -1,6 +1,6 @@
 // The SDK's error classes, which carry what an application needs to recover.
 
-import { brandClass, ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
+import { brandClass, brandKey, ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
 import type { Receipt } from "../receipt.ts";
 
 /**
@@ -177,4 +177,20 @@ export class HandlerError extends Error {
     this.offset = offset;
     if (typeof cause === "object" && cause !== null && "code" in cause) this.code = cause.code;
   }
+}
+
+/**
+ * Makes `error` also an instance of its cause's class, with the cause's fields and methods. The manual promises this
+ * for a pipeline without failure options, so that an application's `catch` can test for its own error classes.
+ */
+export function blendWithCause(error: HandlerError): HandlerError {
+  const { cause } = error;
+  if (!(cause instanceof Error)) return error;
+  // Getters and methods may use private fields, which only the cause itself has.
+  const get = (_: object, key: string | symbol): unknown => {
+    const value: unknown = Reflect.get(cause, key);
+    return typeof value === "function" && !(key in Error.prototype) ? value.bind(cause) : value;
+  };
+  const prototype = Object.create(cause, { [brandKey("HandlerError")]: { configurable: true } });
+  return Object.setPrototypeOf(error, new Proxy(prototype, { get }));
 }

@@ -40,8 +40,7 @@ export function rejectUnknown<Options extends CallOptions>(
   options: Options,
   known: readonly (keyof Options & string)[],
 ): void {
-  // Released calls accept any value that has no unknown entries, such as a number.
-  checkNames(`queues.${call}`, Object.fromEntries(Object.entries(options)), [...known, "signal"]);
+  checkNames(`queues.${call}`, options, [...known, "signal"]);
 }
 
 export function checkStates(states: readonly JobState[] | undefined): void {

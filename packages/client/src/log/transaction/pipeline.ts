@@ -3,7 +3,7 @@
 
 import { ClusterError, codecs, transactionalIdLengthMax } from "@varve/model";
 import { Backoff, sleep } from "@varve/runtime";
-import { HandlerError } from "../../base/errors/errors.ts";
+import { blendWithCause, HandlerError } from "../../base/errors/errors.ts";
 import { type Values, withDefaults } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
@@ -172,7 +172,7 @@ class PipelineRunner {
       await this.#producer.idle;
       const { afterAbort, deadLetterError } = this.#attempts;
       if (afterAbort === "rewind" && member.closing.aborted) return "aborted";
-      if (afterAbort === "end") throw error;
+      if (afterAbort === "end") throw this.#isPlain && error instanceof HandlerError ? blendWithCause(error) : error;
       if (member.closing.aborted) throw error;
       if (afterAbort === undefined && !(isRepeatable(error) || isFencing(error))) throw deadLetterError ?? error;
       await this.#recover(inputs, error);
@@ -206,6 +206,15 @@ class PipelineRunner {
     this.#selfWaiter = undefined;
     const fill = () => feed.fill(tx, inputs);
     return this.#context.ports.transactionScope?.run(forCall, fill) ?? fill();
+  }
+
+  /**
+   * Whether the application has passed none of `retry`, `deadLetter` and `onError`, and so expects a handler's
+   * error in its own `catch`.
+   */
+  get #isPlain(): boolean {
+    const { retry, deadLetter, onError } = this.#options;
+    return retry === undefined && deadLetter === undefined && onError === undefined;
   }
 
   /** Waits for a handler call that has outlasted its transaction, since the next call must not run beside it. */

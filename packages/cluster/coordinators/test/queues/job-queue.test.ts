@@ -113,24 +113,24 @@ test.each([
   }
 });
 
-test("the stored format is stable", () => {
+test("state of format version 0, as 0.2.0 wrote it, is read", () => {
   const queue = new StoredQueue();
-  queue.append({}, { keyHash: -2 }, { delayMs: 24 }, {});
-  queue.acquire("a", 2);
-  queue.acknowledge("a", 1, { kind: "reject", cause: "no" });
-  queue.store();
-  expect([...queue.blocks.values()].map((bytes) => Buffer.from(bytes).toString("hex"))).toEqual([
-    ["00", "0000000000000000", "4010000000000000", "00000000", "0000000000000000".repeat(6)].join(""),
-    [
-      "00",
-      "000d0001412e848000000000e40c292c",
-      "01170001fffffffe00026e6f",
-      "020a412e84b000000000",
-      "0308412e848000000000",
-    ].join(""),
-  ]);
+  const head = ["00", "0000000000000000", "4010000000000000", "00000000", "0000000000000000".repeat(6)];
+  const jobs = [
+    "00",
+    "000d0001412e848000000000e40c292c",
+    "01170001fffffffe00026e6f",
+    "020a412e84b000000000",
+    "0308412e848000000000",
+  ];
+  for (const [index, parts] of [head, jobs].entries()) queue.blocks.set(index, Buffer.from(parts.join(""), "hex"));
   queue.reload();
+  expect(queue.jobs.head).toMatchObject({ floor: 0, readOffset: 4 });
   expect(queue.jobs.dead.first(5)).toEqual([{ offset: 1, deliveryCount: 1, cause: "no" }]);
+  expect(queue.acquire("b", 4)).toEqual([3]);
+  expect(queue.acknowledge("a", 0, { kind: "accept" })).toBeUndefined();
+  queue.nowMs += 24;
+  expect(queue.acquire("b", 4)).toEqual([2]);
 });
 
 test("a head of release 0.2 has no bookkeeping", () => {

@@ -57,12 +57,15 @@ test.each(["none", "key"])("with share.order=%s, runs leave the same state as si
       runs.store();
       singles.store();
     }
-    if (seed % 2 === 1) expect(runs.blocks, `seed ${seed}`).toEqual(singles.blocks);
-    else {
-      expect(storedJobsOf(runs), `seed ${seed}`).toEqual(storedJobsOf(singles));
-      expect(storedBytesOf(runs)).toBeLessThan(storedBytesOf(singles));
-    }
+    expect(storedJobsOf(runs), `seed ${seed}`).toEqual(storedJobsOf(singles));
   }
+});
+
+test("a run of equal jobs is stored in less than a byte per job", () => {
+  const queue = new StoredQueue();
+  queue.jobs.append([{ offset: 0, count: 200, keyHash: 0, dueMs: 0, isDelayed: false, cause: undefined }], 200, 0);
+  queue.store();
+  expect(storedBytesOf(queue)).toBeLessThan(200);
 });
 
 test("an accept fails as a whole if another worker holds a job in the middle of its range", () => {

@@ -49,14 +49,6 @@ test.each(["release", "returnAll"])("%s frees the key of the member's cancelled 
   expect(queue.acquire("b", 1)).toEqual([1]);
 });
 
-test("a cancelled job is not stored while older nodes would take it for a running one", () => {
-  const queue = orderedQueue(1);
-  queue.acquire("a", 1);
-  queue.jobs.edits.change(0, "abort", queue.nowMs);
-  queue.store();
-  expect([...queue.blocks.keys()]).toEqual([0]);
-});
-
 /** Builds options for acquiring up to ten jobs of a key at once. Each acquire needs its own object. */
 const run = () => ({ keyBatching: { jobsPerKey: 10 } });
 const fifo = () => ({ ...run(), ignoresLaterLocks: true });
