@@ -267,9 +267,9 @@ export const parts: readonly Part[] = [
     name: "releases",
     tier: "system",
     load: "processes",
-    budgetSeconds: 1_560,
-    files: /^test\/system\/upgrade\/(?!(last-release|released-names|oracle)\.test)/,
-    paths: ["docs/production.md", "proto/", "test/system/upgrade/"],
+    budgetSeconds: 860,
+    files: /^test\/system\/upgrade\/(?!(frozen-last|last-release|released-names|oracle)\.test)/,
+    paths: ["docs/production.md", "proto/", "test/support/fixtures/releases/", "test/system/upgrade/"],
   },
   {
     name: "routes",

@@ -85,6 +85,13 @@ export class PostgresServer implements AsyncDisposable {
     return () => shell("rm -r data && cp -a backup data");
   }
 
+  /** Returns the database as plain SQL statements, without psql's own commands. */
+  async dump(): Promise<string> {
+    const program = join(postgresPrograms()!, "pg_dump");
+    const { stdout } = await promisify(execFile)(program, ["--inserts", "--no-owner", this.url]);
+    return stdout.replaceAll(/^\\(un)?restrict .*\n/gm, "");
+  }
+
   /** Starts a PgBouncer with transaction pooling. @returns its URL. It accepts connections a moment later. */
   async startBouncer(): Promise<string> {
     const port = await freePort();

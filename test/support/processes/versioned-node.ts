@@ -14,6 +14,8 @@ export class VersionedNode {
   readonly #flags: Flags;
   /** Exit code and log of the latest process; undefined while it runs. */
   exit: string | undefined;
+  /** What the latest process has logged so far. */
+  log = "";
   #child: ChildProcess | undefined;
   #closed: Promise<unknown> | undefined;
 
@@ -28,12 +30,12 @@ export class VersionedNode {
     this.#child = child;
     this.#closed = once(child, "close");
     this.exit = undefined;
-    let log = "";
-    child.stderr.on("data", (piece) => (log += piece));
+    this.log = "";
+    child.stderr.on("data", (piece) => (this.log += piece));
     return new Promise((resolve, reject) => {
       child.stdout.once("data", (line) => resolve((JSON.parse(String(line)) as { address: string }).address));
       child.once("close", (code) => {
-        this.exit = `exit code ${code}: ${log}`;
+        this.exit = `exit code ${code}: ${this.log}`;
         reject(new Error(this.exit));
       });
     });

@@ -12,16 +12,16 @@ import { expect, onTestFinished, test } from "vitest";
 import { startSite, timeout } from "../../support/backup/site.ts";
 import { runCommand } from "../../support/processes/command.ts";
 import { VersionedNode } from "../../support/processes/versioned-node.ts";
-import { extractRelease, hasRelease, level6ReleaseCommit } from "./release.ts";
+import { extractRelease, hasRelease, lastRelease } from "./release.ts";
 
-test.skipIf(!hasRelease(level6ReleaseCommit))(
+test.skipIf(!hasRelease(lastRelease.commit))(
   "both releases write and restore the same chunks",
   { timeout },
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "varve-old-backups-"));
     const node = new VersionedNode({ "data-dir": join(directory, "data"), listener: "127.0.0.1:0" });
     onTestFinished(() => node.stop("SIGKILL").then(() => rmSync(directory, { recursive: true })));
-    const { cli } = await extractRelease(directory, level6ReleaseCommit);
+    const { cli } = await extractRelease(directory, lastRelease.commit);
     const oldBroker = await node.start(cli);
     const { address: newBroker, varve: target } = await startSite();
     mkdirSync(join(directory, "store"));

@@ -10,14 +10,9 @@ const patiently = { timeout: 60_000, interval: 200 };
 /** A queue's name decides its coordinator, so several names reach both versions. */
 const queuesPerNode = 3;
 
-/** @param step makes the queues' names unique. */
-export async function useGatewayQueues(
-  nodes: readonly GatewayAddresses[],
-  key: CreatedAccessKey,
-  step: number,
-): Promise<void> {
+export async function useGatewayQueues(nodes: readonly GatewayAddresses[], key: CreatedAccessKey): Promise<void> {
   for (const [node, addresses] of nodes.entries()) {
-    const names = Array.from({ length: queuesPerNode }, (_, at) => `step${step}-node${node + 1}-${at}`);
+    const names = Array.from({ length: queuesPerNode }, (_, at) => `node${node + 1}-${at}`);
     await Promise.all(names.flatMap((name) => [useSqs(addresses.sqs, key, name), useAmqp(addresses.amqp, name)]));
   }
 }

@@ -28,8 +28,9 @@ test.skipIf(!hasRelease(level4ReleaseCommit))(
       await node.stop("SIGKILL");
       rmSync(directory, { recursive: true });
     });
-    await node.start((await extractRelease(directory, level4ReleaseCommit)).cli, { "http-listener": http });
-    await using varve = await connect(listener);
+    const release = await extractRelease(directory, level4ReleaseCommit);
+    await node.start(release.cli, { "http-listener": http });
+    await using varve = await release.connect(listener);
     const config = { durability: "fsync", "max.message.bytes": "2MiB", "segment.bytes": "8MiB" };
     await varve.admin.createTopic({ name: "bulk", partitions: 1, config });
 
@@ -55,7 +56,8 @@ test.skipIf(!hasRelease(level4ReleaseCommit))(
     // The producer resends what was in flight, which the recovered producer state deduplicates.
     await load;
 
-    const records = await Array.fromAsync(varve.consume("bulk", { from: "earliest", until: "end" }));
+    await using reader = await connect(listener);
+    const records = await Array.fromAsync(reader.consume("bulk", { from: "earliest", until: "end" }));
     const keys = records.map(({ key }) => new TextDecoder().decode(key!));
     expect(keys).toHaveLength(sent);
     expect(keys).toEqual(keysByOffset);

@@ -1,4 +1,4 @@
-// The level 6 release opens what a broker with many logs has left to its journal, or closed without snapshots.
+// The last release opens what a broker with many logs has left to its journal, or closed without snapshots.
 
 import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,11 +7,11 @@ import { connect } from "@varve/client";
 import { expect, onTestFinished, test } from "vitest";
 import { varve as currentCli } from "../../support/processes/server-process.ts";
 import { freeAddresses, VersionedNode } from "../../support/processes/versioned-node.ts";
-import { extractRelease, hasRelease, level6ReleaseCommit } from "./release.ts";
+import { extractRelease, hasRelease, lastRelease } from "./release.ts";
 
 const partitions = 400;
 
-test.skipIf(!hasRelease(level6ReleaseCommit))(
+test.skipIf(!hasRelease(lastRelease.commit))(
   "a rollback after a kill or a shutdown keeps every record of 400 partitions",
   { timeout: 240_000 },
   async () => {
@@ -22,14 +22,14 @@ test.skipIf(!hasRelease(level6ReleaseCommit))(
     const node = new VersionedNode({
       "data-dir": data,
       "journal-file-bytes": 1_048_576,
-      "feature-level-max": 6,
+      "feature-level-max": lastRelease.featureLevel,
       listener,
     });
     onTestFinished(async () => {
       await node.stop("SIGKILL");
       rmSync(directory, { recursive: true });
     });
-    const release = await extractRelease(directory, level6ReleaseCommit);
+    const release = await extractRelease(directory, lastRelease.commit);
     const sent: string[] = [];
     // The first kill meets deferred creations, and the second meets deferred appends to existing segments.
     for (const [run, signal] of (["SIGKILL", "SIGKILL", "SIGTERM"] as const).entries()) {
@@ -53,7 +53,7 @@ test.skipIf(!hasRelease(level6ReleaseCommit))(
       await node.start(release.cli);
       const read = await Array.fromAsync(varve.consume("wide", { from: "earliest", until: "end" }));
       expect(read.map((record) => record.text()).sort()).toEqual(sent.toSorted());
-      // A recovery at level 6 opens every segment, so only a clean start defers appends.
+      // The next run must find existing segments, and no journal to replay.
       await node.stop(run === 0 ? "SIGTERM" : signal);
     }
   },

@@ -1,6 +1,6 @@
 // Follows docs/production.md and docs/reference/backup.md, by running their own commands.
 
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { type ConnectOptions, connect, type Varve } from "@varve/client";
@@ -10,7 +10,7 @@ import { connectPeers, loadGrpcNetwork } from "@varve/transport-grpc";
 import { expect, onTestFailed, onTestFinished, test } from "vitest";
 import { GuideCluster, nodeIds } from "./guide-cluster.ts";
 import { readAll, startLoad } from "./load.ts";
-import { extractRelease, hasRelease, releaseCommit } from "./release.ts";
+import { extractRelease, hasRelease, lastRelease } from "./release.ts";
 
 const clusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
 
@@ -59,9 +59,9 @@ async function stateOf(varve: Varve) {
 test("a cluster of the previous release is secured under load, and restored from a backup", {
   timeout: 400_000,
 }, async ({ skip }) => {
-  skip(!hasRelease(), `commit ${releaseCommit} is not in this clone; run git fetch --unshallow`);
+  skip(!hasRelease(lastRelease.commit), `commit ${lastRelease.commit} is not in this clone; run git fetch --unshallow`);
   const cluster = await prepareNodes();
-  const release = await extractRelease(cluster.directory);
+  const release = await extractRelease(cluster.directory, lastRelease.commit);
   for (const nodeId of nodeIds) {
     const settings = [
       `node.id: ${nodeId}`,
@@ -80,7 +80,6 @@ test("a cluster of the previous release is secured under load, and restored from
   await using old = await release.connect(cluster.bootstrap);
   await old.admin.createTopic({ name: "orders", partitions: 3, replicationFactor: 3 });
   const first = await old.send("orders", { value: "before" });
-  expect(readFileSync(cluster.path(1, "/var/lib/varve/meta.properties"), "utf8")).toMatch(/^version=1$/m);
   const anonymousLoad = startLoad(old, "orders");
 
   cluster.installed = current;

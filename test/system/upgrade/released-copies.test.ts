@@ -1,4 +1,4 @@
-// Redriven records and flows that the last release has stored keep their meaning in a replay, a restore and a mirror.
+// Redriven records and flows that 0.4.0 has stored keep their meaning in a replay, a restore and a mirror.
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

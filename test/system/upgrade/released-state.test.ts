@@ -8,15 +8,15 @@ import { connect } from "@varve/client";
 import * as currentState from "@varve/client/state";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ServerProcess } from "../../support/processes/server-process.ts";
-import { extractRelease, hasRelease, level6ReleaseCommit } from "./release.ts";
+import { extractRelease, hasRelease, lastRelease } from "./release.ts";
 
-describe.skipIf(!hasRelease(level6ReleaseCommit))("with the release at level 6", { timeout: 120_000 }, () => {
+describe.skipIf(!hasRelease(lastRelease.commit))(`with ${lastRelease.version}`, { timeout: 120_000 }, () => {
   const directory = mkdtempSync(join(tmpdir(), "varve-released-state-"));
   const server = new ServerProcess();
   const [released, current] = [{}, { ...currentState }];
 
   beforeAll(async () => {
-    const release = await extractRelease(directory, level6ReleaseCommit);
+    const release = await extractRelease(directory, lastRelease.commit);
     Object.assign(released, await import(pathToFileURL(join(directory, "packages/client/src/state/index.ts")).href));
     await server.start();
     released.varve = await release.connect(server.address, { onWarning() {} });
@@ -30,7 +30,7 @@ describe.skipIf(!hasRelease(level6ReleaseCommit))("with the release at level 6",
     rmSync(directory, { recursive: true, force: true });
   });
 
-  test("keyed state goes back and forth, until it has a collection", async () => {
+  test("keyed state goes back and forth, also with a collection", async () => {
     const counts: number[] = [];
     const count = async ({ varve, keyedState }, more = (_) => {}) => {
       await varve.send("clicks", { key: "ada", value: "" });
@@ -46,7 +46,8 @@ describe.skipIf(!hasRelease(level6ReleaseCommit))("with the release at level 6",
     await expect
       .poll(async () => (await current.varve.admin.groups.describe("count")).pipeline.entries, { timeout: 30_000 })
       .toBe(3);
-    await expect(count(released)).rejects.toThrow("upgrade @varve/client");
+    await count(released);
+    expect(counts.at(-1)).toBe(5);
   });
 
   test("a join with groupBy finds the rows that the other SDK has stored", async () => {

@@ -20,7 +20,7 @@ export interface SecuredCluster {
   readonly bootstrap: string;
   /** Not started yet. They are killed when the test ends. */
   readonly nodes: readonly VersionedNode[];
-  /** By node. Empty unless they were asked for. */
+  /** By node. */
   readonly gateways: readonly GatewayAddresses[];
 }
 
@@ -28,13 +28,13 @@ export const passwordOf = (username: string) => `the password of ${username}`;
 export const loginOf = (username: string): ConnectOptions => ({ auth: { username, password: passwordOf(username) } });
 
 /** The super user is `admin`. */
-export async function planSecuredCluster(hasGateways: boolean): Promise<SecuredCluster> {
+export async function planSecuredCluster(): Promise<SecuredCluster> {
   const directory = mkdtempSync(join(tmpdir(), "varve-upgrade-"));
   const passwordFile = join(directory, "admin.password");
   writeFileSync(passwordFile, passwordOf("admin"), { mode: 0o600 });
   const addresses = [...(await freeAddresses(4 * nodeIds.length))];
   const [listeners, clusterListeners] = [addresses.splice(0, nodeIds.length), addresses.splice(0, nodeIds.length)];
-  const gateways = hasGateways ? nodeIds.map(() => ({ sqs: addresses.pop()!, amqp: addresses.pop()! })) : [];
+  const gateways = nodeIds.map(() => ({ sqs: addresses.pop()!, amqp: addresses.pop()! }));
   const nodes = nodeIds.map(
     (id, at) =>
       new VersionedNode({
@@ -48,7 +48,8 @@ export async function planSecuredCluster(hasGateways: boolean): Promise<SecuredC
         "access-control": "enforce",
         "super-users": "User:admin",
         "super-user-password-file": passwordFile,
-        ...(hasGateways && { "sqs-listener": gateways[at]!.sqs, "amqp-listener": gateways[at]!.amqp }),
+        "sqs-listener": gateways[at]!.sqs,
+        "amqp-listener": gateways[at]!.amqp,
       }),
   );
   onTestFinished(async () => {

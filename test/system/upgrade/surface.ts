@@ -1,6 +1,6 @@
-// Lists the names on which programs depend, read from the source and a running node of any release.
+// Lists the names on which programs depend, read from the source and a running node of a release or the checkout.
 
-import { existsSync, globSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { freeAddresses, VersionedNode } from "../../support/processes/versioned-node.ts";
@@ -40,8 +40,7 @@ async function* exportsOf(tree: string) {
 }
 
 async function* flagsOf(tree: string) {
-  const names = ["commands/tree.ts", "definition/tree.ts", "tree.ts"];
-  const file = names.map((name) => join(tree, "packages/cli/src", name)).find(existsSync)!;
+  const file = join(tree, "packages/cli/src/commands/tree.ts");
   for (const { path, alias, flags } of (await load(file)).tree) {
     for (const words of alias === undefined ? [path] : [path, path.with(-1, alias)]) yield `command ${words.join(" ")}`;
     for (const [name, { short }] of Object.entries<{ short?: string }>(flags)) {
@@ -69,14 +68,12 @@ function* methodsOf(tree: string) {
 }
 
 async function* servedBy(tree: string, dataDir: string) {
-  const hasHttpApi = packagesIn(tree).has("@varve/gateway-http");
   const [listener, http, gateway] = await freeAddresses(3);
   const node = new VersionedNode({ "data-dir": dataDir, listener: listener!, "http-listener": http! });
   try {
-    await node.start(join(tree, "packages/cli/src/main.ts"), hasHttpApi ? { "gateway-listener": gateway! } : {});
+    await node.start(join(tree, "packages/cli/src/main.ts"), { "gateway-listener": gateway! });
     const metrics = await (await fetch(`http://${http}/metrics`)).text();
     for (const [, name] of metrics.matchAll(/^# TYPE (varve_\w+)/gm)) yield `metric ${name}`;
-    if (!hasHttpApi) return;
     const { paths } = await (await fetch(`http://${gateway}/v1/openapi.json`)).json();
     for (const [path, methods] of Object.entries<object>(paths))
       for (const method of Object.keys(methods)) yield `route ${method} ${path}`;
