@@ -55,7 +55,6 @@ test("a broker heartbeats every second", () =>
       observations: expect.objectContaining({ stall: undefined, failingLinks: [] }),
       brokerId: 1,
       brokerEpoch: 1,
-      listeners: [],
       isDraining: false,
       problem: undefined,
     });

@@ -30,5 +30,7 @@ test(`every documented name of ${version} still exists`, { timeout: 240_000 }, a
   // The reference lists every name of the other kinds, and the release's own programs make every call.
   const words = wordsOfManual();
   const isDocumented = (name: string) => !name.startsWith("export ") || words.has(name.split(/[ #]/).at(-1)!);
-  expect([...released.difference(current)].filter(isDocumented)).toEqual([]);
+  // 0.5.0 makes this call between nodes only below feature level 6.
+  const isUnused = (name: string) => name.endsWith(".AppendDeadLetters");
+  expect([...released.difference(current)].filter((name) => isDocumented(name) && !isUnused(name))).toEqual([]);
 });

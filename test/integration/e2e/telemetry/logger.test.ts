@@ -2,6 +2,7 @@
 
 import { Console } from "node:console";
 import { PassThrough } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { pino } from "pino";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { activeTraceId, inSpan, registerOpenTelemetry, scenario, traceId, traceparent } from "./fixture.ts";
@@ -28,6 +29,7 @@ test("pino gets fields and a message, in place of a process warning", () =>
     const lines: unknown[] = [];
     const logger = pino({}, { write: (line) => lines.push(JSON.parse(line)) }).child({ app: "shop" });
     (await cluster.connect({ logger })).producer({ linger: 5 } as never);
+    await nextTurn();
     expect(lines).toMatchObject([
       { level: 30, event: "client.connected", msg: "connected" },
       { level: 40, app: "shop", event: "option.ignored", msg: expect.stringContaining('unknown option "linger"') },
