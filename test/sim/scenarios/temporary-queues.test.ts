@@ -22,8 +22,9 @@ test("a broadcast to 40 temporary queues decodes each copy a few times, not once
     await pass(1_000);
     for (const consumer of consumers) expect(consumer.texts).toEqual(texts);
     expect(decodes.mock.calls.length).toBeLessThan(4 * 400);
+    // A record serves 32 queues, so each message has two, and a queue skips one of them.
     const [{ groupId }] = (await run(varve.admin.queues.list())) as [{ groupId: string; memberCount: number }];
-    expect((await run(varve.admin.queues.describe(groupId))).counts).toMatchObject({ accepted: 10, filtered: 0 });
+    expect((await run(varve.admin.queues.describe(groupId))).counts).toMatchObject({ accepted: 10, filtered: 10 });
   }));
 
 test("a temporary queue finds its urgent message behind other queues' records", () =>

@@ -14,8 +14,8 @@ export interface ActingClient extends ClientLease {
 }
 
 /**
- * Returns an SDK client to work for a caller. That is the node's own client, unless a broker may not know the
- * node's principal, or the node may not use one of the topics. Check the caller's permissions in either case.
+ * Returns an SDK client to work for a caller. That is the node's own client, unless the node may not use
+ * one of the topics. Check the caller's permissions in either case.
  * @throws as `Gateway.acquire`
  */
 export async function actingClient(
@@ -25,7 +25,7 @@ export async function actingClient(
   signal?: AbortSignal,
 ): Promise<ActingClient> {
   const { node } = gateway;
-  if (node.isUsable && !topics.some((topic) => internalTopicNames.includes(topic)))
+  if (!topics.some((topic) => internalTopicNames.includes(topic)))
     return { varve: node.connected ?? (await node.client()), isShared: true, [Symbol.dispose]() {} };
   const lease = await gateway.acquire(principal, signal);
   return { varve: lease.varve, isShared: false, [Symbol.dispose]: () => lease[Symbol.dispose]() };

@@ -54,8 +54,6 @@ export interface ClusterView {
   readonly catalog: CatalogApi;
   /** The share groups that read the topic. Linearizable. */
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
-  /** The cluster's feature level, according to this node's metadata. */
-  featureLevel(): number;
   replicaCounts(): ReplicaCounts;
   topicDefaults(): TopicConfig;
   /**

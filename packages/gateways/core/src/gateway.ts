@@ -88,7 +88,7 @@ export class Gateway {
         onWarning: (reason) => ports.logger.warn("a gateway client is waiting", { reason }),
       });
     this.#pool = new ClientPool(clock, connectAs);
-    const node = new NodeClient((node, signal) => connectAs(node, signal, options.localCalls), cluster);
+    const node = new NodeClient((node, signal) => connectAs(node, signal, options.localCalls));
     const busTopics = new BusTopics({ ports, node, cluster, topicOf });
     this.node = node;
     this.busTopics = busTopics;

@@ -69,7 +69,7 @@ export { type JsonInputOptions, parseJsonRecords } from "./records/json-input.ts
 export { fieldJson, type RecordJsonOptions, recordJson } from "./records/json-output.ts";
 export { checkJson } from "./records/json-scanner.ts";
 export { hasTooManyJsonValues } from "./records/json-values.ts";
-export { produceRecords, type Submission, submitRecords } from "./records/produce.ts";
+export { produceRecords, submitRecords } from "./records/produce.ts";
 export { RecordError } from "./records/record-error.ts";
 export { consumedBytes, producedBytes } from "./records/record-size.ts";
 export { encodeRecords } from "./records/schema-encoding.ts";

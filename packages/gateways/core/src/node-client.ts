@@ -1,30 +1,16 @@
 // The SDK client with which a node acts for all its callers. The node checks their ACLs and quotas itself.
 
 import { ClusterError, type Varve } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import { gatewayNodePrincipal, type Principal } from "@varve/security";
-import type { ClusterView } from "./cluster-view.ts";
 
 export class NodeClient {
   readonly #connect: (principal: Principal, signal: AbortSignal) => Promise<Varve>;
-  readonly #cluster: ClusterView;
   readonly #closing = new AbortController();
   #connecting: Promise<Varve> | undefined;
   #connected: Varve | undefined;
 
-  constructor(connect: (principal: Principal, signal: AbortSignal) => Promise<Varve>, cluster: ClusterView) {
+  constructor(connect: (principal: Principal, signal: AbortSignal) => Promise<Varve>) {
     this.#connect = connect;
-    this.#cluster = cluster;
-  }
-
-  /** Whether every broker knows the node's principal, which an old broker may not. Once true, it stays true. */
-  get isUsable(): boolean {
-    return this.#cluster.featureLevel() >= featureLevels.protocolGateways;
-  }
-
-  /** The cluster's feature level, as far as this node knows. */
-  get featureLevel(): number {
-    return this.#cluster.featureLevel();
   }
 
   /** The node's SDK client, from when `client()` has resolved until `close`. */

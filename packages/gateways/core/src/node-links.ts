@@ -14,8 +14,7 @@ export interface NodeLinks {
    * response have at most 4 MiB, and must not change afterwards. A request over 16 KiB costs another round trip.
    * Calls may overtake each other.
    * @returns undefined if the node does not serve `service`, as when it lacks that protocol.
-   * @throws {ClusterError} the handler's, or a retriable one if the node cannot be reached; UNSUPPORTED_VERSION
-   * for another node below `featureLevels.protocolGateways`; the signal's reason.
+   * @throws {ClusterError} the handler's, or a retriable one if the node cannot be reached; the signal's reason.
    */
   call(nodeId: NodeId, service: string, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined>;
   /** Registers the handler for calls to a service on this node. A service has one handler at a time. */

@@ -1,6 +1,5 @@
-// The leader epochs in cursors: their text, their feature level, and ordinary leader changes.
+// The leader epochs in cursors: their text, their old form, and ordinary leader changes.
 
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { decodeCursor, encodeCursor } from "../src/reading/cursor.ts";
 import { TopicSelector } from "../src/subscriptions/selector.ts";
@@ -32,16 +31,14 @@ test.each([2, 37, 300])(
   },
 );
 
-test("a cursor has the released form until the feature level rises, and then gains epochs", async () => {
-  const { create, listen, send, settle, node } = await startRig();
-  node.featureLevel = featureLevels.cursorEpochs - 1;
+test("a cursor without epochs, as 0.4.0 wrote it, resumes and gains epochs", async () => {
+  const { create, listen, send, settle } = await startRig();
   await create("orders");
   await send("orders", ["a"]);
-  const old = await listen({});
+  const first = await listen({});
   await settle();
-  const { cursor } = old;
+  const cursor = first.cursor.replace(/_0\.1$/, ".1");
   expect(cursor).toMatch(/^na[\w-]{6}\.1$/);
-  node.featureLevel = featureLevels.cursorEpochs;
   await send("orders", ["b"]);
   const resumed = await listen({ cursor });
   await settle();

@@ -7,10 +7,10 @@ import { decodeReceipt, encodeReceipt } from "../src/queues/receipts.ts";
 const id = { topicId: `B${"A".repeat(21)}`, partition: 0 };
 const location = { topic: "mail", ...id, offset: 5, memberId: "M".repeat(22), deliveryCount: 1 };
 
-test("an HTTP receipt holds its epoch once every node can read that", () => {
+test("an HTTP receipt holds its epoch, and one without an epoch is still read", () => {
   const delivered = { ...location, leaderEpoch: 0 };
-  expect(decodeReceipt(encodeReceipt(delivered, 7), 0)).toEqual(delivered);
-  expect(decodeReceipt(encodeReceipt(delivered, 6), 0)).toEqual(location);
+  expect(decodeReceipt(encodeReceipt(delivered), 0)).toEqual(delivered);
+  expect(decodeReceipt(btoa(`mail ${id.topicId} 0 5 ${location.memberId} 1`).replaceAll("=", ""), 0)).toEqual(location);
 });
 
 test("held jobs of different epochs are acknowledged in separate ranges", async () => {

@@ -1,7 +1,6 @@
 // Runs subscriptions against an in-memory cluster in virtual time, with ACLs and a quota that a test controls.
 
 import type { ConsumerRecord, TopicId } from "@varve/client";
-import { supportedFeatureLevels } from "@varve/model";
 import type { Metrics } from "@varve/runtime";
 import { startCluster } from "@varve/testing";
 import { onTestFinished } from "vitest";
@@ -59,13 +58,12 @@ export async function startRig(
   } as Metrics;
   let catalog = { topicIds: new Map<string, KnownTopic>(), acls: {} };
   const acquire = async () => ({ varve: reader, [Symbol.dispose]() {} }) as ClientLease;
-  const node = { featureLevel: supportedFeatureLevels.max as number };
   const subscriptions = new Subscriptions(
     {
       gateway: {
         ports: { clock: reader.raw.ports.clock, metrics } as GatewayPorts,
         acquire,
-        cluster: { async catchUp() {}, featureLevel: () => node.featureLevel },
+        cluster: { async catchUp() {} },
         topic: async (name) => catalog.topicIds.get(name) ?? Promise.reject(new Error("unknown topic")),
       },
       topicOf: (name) => catalog.topicIds.get(name),
@@ -139,7 +137,6 @@ export async function startRig(
   return {
     cluster,
     varve,
-    node,
     subscriptions,
     change,
     listen,

@@ -283,8 +283,7 @@ export interface Exchanges {
    */
   hasVirtualHost(caller: BusCaller, name: string): Promise<boolean>;
   /**
-   * Whether a caller needs a permission in a virtual host to open it. True once ACLs are enforced and the cluster
-   * has reached `featureLevels.virtualHostRights`.
+   * Whether a caller needs a permission in a virtual host to open it. True if ACLs are enforced.
    */
   readonly enforcesHostRights: boolean;
   /** The largest message body that a protocol accepts. A queue's topic may have a lower limit. */

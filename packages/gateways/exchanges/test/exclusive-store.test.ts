@@ -31,7 +31,7 @@ async function start() {
     gateway: {
       ports: { clock, metrics: { gauge() {}, counter: () => ({ add() {} }) } },
       acquire: async () => ({ varve: reader, [Symbol.dispose]() {} }),
-      cluster: { featureLevel: () => 7 },
+      cluster: {},
       topic: async () => topic,
     },
     topicOf: () => topic,

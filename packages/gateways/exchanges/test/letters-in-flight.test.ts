@@ -11,15 +11,11 @@ const encoder = new TextEncoder();
  * Takes letters in order for a minute, as the relay does. Only those of the queue "healthy" end.
  * @param backlog the queue and count of each run of letters.
  */
-function relay(backlog: readonly (readonly [string, number])[], letterBytes: number, hasLists = true) {
+function relay(backlog: readonly (readonly [string, number])[], letterBytes: number) {
   let nowMs = 0;
   let onTimer: (() => void) | undefined;
   const clock = { monotonicMs: () => nowMs, setTimer: (_: number, run: () => void) => (onTimer = run) };
-  const inFlight = new LettersInFlight(
-    clock as unknown as Clock,
-    () => {},
-    () => hasLists,
-  );
+  const inFlight = new LettersInFlight(clock as unknown as Clock, () => {});
   const runs = backlog.map(([queue, left]) => ({ queue, left }));
   let [held, passed] = [0, 0];
   for (; nowMs < 60_000; nowMs += 250) {
@@ -52,10 +48,6 @@ test.each([
   [10_000, 1, 100],
 ])("%i blocked queues with %i letters of %i bytes each hold up no other", (queues, letters, bytes) => {
   expect(relay([...blocked(queues, letters), ["healthy", 3_000]], bytes).passed).toBe(3_000);
-});
-
-test("below feature level 6, the filter still leaves out 50 blocked queues", () => {
-  expect(relay([...blocked(50, 5_000), ["healthy", 1]], 100, false).passed).toBe(1);
 });
 
 test("the letters of blocked queues take bounded memory", () => {

@@ -150,9 +150,3 @@ test("a node that is down has no details, and an election restores its leaders",
   expect((await call("POST /v1/cluster/elections", {})).json).toEqual({ elected: preferredLeaders });
   await expect.poll(third, patience).toMatchObject({ leaders: preferredLeaders });
 });
-
-test("below feature level 5, a node has only its own details", async () => {
-  await using older = await startCluster({ brokers: 2, http: true, config: { "feature.level.max": 4 } });
-  const { json } = await httpClient(older.httpUrls[0]!)("GET /v1/cluster/nodes");
-  expect(json.nodes).toMatchObject([{ details: { logBytes: 0 } }, { isUp: true, details: null }]);
-});

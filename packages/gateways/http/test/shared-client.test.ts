@@ -1,7 +1,6 @@
 // Records and jobs go through the node's own client, which must enforce what the brokers would.
 
 import { Gateway } from "@varve/gateway";
-import { featureLevels } from "@varve/model";
 import { startCluster } from "@varve/testing";
 import { afterAll, expect, test, vi } from "vitest";
 import { basic, httpClient } from "./http.ts";
@@ -10,8 +9,8 @@ const acquire = vi.spyOn(Gateway.prototype, "acquire");
 const admin = { username: "admin", password: "admin-secret" };
 const records = "/v1/topics/t/records";
 
-async function setUp(featureLevel: number) {
-  const config = { "feature.level.max": featureLevel, "share.coordinator.state.topic.num.partitions": 1 };
+async function setUp() {
+  const config = { "share.coordinator.state.topic.num.partitions": 1 };
   const cluster = await startCluster({ brokers: 1, http: true, superUser: admin, config });
   const varve = await cluster.connect();
   const { security } = varve.admin;
@@ -35,7 +34,7 @@ async function setUp(featureLevel: number) {
   return { cluster, varve, security, aclOf, login, worker };
 }
 
-const current = await setUp(featureLevels.protocolGateways);
+const current = await setUp();
 afterAll(() => current.cluster[Symbol.asyncDispose]());
 
 /** @returns the users for which the node used a client of their own. */
@@ -51,12 +50,6 @@ async function writeReadAndWork({ worker }: typeof current): Promise<string[]> {
 
 test("writing, reading and working need no client for the caller", async () => {
   expect(await writeReadAndWork(current)).toEqual([]);
-});
-
-test("below the feature level they go through the caller's own client", async () => {
-  const older = await setUp(featureLevels.protocolGateways - 1);
-  await using _cluster = older.cluster;
-  expect(await writeReadAndWork(older)).toEqual(["ann"]);
 });
 
 test("a receipt grants nothing, and a take cannot create a queue that its caller may not", async () => {

@@ -5,7 +5,7 @@ import { invalidArgument, notFound, quoted, StatusError, unimplemented } from ".
 import { policyLengthMax } from "./limits.ts";
 import { method, type UnaryMethod } from "./method.ts";
 import { applyMask } from "./names.ts";
-import { type Call, requireNewForms, type StoredPolicy, type WithPolicy } from "./resources/registries.ts";
+import type { Call, StoredPolicy, WithPolicy } from "./resources/registries.ts";
 import type { Services } from "./services.ts";
 import * as wire from "./wire/iam-messages.ts";
 import type { Decoded } from "./wire/schema.ts";
@@ -58,7 +58,6 @@ export const iamMethods: Readonly<Record<string, UnaryMethod>> = {
     if (JSON.stringify(policy.bindings).length > policyLengthMax)
       throw invalidArgument(`a policy may have ${policyLengthMax} characters`);
     const resource = await resourceOf(services, call, request.resource);
-    requireNewForms(services.registries, "an IAM policy");
     const stored = await resource.update((current) => {
       const before = policyMessage(current);
       if (policy.etag.length > 0 && policy.etag.join() !== before.etag.join())

@@ -66,7 +66,7 @@ export async function callLeaders(
     const request: LeaderRequest = { place, partitions, action };
     const response = await gateway.links.call(leader, service, encode(request), signal);
     if (response !== undefined) return decode<ConnectedClients[]>(response);
-    throw new ClusterError("BROKER_NOT_AVAILABLE", `node ${leader} has no pulsar.listener, or is not upgraded`);
+    throw new ClusterError("BROKER_NOT_AVAILABLE", `node ${leader} has no pulsar.listener`);
   });
   return (await Promise.all(calls)).flat();
 }

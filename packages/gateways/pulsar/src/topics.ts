@@ -13,7 +13,7 @@ import {
 import { type AclOperation, ClusterError, failureOf } from "@varve/model";
 import { sleep, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
-import { notAllowed, PulsarError } from "./errors.ts";
+import { PulsarError } from "./errors.ts";
 import { pulsarBatchBytesMax } from "./limits.ts";
 import { SharedTopics } from "./shared-topics.ts";
 import {
@@ -136,22 +136,12 @@ export class Topics {
     return (await this.#create(name, ensure, signal)).isNew === true;
   }
 
-  /**
-   * Creates a topic that is reserved for one Pulsar name. Below the feature level for that, names share their
-   * plain topic, as on the older nodes.
-   */
+  /** Creates a topic that is reserved for one Pulsar name. */
   async #create<Topic>(name: TopicName, ensure: (config: NewConfig) => Promise<Topic>, signal: AbortSignal) {
     const isMissing = this.#gateway.topicOf(name.topic) === undefined;
     const policies = isMissing ? await this.#namespaceConfig?.(name.namespace, signal) : undefined;
     const config = { "max.message.bytes": pulsarBatchBytesMax, ...policies };
-    if (!isShareable(name)) return ensure(config);
-    try {
-      return await ensure({ ...config, "pulsar.topic.name": name.fullName });
-    } catch (error) {
-      if (!isBelowFeatureLevel(error)) throw error;
-      if (name.isRenamed) throw notAllowed(`the name ${name.fullName} needs every node to be upgraded`);
-      return ensure(config);
-    }
+    return ensure(isShareable(name) ? { ...config, "pulsar.topic.name": name.fullName } : config);
   }
 
   /**
@@ -171,7 +161,7 @@ export class Topics {
           { signal: node.signal },
         );
       } catch (error) {
-        if (!isBelowFeatureLevel(error) && !node.signal.aborted)
+        if (!node.signal.aborted)
           ports.logger.warn("cannot set pulsar.namespace", { topic, namespace, cause: failureOf(error).message });
       }
     };
@@ -203,10 +193,6 @@ export class Topics {
       if (known !== undefined && name !== undefined) yield { topic, name, known };
     }
   }
-}
-
-function isBelowFeatureLevel(error: unknown): boolean {
-  return error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION";
 }
 
 function placeIn(known: KnownTopic, name: TopicName): Place {

@@ -8,7 +8,7 @@ import { waitsSchema } from "./waits.ts";
 
 const groupState = text(undefined, { enum: ["empty", "reconciling", "stable"] });
 
-const deadLetterTopic = text("Where the group's `run` or pipeline writes dead letters. Needs feature level 8.");
+const deadLetterTopic = text("Where the group's `run` or pipeline writes dead letters.");
 
 export type GroupLetters = Static<typeof groupLettersSchema>;
 export const groupLettersSchema = object({
@@ -45,7 +45,7 @@ export const groupSchema = object(
       object({
         memberId: text(),
         clientId: text(),
-        clientHost: nullable(text("Null if an older broker is the coordinator.")),
+        clientHost: nullable(text("Null if the coordinator does not know it.")),
         instanceId: nullable(text("Set for a static member.")),
         topics: array(text()),
         topicPattern: nullable(text()),

@@ -12,7 +12,7 @@ const memorySchema = {
       "Largest first.",
     ),
   }),
-  description: "Absent from a node that is no broker, or that runs an older release.",
+  description: "Absent from a node that is no broker.",
 };
 
 export type NodeList = Static<typeof nodeListSchema>;
@@ -44,7 +44,7 @@ export const nodeListSchema = object({
             { memory: memorySchema },
           ),
         ),
-        description: "Null if the node is down or slow, and for other nodes below feature level 5.",
+        description: "Null if the node is down or slow.",
       },
     }),
   ),

@@ -20,7 +20,7 @@ import {
   type VersionSummary,
 } from "@varve/api";
 import { type BusCaller, holderOf, type ProtocolContext } from "@varve/gateway";
-import { type AclOperation, featureLevels } from "@varve/model";
+import type { AclOperation } from "@varve/model";
 import { describeIncompatibility, descriptorOf, parseSchema, versionsToCompare } from "@varve/schemas";
 import { Access } from "./access.ts";
 import { decideDeletion } from "./deletion.ts";
@@ -190,9 +190,9 @@ export class CallerApi implements SchemaImportApi {
   async changeSettings(change: RegistrySettingsChange, signal: AbortSignal): Promise<RegistrySettingsReport> {
     if (change.subject !== undefined) this.#check("alter-configs", change.subject);
     if (change.subject === undefined || change.set.mode === "IMPORT") this.#access.checkOperator();
-    const { store, catalog } = this.#registry;
+    const { store } = this.#registry;
     return this.#change("changeRegistrySettings", change.subject, signal, (limited) =>
-      store.write((index) => decideSettings(index, change, catalog.featureLevel, "operator"), limited),
+      store.write((index) => decideSettings(index, change, "operator"), limited),
     );
   }
 
@@ -203,11 +203,11 @@ export class CallerApi implements SchemaImportApi {
 
   async importVersion(schema: VersionedSchema, source: string, signal: AbortSignal): Promise<void> {
     const { subject, version, id } = schema;
-    const { store, catalog } = this.#registry;
+    const { store } = this.#registry;
     this.#check("write", subject);
     this.#access.checkOperator();
     checkNumbers(schema);
-    const request = { subject, version, ...(catalog.featureLevel >= featureLevels.importedSchemas && { source }) };
+    const request = { subject, version, source };
     await this.#readToParse(signal, async (before, limited) => {
       const candidate = await this.#candidateOf(before, schema, limited);
       await store.write((index) => {
@@ -223,17 +223,16 @@ export class CallerApi implements SchemaImportApi {
   }
 
   async markImported(versions: readonly ImportedVersion[], source: string, signal: AbortSignal): Promise<void> {
-    if (this.#registry.catalog.featureLevel < featureLevels.importedSchemas) return;
     for (const version of versions)
       await this.#writeAsOperator((index) => decideMarking(index, version, source), signal);
   }
 
   async beginImport(signal: AbortSignal): Promise<void> {
     this.#access.checkOperator();
-    const { store, catalog } = this.#registry;
+    const { store } = this.#registry;
     const change = { set: { mode: "IMPORT" }, force: true } as const;
     await this.#change("changeRegistrySettings", undefined, signal, (limited) =>
-      store.write((index) => decideSettings(index, change, catalog.featureLevel, "mirror"), limited),
+      store.write((index) => decideSettings(index, change, "mirror"), limited),
     );
   }
 

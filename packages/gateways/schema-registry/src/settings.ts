@@ -9,7 +9,6 @@ import {
   registryModes,
   SchemaError,
 } from "@varve/api";
-import { featureLevels, requireFeature } from "@varve/model";
 import { type Importer, put, remove, type SettingsEntry } from "./store/entries.ts";
 import type { RegistryIndex } from "./store/registry-index.ts";
 import type { Decision } from "./store/store.ts";
@@ -34,7 +33,6 @@ export function checkWritable(index: RegistryIndex, subject: string | undefined)
 export function decideSettings(
   index: RegistryIndex,
   { subject, set, clear = [], force = false }: RegistrySettingsChange,
-  featureLevel: number,
   caller: Importer,
 ): Decision<RegistrySettingsReport> {
   if (set.compatibility !== undefined && !compatibilityLevels.includes(set.compatibility))
@@ -44,8 +42,6 @@ export function decideSettings(
     throw new SchemaError("invalidMode", `The mode must be one of ${modes.join(", ")}.`);
   if (set.protobufMapEntries !== undefined && !mapEntryCountings.includes(set.protobufMapEntries))
     throw new SchemaError("invalidLevel", `protobufMapEntries must be one of ${mapEntryCountings.join(", ")}.`);
-  for (const key of ["compatibilityPolicy", "protobufMapEntries"] as const)
-    if (set[key] !== undefined) requireFeature(key, featureLevels.registrySettings, featureLevel);
   const before = index.settingsOf(subject);
   const after = <Key extends keyof RegistrySettings>(key: Key): RegistrySettings[Key] =>
     set[key] ?? (clear.includes(key) ? undefined : before.own[key]);
@@ -62,13 +58,12 @@ export function decideSettings(
   }
   const isImporting = subject === undefined && settings.mode === "IMPORT";
   const beginsImport = isImporting && before.mode !== "IMPORT";
-  const storesImporter = isImporting && featureLevel >= featureLevels.importedSchemas;
   const importer = beginsImport ? caller : index.importer;
   const entry: SettingsEntry = {
     kind: "settings",
     subject: subject ?? "",
     settings,
-    ...(storesImporter && { importer }),
+    ...(isImporting && { importer }),
   };
   const isEmpty = Object.values(settings).every((value) => value === undefined);
   return { result: before, changes: [isEmpty ? remove(entry) : put(entry)], beginsImport };

@@ -38,7 +38,7 @@ export const start: StartProtocol = (context) => {
     permissionsOf: gateway.permissionsOf,
     client: gateway.node,
     queues,
-    deduplication: new Deduplication(gateway.node, catalog, ports),
+    deduplication: new Deduplication(catalog, ports),
     attempts: new ReceiveAttempts(gateway, catalog, queues, ports),
     moves: new MoveTasks(named.table(movesTable), ports, logger),
     policies: new Policies(context, findings),
@@ -49,7 +49,7 @@ export const start: StartProtocol = (context) => {
     ignore: (kind, name) => gateway.ignoredOptions.warn("sqs", kind, name),
   };
   const allowedHosts = config["gateway.allowed.hosts"];
-  const served = node.isStrict ? { ...apis, SQS: strictActions(new Cooldowns(gateway.node, catalog, ports)) } : apis;
+  const served = node.isStrict ? { ...apis, SQS: strictActions(new Cooldowns(catalog, ports)) } : apis;
   return serveHttp(
     new SqsService({
       node,

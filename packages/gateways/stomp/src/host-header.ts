@@ -3,7 +3,7 @@
 
 import type { BusCaller, GatewayFinding, ProtocolContext } from "@varve/gateway";
 import { ExchangeError, type Exchanges, hostResourceOf } from "@varve/gateway-exchanges";
-import { featureLevels, hostOf, principalOf } from "@varve/model";
+import { hostOf, principalOf } from "@varve/model";
 import { quoted } from "./errors.ts";
 
 /** The prefix that marks a `host` header as a virtual host's name, as in AMQP 1.0. */
@@ -27,13 +27,13 @@ export class HostHeaders {
    * The accepted `host` headers that could name either the server or a virtual host, by their text. Each has its
    * finding for the health report.
    */
-  readonly #unclear = new Map<string, { readonly finding: GatewayFinding; readonly isUnknown: boolean }>();
+  readonly #unclear = new Map<string, GatewayFinding>();
 
   constructor(context: ProtocolContext, exchanges: Exchanges) {
     this.#context = context;
     this.#exchanges = exchanges;
     this.#listedNames = new Set(context.config["stomp.server.names"].map(normalize));
-    context.broker.addHealthSource(() => this.#findings());
+    context.broker.addHealthSource(() => this.#unclear.values());
   }
 
   /**
@@ -50,15 +50,14 @@ export class HostHeaders {
     if (name === "" || this.#listedNames.has(name)) return "/";
     const isVirtualHost = await this.#exchanges.hasVirtualHost(caller, header);
     const isServer = name === dialledName?.toLowerCase() || this.#isOwnName(name);
-    const isEnforced = this.#exchanges.enforcesHostRights;
-    if (!isServer && !isVirtualHost) {
-      if (isEnforced) throw new ExchangeError("not-found", `host ${quoted(header)} ${unknown}; ${remedy}`);
-      this.#report(caller, header, true);
-    }
-    // A user with a right on all topics has no tie to the virtual host, whose creator could otherwise capture it.
-    if (isServer && isVirtualHost && caller.session.permissions.isGrantedUnder(prefixOfNoTopic)) {
-      this.#report(caller, header, false);
-      if (isEnforced) return "/";
+    if (this.#exchanges.enforcesHostRights) {
+      if (!isServer && !isVirtualHost)
+        throw new ExchangeError("not-found", `host ${quoted(header)} ${unknown}; ${remedy}`);
+      // A user with a right on all topics has no tie to the virtual host, whose creator could otherwise capture it.
+      if (isServer && isVirtualHost && caller.session.permissions.isGrantedUnder(prefixOfNoTopic)) {
+        this.#report(caller, header);
+        return "/";
+      }
     }
     return isVirtualHost ? header : "/";
   }
@@ -68,27 +67,17 @@ export class HostHeaders {
     return this.#context.broker.advertisedAddresses().some((address) => normalize(address) === name);
   }
 
-  #report({ session }: BusCaller, header: string, isUnknown: boolean): void {
-    if (this.#context.config["access.control"] !== "enforce" || this.#unclear.size >= findingsMax) return;
-    const meaning = isUnknown ? `${unknown}, and is rejected` : "names both the server and a virtual host, and means /";
+  #report({ session }: BusCaller, header: string): void {
+    if (this.#unclear.size >= findingsMax) return;
     const sender = principalOf(session.principal.user);
     const finding: GatewayFinding = {
       kind: "unclear-stomp-host",
       severity: "warning",
-      what: `${sender} has sent the STOMP host ${quoted(header)}, which ${meaning} from feature level ${featureLevels.virtualHostRights}`,
+      what: `${sender} has sent the STOMP host ${quoted(header)}, which names both the server and a virtual host, and means /`,
       next: remedy,
       resources: [hostResourceOf(header)],
     };
-    this.#unclear.set(quoted(header), { finding, isUnknown });
-  }
-
-  /**
-   * Yields the health findings about `host` headers that could name either the server or a virtual host. Unknown
-   * names are left out once they are rejected, since their clients then get the advice.
-   */
-  *#findings(): Iterable<GatewayFinding> {
-    for (const { finding, isUnknown } of this.#unclear.values())
-      if (!isUnknown || !this.#exchanges.enforcesHostRights) yield finding;
+    this.#unclear.set(quoted(header), finding);
   }
 }
 

@@ -37,7 +37,6 @@ export function clusterView(
     appender: broker.appender,
     catalog: broker.catalog,
     groupsOn: broker.groupsOn,
-    featureLevel: () => broker.image.featureLevel,
     replicaCounts: () => ({
       wanted: wanted(),
       brokers: countNodes(broker.image.brokers.keys()),

@@ -1,7 +1,6 @@
 // What clients ask before they start: the version, the features, the nodes and their own user.
 
 import { nodeNameOf, rabbitMqVersion } from "@varve/gateway-exchanges";
-import { featureLevels } from "@varve/model";
 import type { Call, Routes } from "../call.ts";
 import { queueTotalsOf } from "../queue-counts.ts";
 
@@ -11,15 +10,8 @@ export const clusterRoutes: Routes = {
   "GET /whoami": ({ session }: Call) => ({ name: session.principal.user, tags: [] }),
   "GET /nodes": ({ context }: Call) =>
     context.gateway.links.liveNodes().map((nodeId) => ({ name: nodeNameOf(nodeId), running: true })),
-  "GET /feature-flags": ({ context }: Call) => {
-    const flags = { quorum_queue: featureLevels.protocolGateways, stream_queue: featureLevels.amqpManagement };
-    const level = context.gateway.cluster.featureLevel();
-    return Object.entries(flags).map(([name, needed]) => ({
-      name,
-      state: level >= needed ? "enabled" : "disabled",
-      stability: "stable",
-    }));
-  },
+  "GET /feature-flags": () =>
+    ["quorum_queue", "stream_queue"].map((name) => ({ name, state: "enabled", stability: "stable" })),
 };
 
 /** Handles `GET /api/overview`. The totals count only what the caller may see. */

@@ -1,6 +1,5 @@
-// Who may use which virtual host, before and after the feature level that enforces it. The tests run in order.
+// Who may use which virtual host, before and after ACLs are enforced. The tests run in order.
 
-import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { superUser } from "../../../../../test/sim/security/plan.ts";
 import { password, Stage } from "../../../../../test/support/protocols/stage.ts";
@@ -9,11 +8,7 @@ import { amqp091, consumeFrame } from "../../../amqp/test/v091/driver.ts";
 import { stomp } from "../../../stomp/test/driver.ts";
 import { managementClient, statusesOf } from "../driver.ts";
 
-const stage = await Stage.start(1, { "access.control": "enforce", "feature.level.max": 6 }, [
-  "amqp",
-  "stomp",
-  "management",
-]);
+const stage = await Stage.start(1, { "access.control": "enforce" }, ["amqp", "stomp", "management"]);
 const { admin } = stage.varve;
 const asRoot = () => managementClient(stage, 1, superUser.username, superUser.password);
 const [ann, stranger] = [await stage.user("ann"), await stage.user("stranger")];
@@ -22,6 +17,12 @@ await stage.grant(
   ...["cart.", "sns."].map((resourceName) => ({ ...reading, resourceName, patternType: "prefixed" as const })),
   { ...reading, resourceName: "mail.out" },
 );
+
+async function restart(mode: "permissive" | "enforce"): Promise<void> {
+  await stage.stop(1);
+  await stage.run(stage.boot(1, { "access.control": mode }));
+  await stage.world.runFor(5_000);
+}
 
 async function errorsOfOpening(user: string, virtualHost: string): Promise<unknown> {
   const client = (await stage.dial(amqp10)) as Amqp10Client;
@@ -49,19 +50,18 @@ async function findingsOf(wanted: string): Promise<string[]> {
   return findings.filter(({ kind }) => kind === wanted).map(({ what }) => what);
 }
 
-test("below the level everything works, and health names the hosts, grants and users", async () => {
+test("in permissive mode everything works, and health names the hosts and grants", async () => {
+  await restart("permissive");
   for (const host of ["cart", "/cart", "sns"]) expect(await importQueue(host)).toBeUndefined();
   expect(await errorsOfOpening(stranger, "cart")).toEqual([]);
   expect(await findingsOf("shared-name")).toEqual([
     expect.stringMatching(/'\/cart' and 'cart'.*User:ann/),
     expect.stringMatching(/'sns'.*User:ann/),
   ]);
-  expect(await findingsOf("vhost-without-rights")).toEqual([expect.stringMatching(/stranger.*'cart'/)]);
 });
 
-test("below the level STOMP takes any server name, and health names the unknown ones", async () => {
+test("in permissive mode STOMP takes any server name", async () => {
   for (const host of ["cart", "localhost", "mq.example.com"]) expect(await errorsOfConnecting(ann, host)).toEqual([]);
-  expect(await findingsOf("unclear-stomp-host")).toEqual([expect.stringMatching(/User:ann.*"mq.example.com"/)]);
 });
 
 test("a virtual host with another gateway's prefix takes no permission", async () => {
@@ -69,15 +69,8 @@ test("a virtual host with another gateway's prefix takes no permission", async (
   expect(grant).toMatchObject({ status: 400, json: { reason: expect.stringContaining("another gateway") } });
 });
 
-test("below the level a policy takes no lookahead, which an older node cannot compile", async () => {
-  const put = await asRoot()("PUT /policies/%2F/p", { pattern: "^(?!a)", definition: { "max-length": 5 } });
-  expect(put).toMatchObject({ status: 400, json: { reason: expect.stringContaining("feature level 7") } });
-});
-
-test("after the upgrade, the virtual hosts that exist keep working", async () => {
-  await stage.stop(1);
-  await stage.run(stage.boot(1, { "feature.level.max": featureLevels.virtualHostRights }));
-  while ((await stage.run(admin.describeHealth())).featureLevel === 6) await stage.settle();
+test("once ACLs are enforced, the virtual hosts that exist keep working", async () => {
+  await restart("enforce");
   for (const host of ["cart", "/cart", "sns"]) {
     expect(await importQueue(host, "more")).toBeUndefined();
     expect(await errorsOfOpening(ann, host)).toEqual([]);

@@ -1,5 +1,5 @@
-// Virtual hosts with the same topic prefix, such as `shop` and `/shop`, at the last feature level at which both
-// can come into use with ACLs enforced.
+// Virtual hosts with the same topic prefix, such as `shop` and `/shop`, both of which can come into use
+// while ACLs are not enforced. The tests run in order.
 
 import { topicNameOf } from "@varve/gateway-exchanges";
 import { expect, test } from "vitest";
@@ -8,10 +8,17 @@ import { password, Stage } from "../../../../../test/support/protocols/stage.ts"
 import { type Amqp10Client, amqp10, map, symbol } from "../../../amqp/test/v10/driver.ts";
 import { managementClient, statusesOf } from "../driver.ts";
 
-const stage = await Stage.start(1, { "access.control": "enforce", "feature.level.max": 6 }, ["amqp", "management"]);
+const stage = await Stage.start(1, { "access.control": "enforce" }, ["amqp", "management"]);
 const root = managementClient(stage, 1, superUser.username, superUser.password);
 const all = { configure: ".*", write: ".*", read: ".*" };
 await root("PUT /users/ann", { password });
+await restart("permissive");
+
+async function restart(mode: "permissive" | "enforce"): Promise<void> {
+  await stage.stop(1);
+  await stage.run(stage.boot(1, { "access.control": mode }));
+  await stage.world.runFor(5_000);
+}
 
 async function errorsOfOpening(virtualHost: string): Promise<unknown> {
   const client = (await stage.dial(amqp10)) as Amqp10Client;
@@ -64,6 +71,7 @@ test("twins that exist by use keep working, are logged once, and take no grant u
 });
 
 test("the permissions of a deleted virtual host do not open a later twin", async () => {
+  await restart("enforce");
   await statusesOf(root, "PUT /vhosts/past", ["PUT /permissions/past/ann", all]);
   expect(await statusesOf(root, "DELETE /vhosts/past", "PUT /vhosts/%2Fpast", "PUT /queues/%2Fpast/mail")).toEqual([
     204, 201, 201,

@@ -8,7 +8,7 @@ export const peerPressures = { none: 0, rejectsGrowth: 1, rejectsEssential: 2 } 
 
 /**
  * A message, sent as JSON, that tells a peer about changes in this node's subscriptions. The first byte of the
- * response is 1 if the update was applied. The second is one of `peerPressures`; releases up to 0.4.0 omit it.
+ * response is 1 if the update was applied. The second is one of `peerPressures`.
  */
 export interface InterestUpdate {
   readonly sender: string;

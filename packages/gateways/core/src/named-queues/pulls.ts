@@ -2,7 +2,7 @@
 
 import type { JobAction } from "@varve/api";
 import type { JobLocation, TakenJob } from "@varve/client";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
 import { hasCode } from "../error-codes.ts";
 import { shuttingDown } from "../node-client.ts";
@@ -62,14 +62,11 @@ export class Pulls {
     const terms = { lockMs: Math.max(lockMs, acquireLockMsMin), jobsPerKey, ignoresLaterLocks };
     const jobs = await this.#poll(open, { ...terms, limit, untilMs, signal, quota, isAllowed });
     if (jobs.length === 0 && !isAllowed()) requireAccess(caller, "read", stored);
-    // An older leader recreates a group that an operator has deleted, with a delivery limit that would drop jobs.
-    const isUnchecked = this.#host.cluster.featureLevel() < featureLevels.queueOwners;
-    if (isUnchecked && jobs.some(({ location }) => location.deliveryCount > 1)) this.#restore(open).catch(() => {});
     if (lockMs < acquireLockMsMin) {
       const locations = jobs.map(({ location }) => location);
       await this.#acknowledge(queue, locations, { kind: "renew", lockMs });
     }
-    const receipts = encodeReceipts(queue.id, jobs, this.#host.cluster.featureLevel() >= featureLevels.receiptEpochs);
+    const receipts = encodeReceipts(queue.id, jobs);
     return jobs.map(({ record, location }, at) => ({
       record,
       deliveryCount: location.deliveryCount,

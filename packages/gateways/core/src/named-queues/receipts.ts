@@ -10,7 +10,7 @@ export interface Receipt extends Omit<JobLocation, "topic" | "topicId"> {
 
 /**
  * Matches the start of a receipt: the queue id and the member id. The partition, the offset and the delivery
- * count follow in base 36, and from `featureLevels.receiptEpochs` an underscore and the leader epoch.
+ * count follow in base 36, then an underscore and the leader epoch. A receipt from below feature level 7 has no epoch.
  */
 const headLayout = /^([0-9a-f]{16})([\w-]{22})/;
 const headLength = 38;
@@ -26,13 +26,8 @@ let last = { head: "0".repeat(headLength), queueId: "0".repeat(16), memberId: "0
 /**
  * Builds one receipt per job. Consecutive jobs usually differ only in their offsets, so the other parts are
  * reused.
- * @param hasEpochs whether to include leader epochs, which older nodes cannot parse.
  */
-export function encodeReceipts(
-  queueId: string,
-  jobs: readonly { readonly location: JobLocation }[],
-  hasEpochs = false,
-): string[] {
+export function encodeReceipts(queueId: string, jobs: readonly { readonly location: JobLocation }[]): string[] {
   let [prefix, suffix] = ["", ""];
   return jobs.map(({ location: { memberId, partition, offset, deliveryCount, leaderEpoch = -1 } }, at) => {
     const before = jobs[at - 1]?.location;
@@ -40,7 +35,7 @@ export function encodeReceipts(
     if (before?.memberId !== memberId || before.partition !== partition)
       prefix = [queueId, memberId, partition.toString(36), "-"].join("");
     if (before?.deliveryCount !== deliveryCount || before.leaderEpoch !== leaderEpoch)
-      suffix = `-${deliveryCount.toString(36)}${hasEpochs && leaderEpoch >= 0 ? `_${leaderEpoch.toString(36)}` : ""}`;
+      suffix = `-${deliveryCount.toString(36)}${leaderEpoch >= 0 ? `_${leaderEpoch.toString(36)}` : ""}`;
     return prefix + (offset.toString(36) + suffix);
   });
 }

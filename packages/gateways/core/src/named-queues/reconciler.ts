@@ -7,7 +7,6 @@ import type { CatalogApi, CatalogTable } from "@varve/api";
 import { failureOf } from "@varve/model";
 import { withJitter } from "@varve/runtime";
 import { hasCode } from "../error-codes.ts";
-import { lateAcquireMs } from "../queues/limits.ts";
 import { Cleaner } from "../queues/storage/cleaner.ts";
 import { ignoreInUse } from "../queues/storage/queue-groups.ts";
 import type { Row } from "./contract.ts";
@@ -24,6 +23,9 @@ import {
   type StoredEntry,
 } from "./stored-entry.ts";
 import { reap, type Tombstone, tombstonePrefix, tombstonesOf } from "./tombstones.ts";
+
+/** How long a deleted queue's workers get to leave its share group before a node deletes the group. */
+const tombstoneMs = 60_000;
 
 /**
  * Thrown to stop work on a named queue or topic whose stored definition another caller has changed since it was
@@ -61,7 +63,7 @@ export class Reconciler<Attributes> {
       unfinishedChangeMs,
       (row) => row.value.state !== "ready" && (() => this.finish(row, signal)),
     );
-    this.#watch(this.tombstones, lateAcquireMs, ({ key, value, version }) => async () => {
+    this.#watch(this.tombstones, tombstoneMs, ({ key, value, version }) => async () => {
       await reap(this.#host, value, liveEntryOf(await this.table.get(entryPrefix + value.name, signal))?.stored);
       await this.tombstones.delete(key, version, signal);
     });
@@ -202,9 +204,8 @@ export class Reconciler<Attributes> {
     // The name must not wait for the group's workers to leave, nor the topic's retention for its jobs.
     if (hasWorkers) await groups.retire(group.id, owner, signal);
     if (row.value.origin !== "borrowed") await this.#releaseTopic(row, signal);
-    const staysGone = !hasWorkers && !groups.mayReturn;
     const claims = claimKeysOf(row.value).map((key) => ({ kind: "delete", key }) as const);
-    await this.table.delete(row.key, row.version, signal, [...claims, ...(staysGone ? [] : tombstonesOf(row))]);
+    await this.table.delete(row.key, row.version, signal, [...claims, ...(hasWorkers ? tombstonesOf(row) : [])]);
     return undefined;
   }
 

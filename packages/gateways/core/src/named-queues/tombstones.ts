@@ -1,5 +1,5 @@
-// Deletes the groups that have outlived their entries: one that still had workers, and one that a broker without
-// `featureLevels.queueOwners` may have recreated for a late acquire. Any node can act on such an entry's tombstone.
+// Deletes the groups that have outlived their entries: one that still had workers, and one that a broker below
+// feature level 6 may have recreated for a late acquire. Any node can act on such an entry's tombstone.
 
 import type { CatalogChange } from "@varve/api";
 import type { TopicId } from "@varve/client";

@@ -2,7 +2,7 @@
 
 import type { Outcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId, type TopicSpec } from "@varve/client";
-import { type Failure, featureLevels, requireFeature, zeromqRepliesTopic } from "@varve/model";
+import { type Failure, zeromqRepliesTopic } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import type { NodeClient } from "../node-client.ts";
@@ -32,11 +32,6 @@ const retryMs = 250;
 const warningIntervalMs = 10_000;
 /** How long topic creation waits for more brokers to register, since each controller is probably a broker too. */
 const registrationMs = 5_000;
-/**
- * How long topic creation waits for the cluster to reach the feature level that gateways need. A new cluster
- * raises its level once all nodes are up, so one that takes longer is being upgraded.
- */
-const featureLevelMs = 60_000;
 
 /**
  * The config of a topic that keeps messages only briefly. Retention deletes whole segments, so they roll several
@@ -54,8 +49,6 @@ export class BusTopics {
   /** The topics that wait to be created. Those that arrive during one request to the controller share the next. */
   readonly #creations = new Set<Creation>();
   #isCreating = false;
-  /** The monotonic time at which this node first waited for a topic. */
-  #firstWaitMs: number | undefined;
 
   constructor(options: BusTopicsOptions) {
     this.#options = options;
@@ -67,7 +60,7 @@ export class BusTopics {
    * @param name a protocol's default topic, or a topic from `gateway.routes`. If it comes from a client, check its
    * permission first.
    * @param config the settings for a new topic, in place of the defaults for a gateway's topic.
-   * @throws {ClusterError} if the topic cannot be created; UNSUPPORTED_VERSION; BROKER_NOT_AVAILABLE at shutdown.
+   * @throws {ClusterError} if the topic cannot be created; BROKER_NOT_AVAILABLE at shutdown.
    */
   ensure(name: string, config?: TopicSpec["config"]): Promise<EnsuredTopic> {
     const { node, topicOf } = this.#options;
@@ -114,7 +107,6 @@ export class BusTopics {
     const { ports, node, cluster, topicOf } = this.#options;
     const { clock, logger } = ports;
     const startMs = clock.monotonicMs();
-    this.#firstWaitMs ??= startMs;
     let warnedMs = startMs;
     let createdMs = Number.NEGATIVE_INFINITY;
     let createdId: TopicId | undefined;
@@ -122,12 +114,10 @@ export class BusTopics {
       asking?.throwIfAborted();
       const nowMs = clock.monotonicMs();
       const { wanted, brokers, controllers } = cluster.replicaCounts();
-      let cause = "the cluster is starting, or not every node is upgraded";
+      let cause = "the cluster is starting";
       let waitMs = pollMs;
-      if (brokers > 0 && nowMs - this.#firstWaitMs >= featureLevelMs)
-        requireFeature("a protocol gateway", featureLevels.protocolGateways, cluster.featureLevel());
       try {
-        if (node.isUsable && brokers > 0) {
+        if (brokers > 0) {
           await node.client();
           const known = topicOf(name);
           if (known !== undefined && known.topicId === createdId) return { ...known, isNew: true };
@@ -191,8 +181,6 @@ export class BusTopics {
     const defaults = { ...cluster.topicDefaults(), ...config };
     const isChosen = Number(defaults["retention.bytes"]) >= 0 || defaults["retention.ms"] === -1;
     if (isChosen || !(isTransientTopic || name === "mqtt" || name === "zeromq")) return config;
-    // An older broker would let the limit remove unfinished jobs.
-    if (cluster.featureLevel() < featureLevels.defaultSizeLimits) return config;
     const freeBytes = Math.min(await cluster.freeDiskBytes(), Number.MAX_SAFE_INTEGER);
     const bytes = Math.max(1, Math.floor((freeBytes * busDiskShare) / busRetentionBytesMin)) * busRetentionBytesMin;
     // Retention deletes whole segments.

@@ -17,12 +17,6 @@ export const jobsPerTakeMax = 500;
  * exceed it.
  */
 export const bytesPerTakeMax = 1_048_576;
-/**
- * How long after deleting a share group a node deletes it once more. In a cluster whose feature level
- * is below `featureLevels.queueOwners`, a request for jobs that was still in flight can recreate the
- * group after the first deletion.
- */
-export const lateAcquireMs = 60_000;
 
 /** The rate, in finished jobs per second, from which a node prefetches jobs for AMQP and STOMP consumers. */
 export const readAheadRateMin = 800;

@@ -1,7 +1,7 @@
 // Consumes share groups for the connections of all protocols. Design: docs/decisions/0025-gateway.md.
 
 import type { Catalog, CatalogService, HostedTable } from "@varve/api";
-import { ClusterError, featureLevels, invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
+import { ClusterError, invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import { type NodeClient, shuttingDown } from "../node-client.ts";
@@ -67,8 +67,7 @@ export class Queues implements GatewayQueues {
   attach(catalog: Catalog): void {
     const { ports, node, queueNode } = this.#options;
     if (this.#registry !== undefined) return;
-    const marksStarts = () => node.featureLevel >= featureLevels.temporaryQueueStarts;
-    this.#registry = new QueueRegistry(ports, catalog, node.signal, marksStarts);
+    this.#registry = new QueueRegistry(ports, catalog, node.signal);
     queueNode.watch(() => this.#failFencedLoops());
   }
 
@@ -149,11 +148,6 @@ export class Queues implements GatewayQueues {
       open: async () => {
         const owner = await (registration ? this.#attached().open(protocol, queue, groupId, openGroup) : openGroup());
         if (owner === undefined) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} was deleted`);
-        // A leader of an older release does not send the delivery limit with the jobs.
-        if (node.featureLevel < featureLevels.queueOwners) {
-          const { config } = await groups.find(groupId, node.signal);
-          loop.held.deliveryLimit = Number(config["share.delivery.count.limit"] ?? -1);
-        }
         return owner;
       },
       stopped: () => this.#loops.delete(key),

@@ -3,9 +3,8 @@
 
 import type { CatalogChange, CatalogEntry, CatalogService, CatalogUpdate, HostedTable } from "@varve/api";
 import { failureOf } from "@varve/model";
-import { sleep, turn } from "@varve/runtime";
+import { turn } from "@varve/runtime";
 import type { GatewayPorts } from "../options.ts";
-import { lateAcquireMs } from "./limits.ts";
 import { decodeKeepMs, decodeQueue, expiryOf, noValue, registryKeys } from "./registry-table.ts";
 import { Cleaner } from "./storage/cleaner.ts";
 import type { QueueGroups } from "./storage/queue-groups.ts";
@@ -74,10 +73,6 @@ export class QueueReaper implements CatalogService {
     if (kind === "removed") {
       await table.confirm();
       await this.#groups.deleteLeftover(name, table.signal);
-      if (this.#groups.mayReturn) {
-        await sleep(this.#ports.clock, lateAcquireMs, table.signal);
-        await this.#groups.deleteLeftover(name, table.signal);
-      }
       return table.write([{ kind: "delete", key, ifVersion: entry.version }]);
     }
     if (entry.releasedAtMs !== undefined) {

@@ -2,14 +2,14 @@
 // the node checks the caller's permissions, and the partition's leader the lock.
 
 import type { JobLocation } from "@varve/client";
-import { ClusterError, featureLevels, toOffset, toTopicId } from "@varve/model";
+import { ClusterError, toOffset, toTopicId } from "@varve/model";
 
 const int32Max = 2_147_483_647;
 const layout = /^([\w.-]{1,249}) ([\w-]{22}) (\d{1,9}) (\d{1,15}) ([\w-]{22}) (\d{1,5})(?: (\d{1,10}))?$/;
 
-export function encodeReceipt(location: JobLocation, featureLevel: number): string {
+export function encodeReceipt(location: JobLocation): string {
   const { topic, topicId, partition, offset, memberId, deliveryCount, leaderEpoch = -1 } = location;
-  const epoch = featureLevel >= featureLevels.receiptEpochs && leaderEpoch >= 0 ? [leaderEpoch] : [];
+  const epoch = leaderEpoch >= 0 ? [leaderEpoch] : [];
   const base64 = btoa([topic, topicId, partition, offset, memberId, deliveryCount, ...epoch].join(" "));
   return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }

@@ -42,19 +42,12 @@ export class QueueRegistry {
   readonly #catalog: Catalog;
   readonly #closing: AbortSignal;
   /**
-   * Whether all nodes are new enough to store the flag `isStarting` with a temporary queue until its
-   * share group is created. If so, a queue with neither the flag nor a group has lost its group. If
-   * not, an older node may still be creating it.
-   */
-  readonly #marksStarts: () => boolean;
-  /**
    * Each user's latest queue creation. Concurrent creations could exceed the user's limit, so each waits for
    * the one before.
    */
   readonly #creating = new Map<string, Promise<unknown>>();
 
-  constructor(ports: GatewayPorts, catalog: Catalog, closing: AbortSignal, marksStarts: () => boolean) {
-    this.#marksStarts = marksStarts;
+  constructor(ports: GatewayPorts, catalog: Catalog, closing: AbortSignal) {
     this.#ports = ports;
     this.#catalog = catalog;
     this.#closing = closing;
@@ -130,7 +123,8 @@ export class QueueRegistry {
     if (entry === undefined) return undefined;
     const { isStarting, ...started } = decodeQueue(entry);
     const owner = await openGroup({
-      from: isStarting || !this.#marksStarts() ? queue.from : "earliest",
+      // A queue that has started and has no group has lost its position.
+      from: isStarting ? queue.from : "earliest",
       exists: async () => (await read()) !== undefined,
       orphaned: () => this.#write({ kind: "put", key: registryKeys.removed(groupId), value: noValue }),
     });
@@ -178,7 +172,7 @@ export class QueueRegistry {
       {
         kind: "put",
         key,
-        value: encodeQueue({ groupId, holder, isStarting: this.#marksStarts() || undefined }),
+        value: encodeQueue({ groupId, holder, isStarting: true }),
         ifVersion: 0,
       },
       { kind: "put", key: registryKeys.created(holder, groupId), value: noValue },

@@ -1,13 +1,12 @@
 // Identifies a log's history by leader epochs, and finds where a cursor's history diverges from it (KIP-320).
 
 import type { PartitionOffset, TopicId, Varve } from "@varve/client";
-import { ClusterError, featureLevels, successorEpochMin } from "@varve/model";
+import { ClusterError, successorEpochMin } from "@varve/model";
 import type { ClientLease } from "../client-pool.ts";
 import type { GatewayOptions } from "../options.ts";
 import type { Cursor } from "./cursor.ts";
 
 interface EpochSource {
-  featureLevel(): number;
   /** Leases the node's shared reading client, since a user's own client may not look up leader epochs. */
   acquire(): Promise<ClientLease>;
 }
@@ -43,11 +42,6 @@ export class LogEpochs {
   constructor(node: EpochSource, topicOf: GatewayOptions["topicOf"]) {
     this.#node = node;
     this.#topicOf = topicOf;
-  }
-
-  /** Whether every node is new enough to accept a read cursor that contains leader epochs. */
-  get isEnabled(): boolean {
-    return this.#node.featureLevel() >= featureLevels.cursorEpochs;
   }
 
   /**

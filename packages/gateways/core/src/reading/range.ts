@@ -65,7 +65,7 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
   const ends = latest.map(({ offset }) => offset);
   const logEnds = latest.map((end) => ({ ...end, topicId: described.topicId }));
   // The new epochs come first, so that the next page notices a truncation that this one misses.
-  const epochs = logs?.isEnabled ? await logs.latest(logEnds, signal) : undefined;
+  const epochs = await logs?.latest(logEnds, signal);
   const divergences = given && (await logs?.divergences(given, logEnds, signal));
   const clamp = (offset: number | undefined, at: number) =>
     Math.min(Math.max(offset ?? ends[at]!, starts[at]!), ends[at]!);

@@ -21,8 +21,6 @@ export type RecordWriter = Pick<Session<unknown>, "principal" | "permissions" | 
 export interface Submission {
   /** Resolves with one result per record, once each is stored or has failed. Never rejects. */
   readonly deliveries: Promise<readonly Delivery[]>;
-  /** Whether the records were sent through the node's own client, and not the caller's. */
-  readonly isShared: boolean;
 }
 
 export interface ProduceOptions {
@@ -30,8 +28,6 @@ export interface ProduceOptions {
   readonly signal?: AbortSignal | undefined;
   /** The request's trace context, for records that have none. */
   readonly trace?: TraceHeaders | undefined;
-  /** The caller's previous write, which this one must not overtake even if an upgrade changes the client in between. */
-  readonly after?: Submission | undefined;
 }
 
 /** How many records are handled between two checks of the clock. */
@@ -62,7 +58,7 @@ export async function submitRecords(
   caller: RecordWriter,
   topic: string,
   records: readonly GatewayRecord[],
-  { signal, trace, after }: ProduceOptions = {},
+  { signal, trace }: ProduceOptions = {},
 ): Promise<Submission> {
   const { principal, permissions, produceQuota } = caller;
   const access = new WriteAccess(permissions, topic, gateway.routes);
@@ -74,18 +70,16 @@ export async function submitRecords(
   const known = await gateway.topic(topic);
   const check = recordCheck(known, clock.wallMs());
   const client = await actingClient(gateway, principal, [topic], signal);
-  const { isShared } = client;
   const slicer = new TimeSlicer(clock);
   const jobIds = new Map<number, string>();
   try {
-    if (isShared && after?.isShared === false) await after.deliveries;
     if (access.isLimited) await access.requireEach(records, known.config["retention.ms"], clock.wallMs(), slicer);
     const checked = await checkAll(client, topic, records, check, slicer, trace, jobIds);
-    const quota = isShared ? produceQuota : undefined;
+    const quota = client.isShared ? produceQuota : undefined;
     const holder = holderOf(principal);
     const context = { client, cluster, holder, clock, slicer, quota, access, signal };
     const sent = await sendRecords(context, topic, known.partitionCount, checked);
-    return { isShared, deliveries: finish(sent.deliveries, jobIds, client) };
+    return { deliveries: finish(sent.deliveries, jobIds, client) };
   } catch (error) {
     client[Symbol.dispose]();
     throw error;

@@ -37,7 +37,6 @@ export class FeedHistory {
    * subscriber may then start anywhere before those ends.
    */
   async extendTo(ends: readonly LogEnd[], signal: AbortSignal): Promise<void> {
-    if (!this.#logs.isEnabled) return;
     const epochs = await this.#logs.latest(ends, signal);
     await this.#check(
       ends.map(({ partition, leaderEpoch }) => this.#tip(partition, leaderEpoch)),
@@ -75,7 +74,6 @@ export class FeedHistory {
   }
 
   async #check(checks: readonly Check[], signal: AbortSignal): Promise<void> {
-    if (!this.#logs.isEnabled) return;
     const { topic, topicId } = this.#reader;
     const lookups = checks.filter(({ offset }) => offset > 0).map((check) => ({ ...check, topic, topicId }));
     const ends = await this.#logs.endsOf(lookups, signal);

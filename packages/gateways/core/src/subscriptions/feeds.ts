@@ -18,7 +18,7 @@ import { TopicReader } from "./topic-reader.ts";
 export interface FeedsOptions extends Pick<GatewayOptions, "topicOf" | "catalog"> {
   readonly gateway: {
     readonly ports: GatewayPorts;
-    readonly cluster: Pick<GatewayOptions["cluster"], "catchUp" | "featureLevel" | "unavailable">;
+    readonly cluster: Pick<GatewayOptions["cluster"], "catchUp" | "unavailable">;
     acquire(principal: Principal): Promise<ClientLease>;
     topic(name: string): Promise<KnownTopic>;
   };
@@ -71,8 +71,7 @@ export class Feeds {
     const { gateway, cacheBytes = streamCacheBytesMax } = options;
     const { clock, metrics } = gateway.ports;
     this.#options = options;
-    const source = { featureLevel: () => gateway.cluster.featureLevel(), acquire: () => gateway.acquire(sharedReader) };
-    this.logs = new LogEpochs(source, options.topicOf);
+    this.logs = new LogEpochs({ acquire: () => gateway.acquire(sharedReader) }, options.topicOf);
     this.scheduler = new Scheduler(clock);
     this.#liveCache = new ChunkCache(clock, cacheBytes);
     this.#catchUpCache = new ChunkCache(clock, cacheBytes);

@@ -35,7 +35,7 @@ async function addTracks(tracks: Tracks, feeds: Feeds, query: SubscriptionQuery)
     checkCursorSize(positions);
     const topics = await Promise.all(positions.map((position) => topicAt(position, tracks, feeds)));
     for (const [at, position] of positions.entries()) tracks.add(position, topics[at]);
-    return forEachTrack(tracks, (track) => resume(track, tracks, feeds));
+    return forEachTrack(tracks, (track) => resume(track, tracks));
   }
   const { start } = query;
   const chosen = typeof start === "object" && "offsets" in start ? [...start.offsets.keys()] : query.partitions;
@@ -79,8 +79,8 @@ async function topicAt(
   return undefined;
 }
 
-async function resume(track: Track, tracks: Tracks, { logs }: Feeds): Promise<void> {
-  if (track.feed !== undefined && (logs.isEnabled || !track.isAligned)) await tracks.align(track);
+async function resume(track: Track, tracks: Tracks): Promise<void> {
+  if (track.feed !== undefined) await tracks.align(track);
   await checkResumable(track);
 }
 

@@ -107,7 +107,6 @@ export class Tracks {
    */
   async align(track: Track): Promise<readonly number[]> {
     const { logs } = this.#feeds;
-    const { isEnabled } = logs;
     const { offsets, epochs } = track;
     const feed = track.feed!;
     if (epochs !== undefined) await this.#feeds.awaitPartitions(feed, offsets.length);
@@ -119,7 +118,7 @@ export class Tracks {
       // A partition that was lost with the tail starts empty if it is added again.
       for (const partition of passed.keys())
         if (epochs !== undefined && partition >= ends.length) offsets[partition] = 0;
-      adoptHistory(track, isEnabled);
+      adoptHistory(track);
     }
     return ends.map(({ offset }) => offset!);
   }
@@ -158,10 +157,8 @@ export class Tracks {
     if (track.feed === undefined) {
       const lease = this.#feeds.use(this.holder, track.name, topic);
       [track.feed, track.lease] = [lease.feed, lease];
-      // The start of a log belongs to every history, and without epochs there is nothing to compare.
-      const { isEnabled } = this.#feeds.logs;
-      if (offsets.every((offset) => offset === 0) || (!isEnabled && track.epochs === undefined))
-        adoptHistory(track, isEnabled);
+      // The start of a log belongs to every history.
+      if (offsets.every((offset) => offset === 0)) adoptHistory(track);
     }
     track.isDenied = false;
   }
@@ -181,8 +178,8 @@ export function goneError(name: string, successor: KnownTopic | undefined): Clus
       );
 }
 
-function adoptHistory(track: Track, hasEpochs: boolean): void {
-  track.epochs = hasEpochs ? track.feed!.history.epochs : undefined;
+function adoptHistory(track: Track): void {
+  track.epochs = track.feed!.history.epochs;
   track.isAligned = true;
 }
 

@@ -48,8 +48,7 @@ export function inNamedWorld(
   const onStart: GatewayWorldOptions["onStart"] = ({ gateway, catalog }) =>
     void registries.set(gateway.nodeId, gateway.named(catalog).registry("sqs", table));
   return inGatewayWorld({ ...options, onStart }, async (fixture) => {
-    const { run, pass, varve, gateway } = fixture;
-    while (!gateway(1).node.isUsable) await pass(100);
+    const { run, varve } = fixture;
     await scenario({
       ...fixture,
       registry,

@@ -179,30 +179,30 @@ test("a poll that outlasts its subscription does not recreate the group", () =>
     expect((await run(catalog(1).list(table, { prefix: "deleted" }, signal))).entries).toEqual([]);
   }));
 
-test("during an upgrade, a group that an older broker recreates is deleted, even if the gateway's node dies", () =>
-  inNamedWorld(
-    { ...single, config: { "feature.level.max": 5 } },
-    async ({ registry, create, run, pass, kill, start, varve, catalog, groups }) => {
-      const first = await create(1, "first", { ...specOf("first"), group: undefined });
-      const second = await create(1, "second", { ...specOf("second"), group: undefined });
-      for (const name of ["gone", "moved", "same"]) {
-        await create(1, name, subscriptionOf(first, name));
-        await run(registry(1).delete(ann, name, signal));
-        await run(varve.raw.jobs.create(`sqs.${name}`, "first", bare));
-      }
-      await create(1, "same", subscriptionOf(first, "same"));
-      await create(1, "moved", subscriptionOf(second, "moved"));
-      await run(varve.raw.jobs.create("sqs.moved", "first", bare));
-      kill(1);
-      await start(1);
-      await pass(130_000);
-      const topicsOf = async (groupId: string) =>
-        (await run(varve.raw.jobs.describe(groupId, signal))).partitions.map(({ topic }) => topic);
-      expect(await groups()).toEqual(["sqs.moved", "sqs.same"]);
-      expect([await topicsOf("sqs.moved"), await topicsOf("sqs.same")]).toEqual([["second"], ["first"]]);
-      expect((await run(catalog(1).list(table, { prefix: "deleted" }, signal))).entries).toEqual([]);
-    },
-  ));
+test("the groups that stored tombstones name are deleted, even if the gateway's node dies", () =>
+  inNamedWorld(single, async ({ registry, create, run, pass, kill, start, varve, catalog, groups }) => {
+    const first = await create(1, "first", { ...specOf("first"), group: undefined });
+    const second = await create(1, "second", { ...specOf("second"), group: undefined });
+    for (const name of ["gone", "moved", "same"]) {
+      const { id, topicId } = await create(1, name, subscriptionOf(first, name));
+      await run(registry(1).delete(ann, name, signal));
+      // Below feature level 6 each deletion left this tombstone, since a late acquire could recreate the group.
+      const value = new TextEncoder().encode(JSON.stringify({ name, id, groupId: `sqs.${name}`, topicId }));
+      await run(catalog(1).write(table, [{ kind: "put", key: `deleted\0sqs.${name}\0${topicId}`, value }], signal));
+      await run(varve.raw.jobs.create(`sqs.${name}`, "first", bare));
+    }
+    await create(1, "same", subscriptionOf(first, "same"));
+    await create(1, "moved", subscriptionOf(second, "moved"));
+    await run(varve.raw.jobs.create("sqs.moved", "first", bare));
+    kill(1);
+    await start(1);
+    await pass(130_000);
+    const topicsOf = async (groupId: string) =>
+      (await run(varve.raw.jobs.describe(groupId, signal))).partitions.map(({ topic }) => topic);
+    expect(await groups()).toEqual(["sqs.moved", "sqs.same"]);
+    expect([await topicsOf("sqs.moved"), await topicsOf("sqs.same")]).toEqual([["second"], ["first"]]);
+    expect((await run(catalog(1).list(table, { prefix: "deleted" }, signal))).entries).toEqual([]);
+  }));
 
 test("an existing group or topic gives a caller no rights that it lacks", () =>
   inNamedWorld(single, async ({ registry, create, run, varve, catalog, topics }) => {
@@ -338,12 +338,3 @@ test.each([
     expect(valuesOf(await run(receive(1, subscription, { waitMs: 1_000 })))).toEqual(["waiting"]);
   }),
 );
-
-test("at feature level 5, creating a queue names no setting that a 0.3.0 node lacks", () =>
-  inNamedWorld({ ...single, config: { "feature.level.max": 5 } }, async ({ create, run, gateway }) => {
-    using changes = vi.spyOn((await run(gateway(1).node.client())).raw.jobs, "configureIfOwner");
-    await create(1, "orders");
-    const unset = changes.mock.calls.flatMap(([, , , , keys = []]) => keys);
-    expect(unset).toContain("share.paused");
-    expect(unset).not.toContain("share.partition.concurrency");
-  }));

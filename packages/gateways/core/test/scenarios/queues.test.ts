@@ -218,18 +218,6 @@ test("a group that is created after its temporary queue has ended is deleted", (
     expect(await groups(fixture)).toEqual([]);
   }));
 
-test("during an upgrade, a temporary queue's group that an older broker recreates is deleted", () =>
-  inGatewayWorld({ ...single, config: { "feature.level.max": 5 } }, async (fixture) => {
-    const { gateway, run, pass, varve } = fixture;
-    const { consumer } = await run(Worker.open(gateway(1)));
-    await run(consumer.close());
-    await pass(10_000);
-    expect(await groups(fixture)).toEqual([]);
-    await run(varve.raw.jobs.start(consumer.groupId, "mqtt", { from: "earliest" }));
-    await pass(60_000);
-    expect(await groups(fixture)).toEqual([]);
-  }));
-
 test("retention ignores a temporary queue, whose keeper then gets what is left", () =>
   inGatewayWorld({ ...single, config: { "log.retention.check.interval.ms": 1_000 } }, async (fixture) => {
     const { gateway, run, pass, varve, values } = fixture;

@@ -1,7 +1,7 @@
 // Stores and deletes policies, and waits until the reaper has applied the change.
 
 import type { BusCaller } from "@varve/gateway";
-import { clusterResource, featureLevels, policyArguments, policyKeysWithoutEffect } from "@varve/model";
+import { clusterResource, policyArguments, policyKeysWithoutEffect } from "@varve/model";
 import { stateLimits, TimeSlicer } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { policiesPerHostMax } from "../limits.ts";
@@ -9,7 +9,7 @@ import { exchangeRulesOf, queueRulesOf } from "../topology/arguments.ts";
 import { keys, type PolicyEntry, type PolicyValue } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { checkName } from "../topology/names.ts";
-import { compilePattern, startsWithLookahead } from "../topology/pattern.ts";
+import { compilePattern } from "../topology/pattern.ts";
 import { awaitsPolicy, keysConcernedBy, warnAboutStreamPolicies } from "../topology/policies.ts";
 import type { Policy } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
@@ -53,9 +53,6 @@ export class Policies {
     requireAcl(this.#caller, "alter");
     if (!state.hasVirtualHost(virtualHost)) throw new ExchangeError("not-found", `no vhost '${virtualHost}'`);
     checkPolicy(spec);
-    this.#model.requireManagementLevel("a policy");
-    if (startsWithLookahead(spec.pattern))
-      this.#model.requireManagementLevel("a lookahead in a policy", featureLevels.policyLookaheads);
     const isNew = !state.entries.has(key);
     await this.#change("put-policy", virtualHost, name, (draft) => {
       if (!state.entries.has(key) && state.policiesOf(virtualHost).size >= policiesPerHostMax)

@@ -51,7 +51,6 @@ export class VirtualHosts {
     const key = keys.virtualHost(name);
     checkName("a virtual host's name", name);
     requireAcl(this.#caller, "create", hostResourceOf(name));
-    model.requireManagementLevel("creating a virtual host");
     const isNew = !state.hasVirtualHost(name);
     const decide = (draft: Draft) => {
       const current = state.virtualHost(name);
@@ -88,7 +87,6 @@ export class VirtualHosts {
   async reservePrefix(name: string): Promise<void> {
     const { state, tasks, writer } = this.#model;
     requireAcl(this.#caller, "alter");
-    this.#model.requireManagementLevel("a permission for a virtual host");
     requireNoGatewayPrefix(name);
     const decide = (draft: Draft) => {
       requireNoTwin(draft, name);

@@ -35,7 +35,6 @@ interface GroupLoad extends Load {
 export class LettersInFlight {
   readonly #clock: Clock;
   readonly #filterChanged: () => void;
-  readonly #hasLists: () => boolean;
   readonly #groups = new Map<string, GroupLoad>();
   /** The share groups whose dead letters make no progress. Each stays until none of its letters is in flight. */
   readonly #stalled = new Set<string>();
@@ -49,14 +48,9 @@ export class LettersInFlight {
   readonly #skipped = new Set<string>();
   #timer: Timer | undefined;
 
-  /**
-   * Creates the tracker of dead letters in flight.
-   * @param hasLists whether every broker knows the filter test `oneOf`, which fits more groups into a filter.
-   */
-  constructor(clock: Clock, filterChanged: () => void, hasLists: () => boolean) {
+  constructor(clock: Clock, filterChanged: () => void) {
     this.#clock = clock;
     this.#filterChanged = filterChanged;
-    this.#hasLists = hasLists;
   }
 
   /**
@@ -64,7 +58,7 @@ export class LettersInFlight {
    * into it.
    */
   get filter(): string | undefined {
-    return this.#skipped.size === 0 ? undefined : filterWithout([...this.#skipped].sort(), this.#hasLists());
+    return this.#skipped.size === 0 ? undefined : filterWithout([...this.#skipped].sort());
   }
 
   credit(): number {
@@ -120,7 +114,7 @@ export class LettersInFlight {
    * flight come first, since they probably have the most waiting.
    */
   #chooseSkipped(): void {
-    const lengthOf = (ids: readonly string[]) => filterWithout(ids, this.#hasLists()).length;
+    const lengthOf = (ids: readonly string[]) => filterWithout(ids).length;
     const loadOf = (groupId: string) => shareOf(this.#groups.get(groupId)!);
     const emptyLength = lengthOf([]);
     let length = emptyLength;
@@ -133,10 +127,8 @@ export class LettersInFlight {
   }
 }
 
-function filterWithout(groupIds: readonly string[], hasLists: boolean): string {
-  const listed: JobFilter = hasLists
-    ? { header: groupHeader, oneOf: groupIds }
-    : { any: groupIds.map((equals) => ({ header: groupHeader, equals })) };
+function filterWithout(groupIds: readonly string[]): string {
+  const listed: JobFilter = { header: groupHeader, oneOf: groupIds };
   return JSON.stringify({ not: listed });
 }
 

@@ -10,14 +10,7 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import { type Gateway, type LoopConsumer, QueueLoop, type ReceivedJob, rejectedJobCause } from "@varve/gateway";
-import {
-  ClusterError,
-  deadLetterHeaderPrefix,
-  expiredJobCause,
-  failureOf,
-  featureLevels,
-  type NodeId,
-} from "@varve/model";
+import { ClusterError, deadLetterHeaderPrefix, expiredJobCause, failureOf, type NodeId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import type { Death, Message } from "../message/message.ts";
@@ -93,8 +86,7 @@ export class Relay implements LoopConsumer {
       this.#loop?.setScope(this.#inFlight.filter);
       this.#loop?.wake(this);
     };
-    const hasLists = () => gateway.cluster.featureLevel() >= featureLevels.listFilters;
-    this.#inFlight = new LettersInFlight(gateway.ports.clock, filterChanged, hasLists);
+    this.#inFlight = new LettersInFlight(gateway.ports.clock, filterChanged);
     void this.#run();
   }
 
@@ -133,7 +125,7 @@ export class Relay implements LoopConsumer {
     node.signal.addEventListener("abort", stop);
     while (!node.signal.aborted) {
       this.#reviewing = new AbortController();
-      this.#hasTopic = topicOf(this.#topic) !== undefined && (this.#topic === stagingTopic || this.#mayUseWaitingTopic);
+      this.#hasTopic = topicOf(this.#topic) !== undefined;
       if (this.#hasTopic) await this.#review().catch((error) => node.signal.aborted || failureOf(error));
       await sleep(ports.clock, reviewMs, this.#reviewing.signal).catch(() => {});
     }
@@ -232,17 +224,12 @@ export class Relay implements LoopConsumer {
     );
   }
 
-  get #mayUseWaitingTopic(): boolean {
-    return this.#gateway.cluster.featureLevel() >= featureLevels.waitingLetters;
-  }
-
   /**
    * Returns the topic in which a dead letter waits for its retry: the topic for retries (`waitingTopic`) once that
    * exists, and otherwise the topic that the letter is in.
    */
   #placeToWait(): string {
     const { busTopics, node, topicOf } = this.#gateway;
-    if (!this.#mayUseWaitingTopic) return this.#topic;
     if (topicOf(waitingTopic) !== undefined) return waitingTopic;
     busTopics.ensure(waitingTopic, stagingTopicConfig).catch((error) => node.signal.aborted || failureOf(error));
     return this.#topic;

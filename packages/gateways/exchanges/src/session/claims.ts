@@ -2,7 +2,6 @@
 // which shows those consumers to the other nodes.
 
 import type { CatalogOwner } from "@varve/api";
-import { featureLevels } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import type { Queue } from "../topology/contract.ts";
 import { type ClaimEntry, type Entry, keys, type QueueEntry } from "../topology/entries.ts";
@@ -235,11 +234,8 @@ export class Claims {
         isExclusive = wantsAll;
       }
     }
-    const hasPriority =
-      queue.rules.hasTakeovers &&
-      this.#model.context.gateway.cluster.featureLevel() >= featureLevels.consumerPriorities;
     const admitted = applicants.filter((applicant) => !rejections.has(applicant)).map(({ claimant }) => claimant);
-    const priority = (hasPriority && firstOfHighest([...members, ...admitted])?.priority) || undefined;
+    const priority = (queue.rules.hasTakeovers && firstOfHighest([...members, ...admitted])?.priority) || undefined;
     const stepsBack = local.active === undefined && !isHandingOver(local) && isOutranked(claims, key);
     local.isSteppingBack ||= stepsBack;
     if (consumers === 0) draft.delete(key);

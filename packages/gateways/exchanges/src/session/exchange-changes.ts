@@ -70,8 +70,6 @@ export function decideExchange(
     claimPrefix(model, draft, virtualHost);
     if (alternate !== undefined)
       unwrap(access.check(caller, "read", target) ?? access.checkWrite(caller, virtualHost, alternate));
-    if (spec.type === hashType || spec.type === localRandomType)
-      model.requireManagementLevel(`an ${spec.type} exchange`);
     draft.add(keys.exchange(virtualHost, name), { ...value, applied: policyFor(state, virtualHost, spec) });
   };
 }

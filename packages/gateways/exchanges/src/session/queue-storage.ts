@@ -1,7 +1,6 @@
 // Chooses where a new queue keeps its messages, checks the permissions for that, and waits for them to be readable.
 
 import { type BusCaller, topicsOfName } from "@varve/gateway";
-import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { QueueDescription, QueueSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -12,7 +11,6 @@ import { unwrap } from "../topology/access.ts";
 import { queueTypeOf } from "../topology/arguments.ts";
 import type { Queue, QueueRules, QueueStorage } from "../topology/contract.ts";
 import { exclusiveStorage, keys, type QueueEntry, queueSpecOf } from "../topology/entries.ts";
-import { noRightsError } from "../topology/host-rights.ts";
 import type { Model } from "../topology/model.ts";
 import {
   clientNameOf,
@@ -47,11 +45,9 @@ export function storageOf(
 ): QueueStorage | undefined {
   const { name } = queue;
   if (isInMemory(queue)) return exclusiveStorage;
-  const { routes, topicOf, cluster } = model.context.gateway;
-  if (queue.isExclusive || queue.isAutoDelete || name.startsWith(serverNamePrefix)) {
-    const readsLists = cluster.featureLevel() >= featureLevels.listFilters || undefined;
-    return { kind: "shared", groupId: sharedGroupIdOf(name, queue.id), readsLists };
-  }
+  const { routes, topicOf } = model.context.gateway;
+  if (queue.isExclusive || queue.isAutoDelete || name.startsWith(serverNamePrefix))
+    return { kind: "shared", groupId: sharedGroupIdOf(name, queue.id), readsLists: true };
   const choices = topicsOfName(clientNameOf(virtualHost, name));
   for (const topic of caller === undefined ? choices : model.access.claimTopic(caller, virtualHost, name)) {
     const holder = model.state.entries.get(keys.topic(topic));
@@ -82,9 +78,8 @@ export function requireCreatable(model: Model, caller: BusCaller, { virtualHost,
   const target = { kind: "queue", virtualHost, name, resource } as const;
   // `storageOf` has authorized a queue that has a topic.
   if (storage.kind !== "topic") unwrap(access.check(caller, "create", target));
-  if (isSecretName(name) && !model.hostRights.admits(caller, virtualHost)) throw noRightsError(caller, virtualHost);
+  if (isSecretName(name)) model.hostRights.require(caller, virtualHost);
   if (rules.stream !== undefined) {
-    model.requireManagementLevel("a stream");
     const subject = `${describe("queue", virtualHost, name)} cannot adopt the topic ${resource}`;
     const topic = context.gateway.topicOf(resource);
     if (topic !== undefined && topic.partitionCount > 1)

@@ -59,13 +59,13 @@ export function closedError(): ExchangeError {
 }
 
 /** Adds what a new queue gets from its virtual host: the default type, a policy, and the default delivery limit. */
-function withHostDefaults({ state, context }: Model, given: Omit<NewQueue, "id" | "user" | "storage" | "rules">) {
+function withHostDefaults({ state }: Model, given: Omit<NewQueue, "id" | "user" | "storage" | "rules">) {
   const { virtualHost, isDurable, isExclusive, isAutoDelete } = given;
   const isUntyped =
     isDurable && !isExclusive && !isAutoDelete && argumentOf(given.arguments, "x-queue-type") === undefined;
   const isQuorum = isUntyped && state.virtualHost(virtualHost)?.defaultQueueType === "quorum";
   const spec = isQuorum ? { ...given, arguments: [...given.arguments, ["x-queue-type", "quorum"] as const] } : given;
-  const defaultDeliveryLimit = defaultDeliveryLimitOf(spec, context.gateway.cluster.featureLevel());
+  const defaultDeliveryLimit = defaultDeliveryLimitOf(spec);
   return { ...spec, defaultDeliveryLimit, applied: policyFor(state, virtualHost, spec) };
 }
 

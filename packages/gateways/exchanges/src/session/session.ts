@@ -24,7 +24,6 @@ import { newReplyAddress, replyQueueOf } from "../stores/exclusive-store.ts";
 import { streamConsumerArguments } from "../stores/stream/query.ts";
 import { consumerTimeoutArgument, consumerTimeoutOf } from "../topology/arguments.ts";
 import { bindingSpecOf, type QueueEntry } from "../topology/entries.ts";
-import { noRightsError } from "../topology/host-rights.ts";
 import type { Model } from "../topology/model.ts";
 import { notFound, replyName, replyPrefix } from "../topology/names.ts";
 import { exchangeErrorOf } from "../topology/tasks.ts";
@@ -225,7 +224,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
   consumeReplies(subscriber: Subscriber): Promise<{ readonly address: string; readonly consumer: Consumer }> {
     const { model, queues } = this.#node;
     return this.#run("start the consumer", async (signal) => {
-      if (!model.hostRights.admits(this.caller, this.virtualHost)) throw noRightsError(this.caller, this.virtualHost);
+      model.hostRights.require(this.caller, this.virtualHost);
       const address = newReplyAddress(model.context.gateway.ports.entropy);
       const queue = replyQueueOf(this.virtualHost, address)!;
       const store = queues.exclusiveStore;

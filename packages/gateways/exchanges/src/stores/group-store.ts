@@ -13,7 +13,7 @@ import {
   Suspects,
   takeOne,
 } from "@varve/gateway";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -161,8 +161,7 @@ export class GroupStore {
 
   /** Resolves once the messages that a failed node had delivered are back in the queue. */
   async awaitReturns(queue: Queue, signal: AbortSignal): Promise<void> {
-    const { ports, node, topicOf } = this.#gateway;
-    if (node.featureLevel < featureLevels.unheldJobs) return;
+    const { ports, topicOf } = this.#gateway;
     const place = placeOf(queue);
     const partitionCount = topicOf(place.topic)?.partitionCount ?? 1;
     await this.#use(queue, signal, ({ raw }) => awaitUnheldJobs(ports, raw.jobs, place, partitionCount, signal));

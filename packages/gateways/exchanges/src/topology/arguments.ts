@@ -1,6 +1,5 @@
 // Parses the arguments of declarations, and compares a redeclaration by RabbitMQ's rules and in its words.
 
-import { featureLevels } from "@varve/model";
 import type { ExchangeSpec, QueueSpec, QueueType } from "../contract.ts";
 import { ExchangeError, InequivalentError } from "../errors.ts";
 import type { HeaderTable, HeaderValue } from "../message/message.ts";
@@ -113,15 +112,13 @@ class ArgumentReader {
  * The default delivery limit to store with a new quorum queue. There is none without a dead-letter exchange, since
  * the limit would drop messages.
  */
-export function defaultDeliveryLimitOf(queue: QueueSpec, featureLevel: number): number | undefined {
+export function defaultDeliveryLimitOf(queue: QueueSpec): number | undefined {
   const read = new ArgumentReader(queue.arguments, queue.name, queue.policy);
   const isWanted =
     read.unchecked("x-queue-type") === "quorum" &&
     read.unchecked("x-dead-letter-exchange") !== undefined &&
     read.unchecked("x-delivery-limit") === undefined;
-  return isWanted && !queue.isExclusive && featureLevel >= featureLevels.quorumDeliveryLimits
-    ? quorumDeliveryLimit
-    : undefined;
+  return isWanted && !queue.isExclusive ? quorumDeliveryLimit : undefined;
 }
 
 /**

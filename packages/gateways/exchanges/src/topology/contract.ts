@@ -20,8 +20,8 @@ export type QueueStorage =
       readonly kind: "shared";
       readonly groupId: string;
       /**
-       * Whether the share group's filter also matches a record that is addressed to several queues at once. Needs
-       * `featureLevels.listFilters`.
+       * Whether the share group's filter also matches a record that is addressed to several queues at once. A queue
+       * from below feature level 6 lacks it.
        */
       readonly readsLists?: true | undefined;
     }

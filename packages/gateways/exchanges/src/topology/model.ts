@@ -3,7 +3,6 @@
 import { type CatalogOwner, exchangesTable } from "@varve/api";
 import type { ConsumerRecord } from "@varve/client";
 import type { BusCaller, Gateway, ProtocolContext, QueueTopics } from "@varve/gateway";
-import { featureLevels } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 import type { Message } from "../message/message.ts";
@@ -81,7 +80,6 @@ export class Model implements Topology {
     warnAboutTwins(this.mirror, gateway.ports.logger);
     if (context.config["access.control"] === "off") return;
     context.broker.addHealthSource(() => sharedPrefixFindings(this.state, context.broker));
-    context.broker.addHealthSource(() => this.hostRights.findings());
   }
 
   /**
@@ -98,15 +96,6 @@ export class Model implements Topology {
   isOwner(owner: CatalogOwner | undefined): boolean {
     const own = this.context.catalog.owner;
     return owner !== undefined && owner.nodeId === own?.nodeId && owner.epoch === own.epoch;
-  }
-
-  /**
-   * Requires the feature level at which every node knows a feature's stored form.
-   * @throws {ExchangeError} "precondition"
-   */
-  requireManagementLevel(feature: string, level: number = featureLevels.amqpManagement): void {
-    if (this.context.gateway.cluster.featureLevel() < level)
-      throw new ExchangeError("precondition", `${feature} needs feature level ${level}; upgrade every node`);
   }
 
   /** Logs a warning about arguments that have no effect, once per name. */

@@ -17,7 +17,7 @@ export interface NamePattern {
  */
 const token = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*(?:\]|$)|./gs;
 
-export function startsWithLookahead(pattern: string): boolean {
+function startsWithLookahead(pattern: string): boolean {
   return /^\^\(\?[=!]/.test(pattern);
 }
 

@@ -2,7 +2,7 @@
 // table's shard, and finds all its work in the entries, so a successor finishes it.
 
 import type { HostedTable } from "@varve/api";
-import { Cleaner, lateAcquireMs, type ProtocolContext } from "@varve/gateway";
+import { Cleaner, type ProtocolContext } from "@varve/gateway";
 import { failureOf } from "@varve/model";
 import { anySignal, forEachInSlices } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
@@ -117,7 +117,7 @@ class Reaper {
         if (!draft.isEmpty) this.#changes.schedule(key, () => this.#store((current) => collect(current, key)));
         const entry = state.entries.get(key);
         if (entry?.kind === "queue") this.#watch(entry);
-        else if (entry?.kind === "removed") this.#removeLater(key, false);
+        else if (entry?.kind === "removed") this.#removeLater(key);
         if (awaitsPolicy(state, entry)) this.#policies.schedule(key, () => this.#applyPolicy(key));
       };
       await forEachInSlices(context.gateway.ports.clock, dirty, review, () => this.#signal.aborted);
@@ -179,18 +179,15 @@ class Reaper {
     return this.#model.tasks.run(changeGoal, (signal) => this.#model.writer.store(decide, signal));
   }
 
-  /**
-   * Schedules the removal of a deleted queue's storage.
-   * @param isRepeat whether its group is being deleted once more, since an older broker may have recreated it.
-   */
-  #removeLater(key: string, isRepeat: boolean): void {
-    const remove = (signal: AbortSignal) => this.#remove(key, isRepeat, anySignal([signal, this.#table.signal]));
+  /** Schedules the removal of a deleted queue's storage. */
+  #removeLater(key: string): void {
+    const remove = (signal: AbortSignal) => this.#remove(key, anySignal([signal, this.#table.signal]));
     const run = () => this.#model.tasks.run(removalGoal, remove, removalMsMax);
-    this.#removals.schedule(key, run, isRepeat ? lateAcquireMs : 0);
+    this.#removals.schedule(key, run);
   }
 
-  async #remove(key: string, isRepeat: boolean, signal: AbortSignal): Promise<void> {
-    const { state, groupStore, leases, writer, context } = this.#model;
+  async #remove(key: string, signal: AbortSignal): Promise<void> {
+    const { state, groupStore, leases, writer } = this.#model;
     const queue = state.entries.get(key);
     // The copy may lag behind an earlier reaper.
     if (queue?.kind !== "removed" || this.#table.get(key) === undefined) return;
@@ -207,7 +204,6 @@ class Reaper {
     } else {
       await confirm();
       await groupStore.remove(queue, signal);
-      if (!isRepeat && context.gateway.queueGroups.mayReturn) return this.#removeLater(key, true);
     }
     await writer.store((draft) => {
       if (draft.state.versionOf(key) === 0) return;

@@ -6,9 +6,8 @@
 
 import { exchangesTable } from "@varve/api";
 import type { ProtocolContext } from "@varve/gateway";
-import { bytesOfSubject, ClusterError, featureLevels, type NodeId, subjectOfBytes } from "@varve/model";
-import { type Clock, retryUntilAborted, sleep, type Timer, untilAborted } from "@varve/runtime";
-import { ExchangeError } from "../errors.ts";
+import { bytesOfSubject, ClusterError, type NodeId, subjectOfBytes } from "@varve/model";
+import { type Clock, retryUntilAborted, type Timer, untilAborted } from "@varve/runtime";
 import { leaseIdleMs, leaseMs, leaseRenewalMs } from "../limits.ts";
 import { type Entry, encodeValue, keys } from "./entries.ts";
 import type { Mirror } from "./mirror.ts";
@@ -26,11 +25,6 @@ const applyService = "exchanges.apply";
 const observedLeaseMs = leaseMs * 1.05;
 const entryLifetimeMs = 60_000;
 const callRetryMs = 100;
-/**
- * How long to wait for the cluster to reach the feature level that routing needs. A new cluster raises its level
- * once all nodes are up.
- */
-const featureLevelMs = 20_000;
 
 export class RoutingLeases {
   readonly #context: ProtocolContext;
@@ -130,14 +124,6 @@ export class RoutingLeases {
   }
 
   async #acquire(signal: AbortSignal): Promise<void> {
-    const { node } = this.#context.gateway;
-    for (let waitedMs = 0; !node.isUsable; waitedMs += callRetryMs) {
-      if (waitedMs >= featureLevelMs) {
-        const level = featureLevels.protocolGateways;
-        throw new ExchangeError("unavailable", `AMQP and STOMP need feature level ${level}; is every node upgraded?`);
-      }
-      await sleep(this.#clock, callRetryMs, signal);
-    }
     while (!this.isCurrent) await untilAborted(this.#renew(), signal);
   }
 

@@ -214,10 +214,3 @@ test("a new quorum queue dead-letters a message after 21 deliveries, and that de
     expect(textOf(message)).toBe("routed");
     expect(message.deaths).toMatchObject([{ reason: "delivery_limit" }]);
   }));
-
-test("a quorum queue gets no default limit while an older node may be in the cluster", () =>
-  inExchangesWorld({ ...single, config: { "feature.level.max": 5 } }, async (fixture) => {
-    const client = await fixture.open(1);
-    await fixture.run(client.queue("q", {}, { ...quorum, ...toDead }));
-    expect(await deliveriesOfPoison(fixture, client, "q")).toBe(30);
-  }));

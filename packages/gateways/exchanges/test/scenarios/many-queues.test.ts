@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { numbered } from "../../../../../test/sim/scenarios/steps.ts";
+import { Draft } from "../../src/topology/writer.ts";
 import { getAll, sendAll, single, toDead } from "./steps.ts";
 import { type ExchangesWorld, inExchangesWorld, type TestClient, TestConsumer } from "./world.ts";
 
@@ -32,16 +33,21 @@ test("one record serves 32 temporary queues, unless they have a length limit or 
     expect(await run(getAll(client, "expiring"))).toEqual([]);
   }));
 
-test("during an upgrade each temporary queue has its own record, and no queue can filter by a list", () =>
-  inExchangesWorld({ ...single, config: { "feature.level.max": 5 } }, async ({ open, run, values, varve }) => {
+test("a temporary queue that was stored below feature level 6 still gets a record of its own", () =>
+  inExchangesWorld(single, async ({ open, run, values }) => {
     const client = await open(1);
+    {
+      const { add } = Draft.prototype;
+      using _oldForm = vi.spyOn(Draft.prototype, "add").mockImplementation(function (this: Draft, key, value, owner) {
+        if ("storage" in value) Reflect.deleteProperty(value.storage, "readsLists");
+        add.call(this, key, value, owner);
+      });
+      await run(bindTemporary(client, "old"));
+    }
     await run(Promise.all(["one", "two"].map((name) => bindTemporary(client, name))));
     await run(client.publish("amq.fanout", "", "a"));
     expect(await values("amqp.temporary")).toEqual(["a", "a"]);
-    expect(await run(getAll(client, "two"))).toEqual(["a"]);
-    const settings = new Map([["share.filter", JSON.stringify({ header: "to", lists: "me" })]]);
-    const configured = varve.raw.jobs.configureIfOwner("own", undefined, settings, new AbortController().signal);
-    await expect(run(configured)).rejects.toThrow("feature level 6");
+    for (const name of ["old", "one", "two"]) expect(await run(getAll(client, name))).toEqual(["a"]);
   }));
 
 /** Its socket is full after `capacity` messages. */

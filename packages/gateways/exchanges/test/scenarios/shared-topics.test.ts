@@ -64,26 +64,23 @@ function inSharedWorld(options: GatewayWorldOptions, scenario: (fixture: SharedW
   });
 }
 
-test.each([5, 6])(
-  "at feature level %i, deleting an SQS queue spares the AMQP queue of that name, and vice versa",
-  (level) =>
-    inSharedWorld({ ...single, config: { "feature.level.max": level } }, async (fixture) => {
-      const { run, amqp, createSqs, deleteSqs, receiveSqs, consumeAmqp, topics } = fixture;
-      await run(createSqs("orders"));
-      await run(amqp.queue("orders"));
-      await run(amqp.publish("", "orders", "for AMQP"));
-      await run(deleteSqs("orders"));
+test("deleting an SQS queue spares the AMQP queue of that name, and vice versa", () =>
+  inSharedWorld(single, async (fixture) => {
+    const { run, amqp, createSqs, deleteSqs, receiveSqs, consumeAmqp, topics } = fixture;
+    await run(createSqs("orders"));
+    await run(amqp.queue("orders"));
+    await run(amqp.publish("", "orders", "for AMQP"));
+    await run(deleteSqs("orders"));
 
-      await run(amqp.queue("mail"));
-      const mail = await run(createSqs("mail"));
-      await run(amqp.publish("", "mail", "for SQS"));
-      await run(amqp.deleteQueue("mail"));
+    await run(amqp.queue("mail"));
+    const mail = await run(createSqs("mail"));
+    await run(amqp.publish("", "mail", "for SQS"));
+    await run(amqp.deleteQueue("mail"));
 
-      expect(await topics()).toEqual(["mail", "orders"]);
-      expect(await consumeAmqp("orders")).toEqual(["for AMQP"]);
-      expect(await receiveSqs(mail)).toEqual(["for SQS"]);
-    }),
-);
+    expect(await topics()).toEqual(["mail", "orders"]);
+    expect(await consumeAmqp("orders")).toEqual(["for AMQP"]);
+    expect(await receiveSqs(mail)).toEqual(["for SQS"]);
+  }));
 
 test("the last queue to leave deletes the topic, in any order and also at the same time", () =>
   inSharedWorld(single, async ({ run, pass, amqp, createSqs, deleteSqs, topics }) => {

@@ -99,14 +99,6 @@ test("what a stream cannot do is rejected", () =>
     await rejects(client.session.purgeQueue("events"), "is a stream");
   }));
 
-test("streams, consistent-hash and local-random exchanges wait for feature level 6", () =>
-  inExchangesWorld({ ...single, config: { "feature.level.max": 5 } }, async ({ run, open }) => {
-    const client = await open(1);
-    await expect(run(client.queue("events", {}, stream))).rejects.toThrow("needs feature level 6");
-    await expect(run(client.exchange("shards", "x-consistent-hash"))).rejects.toThrow("needs feature level 6");
-    await expect(run(client.exchange("calls", "x-local-random"))).rejects.toThrow("needs feature level 6");
-  }));
-
 test("a consumer misses and repeats nothing when the stream's leader is killed", () =>
   inExchangesWorld({}, async (fixture) => {
     const { run, pass, open, kill } = fixture;

@@ -292,21 +292,6 @@ test("a consumer brings back a share group that an operator has deleted, with it
     },
   ));
 
-test("during an upgrade, a temporary queue's share group is deleted if a late call creates it again", () =>
-  inExchangesWorld({ shape: [bothRoles], config: { "feature.level.max": 5 } }, async ({ run, pass, open, varve }) => {
-    const client = await open(1);
-    const groups = async () => (await run(varve.admin.queues.list())).map(({ groupId }) => groupId).sort();
-    await run(Promise.all([client.queue("gone", autoDelete), client.queue("kept", autoDelete)]));
-    const [gone, kept] = await groups();
-    const settings = new Map(Object.entries(await run(varve.admin.queues.config(gone!))));
-    await run(client.deleteQueue("gone"));
-    await pass(1_000);
-    await run(varve.raw.jobs.create(gone!, "amqp.temporary", { settings, from: "latest", signal }));
-    expect(await groups()).toEqual([gone, kept]);
-    await pass(62_000);
-    expect(await groups()).toEqual([kept]);
-  }));
-
 test("a burst of declarations shares topic creations, and none times out while others complete", () =>
   inExchangesWorld({ shape: [bothRoles] }, async ({ run, pass, open, gateway }) => {
     const client = await open(1);

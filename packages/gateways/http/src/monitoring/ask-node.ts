@@ -5,10 +5,7 @@ import { anySignal } from "@varve/runtime";
 import { withinDeadline } from "../deadline.ts";
 import { nodeResponseMs } from "./limits.ts";
 
-/**
- * Asks a node for monitoring data. Resolves with undefined if the node is down or slow, or the cluster is not
- * fully upgraded.
- */
+/** Asks a node for monitoring data. Resolves with undefined if the node is down or slow. */
 export function askNode<Result>(
   signal: AbortSignal,
   call: (signal: AbortSignal) => Promise<Result>,

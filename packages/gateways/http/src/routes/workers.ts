@@ -97,7 +97,7 @@ export function workerRoutes(app: App, { gateway, memory, draining }: AppContext
       stopWaiting: anySignal([draining, caller.signal]),
     });
     const jobs = take.jobs.map(({ location, ...job }) => ({
-      receipt: encodeReceipt(location, gateway.cluster.featureLevel()),
+      receipt: encodeReceipt(location),
       deliveryCount: location.deliveryCount,
       ...job,
     }));

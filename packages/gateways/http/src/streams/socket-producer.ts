@@ -1,7 +1,7 @@
 // Stores the produce messages of one WebSocket. Those for one topic are written and acknowledged in order.
 
 import { Buffer } from "node:buffer";
-import { parseJsonRecords, type Submission, submitRecords } from "@varve/gateway";
+import { parseJsonRecords, submitRecords } from "@varve/gateway";
 import type { ProduceMessage } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import type { AppContext } from "../context.ts";
@@ -12,8 +12,8 @@ import { receiptsJson, recordOverheadBytes, warningMember } from "../routes/prod
  * rejects.
  */
 interface Turn {
-  /** Resolves once the message was submitted or rejected, with the topic's last submitted write. */
-  readonly submitted: Promise<Submission | undefined>;
+  /** Resolves once the message was submitted or rejected. */
+  readonly submitted: Promise<unknown>;
   readonly finished: Promise<void>;
 }
 
@@ -39,15 +39,15 @@ export class SocketProducer {
     reservation.grow(2 * source.length);
     const warnings = new Set<string>();
     const previous = this.#turns.get(topic);
-    const earlier = previous?.submitted ?? Promise.resolve(undefined);
-    const submitting = earlier.then(async (after) => {
+    const earlier = previous?.submitted ?? Promise.resolve();
+    const submitting = earlier.then(async () => {
       const onWarning = (warning: string) => warnings.add(warning);
       const records = await parseJsonRecords(Buffer.from(source), gateway.ports.clock, { onWarning });
       reservation.grow(records.length * recordOverheadBytes);
-      return submitRecords(gateway, this.#caller, topic, records, { after });
+      return submitRecords(gateway, this.#caller, topic, records);
     });
     const finished = Promise.withResolvers<void>();
-    const turn = { submitted: submitting.catch(() => earlier), finished: finished.promise };
+    const turn = { submitted: submitting.catch(() => {}), finished: finished.promise };
     this.#turns.set(topic, turn);
     try {
       await previous?.finished;

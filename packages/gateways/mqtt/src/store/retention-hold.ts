@@ -11,7 +11,7 @@ import {
   sessionHoldTable,
 } from "@varve/api";
 import type { Gateway } from "@varve/gateway";
-import { featureLevels, type NodeId } from "@varve/model";
+import type { NodeId } from "@varve/model";
 import { withDeadline } from "../deadline.ts";
 
 /**
@@ -64,7 +64,7 @@ export class RetentionHold {
   async find(nodes: readonly NodeId[], signal: AbortSignal): Promise<FoundHolds> {
     const { nodeId, ports } = this.#gateway;
     const list = (within: AbortSignal) => listSessionHolds(this.#catalog, within);
-    const all = this.#isSupported ? await withDeadline(ports.clock, "reading holds", signal, list) : [];
+    const all = await withDeadline(ports.clock, "reading holds", signal, list);
     const current = all.filter((hold) => hold.nodes.join() === nodes.join());
     const outdated = all.filter((hold) => !current.includes(hold));
     const coversOwn = outdated.length > 0 || current.some((hold) => hold.nodeId === nodeId);
@@ -79,7 +79,7 @@ export class RetentionHold {
    */
   async replace({ nodes, current, outdated }: FoundHolds, offsets: HeldOffsets, signal: AbortSignal): Promise<void> {
     const { nodeId, ports } = this.#gateway;
-    if (!this.#isSupported || !nodes.includes(nodeId)) return;
+    if (!nodes.includes(nodeId)) return;
     const outdatedVersion = Math.max(0, ...outdated.map(({ entry }) => entry.version));
     // A set of nodes can recur, and a hold from its earlier time does not cover what has happened since.
     const hasTakenOver = (node: NodeId) =>
@@ -100,10 +100,6 @@ export class RetentionHold {
     if (changes.length === 0) return;
     const write = (within: AbortSignal) => this.#catalog.write(sessionHoldTable, changes, within);
     await withDeadline(ports.clock, "storing a hold", signal, write);
-  }
-
-  get #isSupported(): boolean {
-    return this.#catalog.featureLevel >= featureLevels.sessionHolds;
   }
 }
 

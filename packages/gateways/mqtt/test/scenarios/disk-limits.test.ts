@@ -123,13 +123,6 @@ test("retention.ms still ends the wait for a shared subscription", () =>
     expect((await connect(servers[0]!, "worker", persistent)).connack.sessionPresent).toBe(false);
   }));
 
-test("below feature level 6 a topic gets no default size limit", () =>
-  onSmallDisks({ nodes: 1, config: { "feature.level.max": 5 } }, async (cluster) => {
-    await leaveSharedJob(cluster);
-    await flood(cluster, 70);
-    expect(await logStart(cluster)).toBe(0);
-  }));
-
 test.each([1, 3])("a retained value that %i full disks reject leaves the earlier one in place", (nodes) => {
   const config = { "disk.free.bytes": 8_000_000, "log.retention.check.interval.ms": 1_000 };
   return inMqttCluster({ nodes, config }, async ({ connect, world, servers, byLeadership }) => {

@@ -1,7 +1,7 @@
 // Applies acks and deadline changes, from unary calls and from streams.
 
 import type { SettleResult } from "@varve/gateway";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import { sleep, statusNumbers } from "@varve/runtime";
 import { invalidArgument, quoted, StatusError, statusOf } from "../errors.ts";
 import { ackDeadlineSecondsMax, orderedAckWaitMs } from "../limits.ts";
@@ -49,11 +49,10 @@ export class Acknowledger {
   ): Promise<readonly SettleResult[]> {
     const ackIds = texts.map(parseAckId);
     this.#streams.notify(subscription.name, ackIds, 0);
-    const { gateway, subscriptions } = this.#registries;
+    const { subscriptions } = this.#registries;
     const isInOrder = ackIds.some(({ place }) => place?.previous !== undefined);
     // With exactly-once delivery, a message whose ack has succeeded must not return with an earlier one.
-    if (isInOrder && (subscription.attributes.isExactlyOnce || gateway.node.featureLevel < featureLevels.jobHandovers))
-      return this.#acknowledgeInTurn(call, subscription, ackIds);
+    if (isInOrder && subscription.attributes.isExactlyOnce) return this.#acknowledgeInTurn(call, subscription, ackIds);
     return subscriptions.settle(call.caller, subscription, ackIds.map(receiptOf), { kind: "accept", isInOrder });
   }
 

@@ -2,7 +2,6 @@
 
 import type { CatalogTable } from "@varve/api";
 import type { BusCaller, Gateway, JsonTable, Named, NamedRegistry, ProtocolContext } from "@varve/gateway";
-import { featureLevels, requireFeature } from "@varve/model";
 import { allPermissions, type Principal, unlimited } from "@varve/security";
 import { resourcesMax } from "../limits.ts";
 import { groupNameOf, type Labels, parseName } from "../names.ts";
@@ -139,14 +138,6 @@ export function openRegistries({ gateway, catalog }: ProtocolContext): Registrie
     snapshots: named.registry("pubsub", table("snapshots"), (name) => ({ group: groupNameOf(name, "snapshots") })),
     schemas: named.table({ ...table("schemas"), entriesMax: resourcesMax }),
   };
-}
-
-/**
- * Requires the feature level for schemas and IAM policies.
- * @throws {ClusterError} while an older node, which would not validate messages or keep a policy, may be running.
- */
-export function requireNewForms({ gateway }: Registries, feature: string): void {
-  requireFeature(feature, featureLevels.pubsubSchemas, gateway.node.featureLevel);
 }
 
 /**

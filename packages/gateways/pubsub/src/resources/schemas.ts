@@ -10,7 +10,7 @@ import { parseName } from "../names.ts";
 import type { Message } from "../records.ts";
 import { refreshCopies } from "./copy-refresher.ts";
 import { type Page, type PageRequest, pageOf } from "./paging.ts";
-import { type Call, type Registries, requireNewForms, type SchemaSettings, type StoredSchema } from "./registries.ts";
+import type { Call, Registries, SchemaSettings, StoredSchema } from "./registries.ts";
 import { checkOf, type Definition, encodingNameOf, type Revision, requireCompatible } from "./schema-revisions.ts";
 
 export type SchemaAccess = "describe" | "alter-configs" | "delete";
@@ -68,7 +68,6 @@ export class Schemas {
 
   async create(call: Call, name: string, definition: Definition): Promise<Revision> {
     requireAccess(call, name, "alter-configs");
-    requireNewForms(this.#registries, "a Pub/Sub schema");
     const revision = this.#newRevision(definition);
     const stored = checkedSize({ revisions: [revision] });
     if ((await this.#table.put(name, stored, 0, call.signal)) === undefined) throw alreadyExists(name);

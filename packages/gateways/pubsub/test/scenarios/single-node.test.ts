@@ -1,15 +1,15 @@
-// One node that restarts with other settings: the feature level, pushes and the connection limit.
+// One node that restarts with other settings: pushes and the connection limit.
 
 import { expect, onTestFinished, test } from "vitest";
 import { Stage } from "../../../../../test/support/protocols/stage.ts";
 import { mqtt311 } from "../../../mqtt/test/driver.ts";
 import { PubSubClient, type RpcError, subscriptionOf, topicOf } from "../driver.ts";
 
-const stage = await Stage.start(1, { "feature.level.max": 4 }, ["pubsub", "mqtt"]);
+const stage = await Stage.start(1, {}, ["pubsub", "mqtt"]);
 
 async function restart(config: Parameters<Stage["boot"]>[1]): Promise<void> {
   await stage.stop(1);
-  await stage.run(stage.boot(1, { "feature.level.max": 5, ...config }));
+  await stage.run(stage.boot(1, config));
   await stage.world.runFor(5_000);
 }
 
@@ -23,12 +23,6 @@ function listTopics(client: PubSubClient): Promise<string> {
   const failed = ({ message }: RpcError) => message;
   return stage.run(client.call("ListTopics", { project: "projects/test" }).then(() => "OK", failed));
 }
-
-test("calls are UNAVAILABLE until the cluster reaches feature level 5", async () => {
-  expect(await listTopics(connect())).toMatch(/^UNAVAILABLE.*feature level 5/);
-  await restart({});
-  expect(await listTopics(connect())).toBe("OK");
-});
 
 test("messages wait while their endpoint's host is not allowed", async () => {
   const urls: string[] = [];
@@ -83,11 +77,4 @@ test("idle connections count against the limit that all gateways share", async (
   await stage.run(first.close());
   await stage.settle();
   expect(await listTopics(connect())).toBe("OK");
-});
-
-test("schemas wait for feature level 6", async () => {
-  await restart({});
-  const client = connect();
-  const schema = { parent: "projects/test", schemaId: "gated", schema: { type: "AVRO", definition: '"int"' } };
-  await expect(stage.run(client.call("CreateSchema", schema))).rejects.toThrow("feature level 6");
 });

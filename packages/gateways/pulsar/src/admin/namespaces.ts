@@ -5,7 +5,7 @@
 import type { CatalogTable } from "@varve/api";
 import type { JsonTable, ProtocolContext } from "@varve/gateway";
 import { RestError } from "@varve/listener";
-import { featureLevels, pulsarDefaultNamespace, requireFeature, type TopicConfig } from "@varve/model";
+import { pulsarDefaultNamespace, type TopicConfig } from "@varve/model";
 import { pulsarNamespacesMax } from "../limits.ts";
 import { allRows } from "../rows.ts";
 import { namespaceOf } from "../topic-names.ts";
@@ -46,7 +46,7 @@ export class Namespaces {
 
   /** The names of all tenants and namespaces. */
   async names(signal: AbortSignal): Promise<string[]> {
-    const stored = this.#isStored ? (await allRows(this.#table, "", signal)).map(({ key }) => key) : [];
+    const stored = (await allRows(this.#table, "", signal)).map(({ key }) => key);
     return [...new Set([...stored, ...this.#implied()].flatMap((name) => [name, name.split("/")[0]!]))].sort();
   }
 
@@ -65,13 +65,11 @@ export class Namespaces {
    * @throws {RestError} 409
    */
   async create(name: string, value: Stored, signal: AbortSignal): Promise<void> {
-    this.requireLevel();
     if (isBuiltIn(name) || !(await this.#table.put(name, value, 0, signal)))
       throw new RestError(409, `${kindOf(name)} ${name} already exists`);
   }
 
   async update(name: string, change: (stored: Stored) => Stored, signal: AbortSignal): Promise<void> {
-    this.requireLevel();
     for (;;) {
       const row = await this.#table.get(name, signal);
       if (await this.#table.put(name, change(row?.value ?? {}), row?.version ?? 0, signal)) return;
@@ -91,20 +89,8 @@ export class Namespaces {
     await this.#table.delete(name, undefined, signal);
   }
 
-  /**
-   * Requires the feature level at which namespaces may be stored.
-   * @throws {ClusterError} UNSUPPORTED_VERSION
-   */
-  requireLevel(): void {
-    requireFeature("a Pulsar tenant or namespace", featureLevels.pulsarAdmin, this.#context.catalog.featureLevel);
-  }
-
-  get #isStored(): boolean {
-    return this.#context.catalog.featureLevel >= featureLevels.pulsarAdmin;
-  }
-
   async #get(name: string, signal: AbortSignal): Promise<Stored | undefined> {
-    return this.#isStored ? (await this.#table.get(name, signal))?.value : undefined;
+    return (await this.#table.get(name, signal))?.value;
   }
 
   #implied(): Set<string> {

@@ -69,7 +69,6 @@ async function setOnNamespace(call: Call, parts: readonly string[], key: PolicyK
   const { namespaces, signal } = call;
   const name = nameOf(...parts);
   requireOnCluster(call, "alter-configs");
-  namespaces.requireLevel();
   const { policies: before = {} } = await namespaces.require(name, signal);
   const after = { ...before, [key]: wanted[key] };
   // The topics come first, so that a repeat completes a call that has failed halfway.

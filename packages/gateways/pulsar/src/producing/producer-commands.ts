@@ -1,6 +1,6 @@
 // Serves one connection's commands for producers.
 
-import { featureLevels, uuidToText } from "@varve/model";
+import { uuidToText } from "@varve/model";
 import type { CommandContext } from "../command-context.ts";
 import { Endpoints } from "../endpoints.ts";
 import { notAllowed, PulsarError } from "../errors.ts";
@@ -33,8 +33,6 @@ export class ProducerCommands {
     requests.serve(requestId, async (signal) => {
       const mode = accessModes[accessMode];
       if (mode === undefined) throw notAllowed(`the producer access mode ${accessMode} is unknown`);
-      if (mode !== "Shared" && node.catalog.featureLevel < featureLevels.pulsarAdmin)
-        throw notAllowed(`the producer access mode ${mode} needs feature level ${featureLevels.pulsarAdmin}`);
       const name = command.name || `varve-${uuidToText(gateway.ports.entropy.bytes(16))}`;
       if (name.length > pulsarNameLengthMax)
         throw notAllowed(`a producer's name has at most ${pulsarNameLengthMax} characters`);

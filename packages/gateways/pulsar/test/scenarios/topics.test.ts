@@ -187,11 +187,3 @@ describe("schemas", () => {
     expect(await produce("history", avro("R", a))).toBe(errors.incompatibleSchema);
   });
 });
-
-test("below feature level 6, names join with dots as on the older nodes", async () => {
-  const old = await start({ "feature.level.max": 5 });
-  await old.send("persistent://shop/eu/orders", [[0, "x"]]);
-  expect(await old.stage.stored("shop.eu.orders", "")).toEqual(["x"]);
-  expect(await old.codeOf(old.client.producer("a:b"))).toBe(errors.notAllowed);
-  expect(await old.codeOf(old.client.producer("exclusive", { 10: 1 }))).toBe(errors.notAllowed);
-});

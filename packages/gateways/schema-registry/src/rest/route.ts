@@ -7,7 +7,6 @@ export interface Call {
   readonly api: CallerApi;
   readonly request: RestRequest;
   readonly signal: AbortSignal;
-  readonly featureLevel: number;
   /** Reports settings of the request that have no effect: logs each once, and names them in a `Warning` header. */
   warn(ignored: readonly string[]): void;
 }

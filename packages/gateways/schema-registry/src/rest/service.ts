@@ -64,8 +64,7 @@ export function registryService(context: ProtocolContext): HttpService {
           const names = ignored.join(", ").replace(/[^\w, ]/g, "?");
           warning.warning = `299 - "these settings have no effect: ${names.slice(0, 200)}"`;
         };
-        const { featureLevel } = context.catalog;
-        const result = await dispatch(routes, http.method, { api, request, signal: http.signal, featureLevel, warn });
+        const result = await dispatch(routes, http.method, { api, request, signal: http.signal, warn });
         for (const [kind, name] of request.ignored()) ignoredOptions.warn("registry", kind, name);
         const ok = response(200, result instanceof RawText ? result.text : JSON.stringify(result), http.headers);
         return { ...ok, headers: { ...ok.headers, ...warning } };

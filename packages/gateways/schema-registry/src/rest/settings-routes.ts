@@ -9,7 +9,6 @@ import {
   SchemaError,
 } from "@varve/api";
 import { RestError } from "@varve/listener";
-import { featureLevels } from "@varve/model";
 import { configKeys } from "../settings.ts";
 import { unlessEmpty } from "./request.ts";
 import type { Call, Routes } from "./route.ts";
@@ -49,18 +48,14 @@ async function getConfig({ api, request, signal }: Call, subject?: string): Prom
   return configJson(report);
 }
 
-async function putConfig(
-  { api, request: { json }, signal, featureLevel, warn }: Call,
-  subject?: string,
-): Promise<object> {
+async function putConfig({ api, request: { json }, signal, warn }: Call, subject?: string): Promise<object> {
   const rejected = unsupported.find((key) => (typeof json[key] === "string" ? json[key] : unlessEmpty(json[key])));
   if (rejected !== undefined) throw new RestError(422, `The setting ${rejected} is not supported.`);
   const level = json.compatibility || json.compatibilityLevel || undefined;
-  const policies = featureLevel < featureLevels.registrySettings ? [] : compatibilityPolicies;
   const set = {
     compatibility: level === undefined ? undefined : (upperCase(level) as CompatibilityLevel),
     normalize: typeof json.normalize === "boolean" ? json.normalize : undefined,
-    compatibilityPolicy: policies.find((policy) => policy === upperCase(json.compatibilityPolicy)),
+    compatibilityPolicy: compatibilityPolicies.find((policy) => policy === upperCase(json.compatibilityPolicy)),
     protobufMapEntries: json.protobufMapEntries ? (upperCase(json.protobufMapEntries) as MapEntryCounting) : undefined,
   };
   await api.changeSettings({ subject, set }, signal);

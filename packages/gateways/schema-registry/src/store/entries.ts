@@ -83,7 +83,7 @@ export interface SettingsEntry {
   /** The subject that these settings belong to; empty for the global settings. */
   readonly subject: string;
   readonly settings: RegistrySettings;
-  /** Who set the global mode IMPORT. It is not stored below feature level 7. */
+  /** Who set the global mode IMPORT. An entry from below feature level 7 lacks it. */
   readonly importer?: Importer | undefined;
 }
 
@@ -122,7 +122,7 @@ export function put(entry: IndexEntry): CatalogChange {
 /**
  * Builds the write that records that a range of schema ids was skipped after a mirror's promotion or a restore
  * (`promotedEpoch`). It is stored as a removed schema with a negative id, which every release keeps and never
- * serves. An older node would drop a new field of `HeadEntry` at its next write.
+ * serves.
  */
 export function putSkipMark(promotedEpoch: number): CatalogChange {
   const empty = { format: "AVRO", fingerprint: "", contractFingerprint: "", references: [] } as const;

@@ -3,7 +3,7 @@
 
 import { type Catalog, type CatalogChange, schemaIdMargin } from "@varve/api";
 import { cacheAllowance, SizedCache, type TableCopy, TableFollower } from "@varve/gateway";
-import { failureOf, featureLevels } from "@varve/model";
+import { failureOf } from "@varve/model";
 import { Backoff, type Clock, type Entropy, type StateMemory, sleep, untilAborted } from "@varve/runtime";
 import { withDeadline } from "../deadline.ts";
 import { cachedBytesMax, lostRegistryIdMax, numberMax } from "../limits.ts";
@@ -128,8 +128,7 @@ export class Store {
    * between other writes.
    */
   #packIfDue(): void {
-    const hasPages = this.#options.catalog.featureLevel >= featureLevels.erasedSchemaPages;
-    if (!hasPages || !this.#index.erased.canPack) return;
+    if (!this.#index.erased.canPack) return;
     this.#packing ??= this.#pack()
       .catch(failureOf)
       .finally(() => {

@@ -69,18 +69,6 @@ test("a schema has the counting of map entries on which its subjects agree", asy
   expect((await stage.run(schemas.get({ id }))).protobufMapEntries).toBeUndefined();
 });
 
-test("below feature level 6 neither setting is stored", async () => {
-  const old = await start({ "feature.level.max": 5 });
-  expect((await old.call("PUT /config", { compatibilityPolicy: "LENIENT" })).head).toContain(
-    "no effect: compatibilityPolicy",
-  );
-  await expect(
-    old.stage.run(old.stage.varve.admin.schemas.setProtobufMapEntries("s", "SKIPPED")),
-  ).rejects.toMatchObject({
-    code: "UNSUPPORTED_VERSION",
-  });
-});
-
 test("a descriptor finds the .proto file in which a nested message follows a map", async () => {
   const schema = 'syntax = "proto3"; message Sale { map<string, string> tags = 1; message Paid { int32 sum = 1; } }';
   const { id } = (await call("POST /subjects/sale/versions", { schemaType: "PROTOBUF", schema })).json;

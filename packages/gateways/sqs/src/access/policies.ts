@@ -1,7 +1,6 @@
 // Applies the Deny statements in the `Policy` of queues and SNS topics, while ACLs are enforced.
 
 import { cacheAllowance, type Named, type ProtocolContext, SizedCache } from "@varve/gateway";
-import { featureLevels } from "@varve/model";
 import { SqsError, type SqsErrorType } from "../errors.ts";
 import { userArnOf } from "../queues/names.ts";
 import type { RecentFindings } from "../recent-findings.ts";
@@ -29,21 +28,19 @@ export class Policies {
    * stored.
    */
   readonly areEnforced: boolean;
-  readonly #node: ProtocolContext["gateway"]["node"];
   readonly #findings: RecentFindings;
   /** Compiled policies, by their text. */
   readonly #compiled: SizedCache<string, Denies>;
 
   constructor({ config, gateway }: ProtocolContext, findings: RecentFindings) {
     this.areEnforced = config["access.control"] === "enforce";
-    this.#node = gateway.node;
     this.#findings = findings;
     this.#compiled = new SizedCache(cacheAllowance(gateway.memory, compiledBytesMax));
   }
 
   /** Checks a policy that a client sets. @throws {SqsError} of this type, for a deny that Varve cannot evaluate. */
   validate(policy: string | undefined, type: SqsErrorType): void {
-    const unsupported = policy && this.areEnforced && this.#hasLevel && compileDenies(policy).unsupported;
+    const unsupported = policy && this.areEnforced && compileDenies(policy).unsupported;
     if (unsupported) throw new SqsError(type, `Varve cannot apply a Deny in Policy with ${unsupported}; ${remedy}`);
   }
 
@@ -56,15 +53,10 @@ export class Policies {
     const { attributes } = resource.attributes;
     if (!this.areEnforced || !attributes.Policy) return false;
     const compiled = this.#compile(attributes.Policy);
-    if (compiled.unsupported !== undefined)
-      this.#report(resource, `has a Deny with ${compiled.unsupported}, which is not applied`, remedy);
+    if (compiled.unsupported !== undefined) this.#reportUnapplied(resource, compiled.unsupported);
     const resourceArn = `arn:aws:${action.split(":")[0]}:::${resource.name}`;
     const request = { ...context, action, resourceArn, userArn: userArnOf(user) };
-    if (!compiled.tests.some((test) => test(request))) return false;
-    if (this.#hasLevel) return true;
-    const what = `denies ${action} to ${user}, whose calls will fail from feature level ${featureLevels.policyDenies}`;
-    this.#report(resource, what, "if those calls should work, change the Policy before the level rises");
-    return false;
+    return compiled.tests.some((test) => test(request));
   }
 
   /**
@@ -85,16 +77,13 @@ export class Policies {
     return compiled;
   }
 
-  get #hasLevel(): boolean {
-    return this.#node.featureLevel >= featureLevels.policyDenies;
-  }
-
-  #report({ id, name, topic }: Resource, what: string, next: string): void {
+  #reportUnapplied({ id, name, topic }: Resource, unsupported: string): void {
+    const what = `has a Deny with ${unsupported}, which is not applied`;
     this.#findings.note(`${id} ${what}`, 1, () => ({
       kind: "unapplied-deny",
       severity: "warning",
       what: `the Policy of ${name} ${what}`,
-      next,
+      next: remedy,
       resources: [{ type: "topic", name: topic }],
     }));
   }

@@ -10,8 +10,8 @@
 // are duplicates only if they were also sent within five minutes of each other.
 
 import type { CatalogApi } from "@varve/api";
-import type { Gateway, RecordPosition } from "@varve/gateway";
-import { ClusterError, featureLevels } from "@varve/model";
+import type { RecordPosition } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
 import { SqsError } from "../errors.ts";
 import { sqsDeduplicationMs } from "../limits.ts";
 import type { SqsPorts } from "../ports.ts";
@@ -42,12 +42,10 @@ export interface DeduplicationScope {
 
 export class Deduplication {
   readonly #ports: SqsPorts;
-  readonly #node: Gateway["node"];
   readonly #claims: ExpiringTable<Sent>;
   readonly #purges: Purges;
 
-  constructor(node: Gateway["node"], catalog: CatalogApi, ports: SqsPorts) {
-    this.#node = node;
+  constructor(catalog: CatalogApi, ports: SqsPorts) {
     this.#purges = new Purges(catalog, ports);
     this.#ports = ports;
     this.#claims = new ExpiringTable(catalog, ports, "sqs.deduplication-ids");
@@ -68,7 +66,7 @@ export class Deduplication {
     const nowMs = this.#ports.clock.wallMs();
     let purge: Promise<Purge | undefined> | undefined;
     // Only a duplicate needs the last purge, so it is read on demand.
-    const lastPurge = () => (purge ??= this.#storesPurges ? this.#purges.last(id, signal) : Promise.resolve(undefined));
+    const lastPurge = () => (purge ??= this.#purges.last(id, signal));
     return Promise.all(
       messages.map((message) => {
         const { groupId = "", deduplicationId = "", sentAtMs: sentMs = nowMs } = message;
@@ -87,7 +85,7 @@ export class Deduplication {
    * for `confirm`.
    */
   withPosition(claim: Claim, { partition, offset }: RecordPosition): Claim {
-    const position = partition > 0 && this.#storesPurges ? { partition, offset } : { offset };
+    const position = partition > 0 ? { partition, offset } : { offset };
     return { ...claim, value: { ...claim.value, ...position } };
   }
 
@@ -109,11 +107,7 @@ export class Deduplication {
    * @param ends each partition's end at the time of the purge.
    */
   async purged(queue: Queue, ends: readonly number[], signal: AbortSignal): Promise<void> {
-    if (this.#storesPurges) await this.#purges.record(queue, ends, signal);
-  }
-
-  get #storesPurges(): boolean {
-    return this.#node.featureLevel >= featureLevels.fifoPurges;
+    await this.#purges.record(queue, ends, signal);
   }
 
   async #claim(

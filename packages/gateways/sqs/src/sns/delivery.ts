@@ -62,8 +62,8 @@ const clockSkewMs = 60_000;
 
 /**
  * Writes copies of SNS messages to a subscribed queue, and resolves once each is stored or reported as
- * undeliverable. Safe to repeat, also on several nodes at once. In a cluster that stores undelivered messages for
- * retries, it can take as long as the queue is unavailable.
+ * undeliverable. Safe to repeat, also on several nodes at once. It can take as long as the queue is
+ * unavailable.
  * @throws {SqsError | ClusterError} if a write fails.
  */
 export async function deliver(delivery: Delivery, messages: readonly Published[]): Promise<void> {
@@ -90,7 +90,7 @@ export async function deliver(delivery: Delivery, messages: readonly Published[]
     caller,
     signal,
     requester,
-    waitsForOutcome: node.outbox.isUsable && abandonedFor === undefined,
+    waitsForOutcome: abandonedFor === undefined,
     hasWaited: publisher === undefined,
   };
   const copies = messages.map((message) => copyOf(delivery, message));
@@ -136,9 +136,7 @@ function copyOf({ node, topic, publisher, subscription: { key, value } }: Delive
   const isRaw = value.attributes.RawMessageDelivery === "true";
   const body = isRaw ? message.body : utf8(envelopeOf(topic, key, message));
   const attributes = isRaw ? message.attributes : [];
-  const fixedId = node.outbox.isUsable
-    ? uuidOf(node.ports.hashing.hash("sha256", utf8(`${key} ${messageId}`)))
-    : undefined;
+  const fixedId = uuidOf(node.ports.hashing.hash("sha256", utf8(`${key} ${messageId}`)));
   const sizeBytes = body.length + attributeBytes(attributes);
   const sentAtMs = publisher === undefined ? message.publishedMs : undefined;
   return { fixedId, sentAtMs, sender, body, attributes, trace, groupId, deduplicationId, sizeBytes };

@@ -23,14 +23,6 @@ interface Share {
 const sharedBacklogMsMax = 60_000;
 
 /**
- * Delivers published SNS messages to their subscriptions, in a cluster whose feature level is too low to store
- * undelivered messages for retries. An unavailable queue fails the publish, and the client repeats it.
- */
-export async function fanOutWithoutOutbox(call: Call, topic: Topic, logged: readonly Logged[]): Promise<void> {
-  await inParallel(await sharesOf(call, topic, logged), ({ delivery, messages }) => deliver(delivery, messages));
-}
-
-/**
  * Delivers a standard topic's messages to its subscriptions. Only the deliveries that do not finish in time are
  * stored for a later retry (in the outbox).
  */

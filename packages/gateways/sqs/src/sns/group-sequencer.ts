@@ -1,5 +1,5 @@
 // Runs the publishes of a FIFO topic's message group one at a time in the whole cluster. Otherwise they would
-// conflict in the outbox, or below its feature level overtake each other.
+// conflict in the outbox.
 //
 // The topic's leader holds the groups' locks in memory. A node requests them with one call, and the leader
 // grants them with a call back, during which the node publishes. So a lock ends with its holder's connection,
@@ -108,7 +108,7 @@ export class GroupSequencer {
   }
 
   /**
-   * Sends a request for message group locks. If the leader has no SQS listener or an older release, the first node
+   * Sends a request for message group locks. If the leader has no SQS listener, the first node
    * that has the service replaces it.
    */
   async #request(leader: NodeId, request: Request): Promise<void> {

@@ -84,7 +84,7 @@ export class OutboxSweeper {
   async #sweep(): Promise<void> {
     const { outbox } = this.#node;
     const seen = new Set(this.#firsts.map(({ key }) => key));
-    const isSweeper = outbox.isUsable && this.#mayHaveTopics() && !(await this.#hasLowerSweeper());
+    const isSweeper = this.#mayHaveTopics() && !(await this.#hasLowerSweeper());
     const firsts = isSweeper ? await outbox.firstEntries(this.#closing.signal).catch(sqsErrorOf) : [];
     // The list needs every shard of the catalog. Without it, the known backlogs can still be delivered.
     if (Array.isArray(firsts)) [this.#firsts, this.#isSweeper] = [firsts, isSweeper];

@@ -3,7 +3,6 @@
 
 import type { Catalog, CatalogChange, CatalogEntry, CatalogTable } from "@varve/api";
 import { hasCode, type Listing, type RecordPosition } from "@varve/gateway";
-import { featureLevels } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { SqsError } from "../errors.ts";
 import { snsOutboxBytesMax, snsOutboxEntriesMax, sqsDeduplicationMs } from "../limits.ts";
@@ -104,10 +103,6 @@ export class Outbox {
   constructor(catalog: Catalog, clock: Clock) {
     this.#catalog = catalog;
     this.#clock = clock;
-  }
-
-  get isUsable(): boolean {
-    return this.#catalog.featureLevel >= featureLevels.snsOutbox;
   }
 
   async headOf(topic: Topic, groupId: string, signal: AbortSignal): Promise<GroupHead> {

@@ -7,7 +7,7 @@ import { snsMessageBytesMax } from "../limits.ts";
 import { type Stored, store } from "../messages/store.ts";
 import { isFifoName } from "../queues/names.ts";
 import type { Input } from "../wire/input.ts";
-import { fanOut, fanOutInOrder, fanOutWithoutOutbox } from "./fan-out.ts";
+import { fanOut, fanOutInOrder } from "./fan-out.ts";
 import { publishedTopicNameOf, requireTopic, topicNameOf } from "./lookup.ts";
 import { type Logged, type Notification, parseNotification } from "./notification.ts";
 import type { Topic } from "./topics.ts";
@@ -37,8 +37,7 @@ async function publishAll(call: Call, name: string, entries: readonly Input[]): 
 }
 
 function storeStandard(call: Call, topic: Topic, messages: readonly Notification[]): Promise<(Stored | SqsError)[]> {
-  const forward = (logged: readonly Logged[]) =>
-    (call.node.outbox.isUsable ? fanOut : fanOutWithoutOutbox)(call, topic, logged);
+  const forward = (logged: readonly Logged[]) => fanOut(call, topic, logged);
   return store(call, { log: topic, scope: undefined, forward }, messages);
 }
 
@@ -47,12 +46,6 @@ function storeFifo(call: Call, topic: Topic, messages: readonly Notification[]):
   const scope = { id: topic.id, isPerGroup: topic.attributes.attributes.FifoThroughputScope === "MessageGroup" };
   const groups = [...new Set(messages.flatMap(({ groupId }) => groupId ?? []))];
   return node.sequencer.run(topic, groups, signal, async () => {
-    if (!node.outbox.isUsable)
-      return store(
-        call,
-        { log: topic, scope, forward: (logged) => fanOutWithoutOutbox(call, topic, logged) },
-        messages,
-      );
     const heads = await Promise.all(groups.map((groupId) => node.outbox.headOf(topic, groupId, signal)));
     // The previous publish may have failed after it reached the outbox. Its repeat must keep its sequence numbers.
     await Promise.all(heads.flatMap(({ claims }) => claims.map((claim) => node.deduplication.confirm(claim, signal))));

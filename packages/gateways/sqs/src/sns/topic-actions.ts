@@ -33,8 +33,7 @@ const createTopic: Action = async (call) => {
   if (input.text("DataProtectionPolicy")) throw invalidValue("Varve does not support DataProtectionPolicy");
   node.policies.validate(given.Policy, "InvalidParameter");
   const tags = mergeTags({}, tagsOf(input));
-  const { topics, requireLevel } = node.sns();
-  requireLevel();
+  const { topics } = node.sns();
   const spec = {
     topic: { name: logNameOf(name), config: logConfig },
     attributes: { attributes: mergeAttributes({}, given), tags },

@@ -2,7 +2,6 @@
 
 import type { CatalogTable } from "@varve/api";
 import type { Gateway, JsonTable, Named, NamedRegistry, NamedResources } from "@varve/gateway";
-import { featureLevels, requireFeature } from "@varve/model";
 import type { Principal } from "@varve/security";
 import { snsClusterSubscriptionsMax, snsTopicsMax } from "../limits.ts";
 import type { RecentFindings } from "../recent-findings.ts";
@@ -34,11 +33,6 @@ export interface Subscription {
 export interface Sns {
   readonly topics: NamedRegistry<TopicDefinition>;
   readonly subscriptions: JsonTable<Subscription>;
-  /**
-   * Requires the feature level at which SNS topics may be stored.
-   * @throws {ClusterError}
-   */
-  requireLevel(): void;
   reportUndelivered(copy: Undelivered): void;
 }
 
@@ -49,12 +43,11 @@ const tableOf = (name: string, entriesMax: number): CatalogTable => ({
   bytesMax: 67_108_864,
 });
 
-export function openSns({ ports, node }: Gateway, named: NamedResources, findings: RecentFindings): Sns {
+export function openSns({ ports }: Gateway, named: NamedResources, findings: RecentFindings): Sns {
   return {
     // A topic takes two keys.
     topics: named.registry("sqs", tableOf("sns.topics", 2 * snsTopicsMax), (name) => ({ topic: logNameOf(name) })),
     subscriptions: named.table(tableOf("sns.subscriptions", snsClusterSubscriptionsMax)),
-    requireLevel: () => requireFeature("SNS", featureLevels.snsTopics, node.featureLevel),
     reportUndelivered: undeliveredReporter(ports, findings),
   };
 }

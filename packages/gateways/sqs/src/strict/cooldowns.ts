@@ -1,31 +1,24 @@
 // Remembers purges and deletions of queues for the minute in which AWS rejects another purge, or the queue's name.
 
 import type { CatalogApi } from "@varve/api";
-import type { Gateway } from "@varve/gateway";
-import { failureOf, featureLevels } from "@varve/model";
+import { failureOf } from "@varve/model";
 import { sqsCooldownMs } from "../limits.ts";
 import { ExpiringTable } from "../messages/expiring-table.ts";
 import type { SqsPorts } from "../ports.ts";
 
 export type Cooldown = readonly ["purge", queueId: string] | readonly ["delete", queueName: string];
 
-/**
- * Tracks the waiting periods that AWS enforces after some actions, such as between two purges of a queue. Below
- * feature level 6 it stores nothing, and no cooldown is active.
- */
+/** Tracks the waiting periods that AWS enforces after some actions, such as between two purges of a queue. */
 export class Cooldowns {
-  readonly #node: Gateway["node"];
   readonly #ports: SqsPorts;
   readonly #table: ExpiringTable<true>;
 
-  constructor(node: Gateway["node"], catalog: CatalogApi, ports: SqsPorts) {
-    this.#node = node;
+  constructor(catalog: CatalogApi, ports: SqsPorts) {
     this.#ports = ports;
     this.#table = new ExpiringTable(catalog, ports, "sqs.cooldowns");
   }
 
   async isActive(cooldown: Cooldown, signal: AbortSignal): Promise<boolean> {
-    if (!this.#isStored) return false;
     const entry = await this.#table.get(this.#table.keyOf(...cooldown), signal);
     return entry !== undefined && this.#table.isLive(entry);
   }
@@ -35,11 +28,7 @@ export class Cooldowns {
    * the action is done.
    */
   async start(cooldown: Cooldown, signal: AbortSignal): Promise<void> {
-    if (this.#isStored) await this.#put(this.#table.keyOf(...cooldown), signal).catch(failureOf);
-  }
-
-  get #isStored(): boolean {
-    return this.#node.featureLevel >= featureLevels.sqsCooldowns;
+    await this.#put(this.#table.keyOf(...cooldown), signal).catch(failureOf);
   }
 
   async #put(key: string, signal: AbortSignal): Promise<void> {

@@ -58,10 +58,7 @@ export const nodeColumns = [
   }),
   column<NodeRow>("Version", ({ isUp, details }) =>
     details === null ? (
-      <span
-        class="muted"
-        title={isUp ? "The node is slow to respond, or the cluster is not fully upgraded." : undefined}
-      >
+      <span class="muted" title={isUp ? "The node is slow to respond." : undefined}>
         {isUp ? "unknown" : "–"}
       </span>
     ) : (

@@ -5,7 +5,7 @@
 
 import type { QueueConfig } from "@varve/api";
 import type { TopicId, TopicPin, Varve } from "@varve/client";
-import { featureLevels, hasOwnQueueSettings, queueConfigTable } from "@varve/model";
+import { hasOwnQueueSettings, queueConfigTable } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import { hasCode } from "../../error-codes.ts";
 import type { NodeClient } from "../../node-client.ts";
@@ -78,14 +78,6 @@ export class QueueGroups {
   }
 
   /**
-   * Whether a deleted share group can reappear, because brokers of an older release recreate it when a
-   * late request for jobs arrives. If so, delete the group again after `lateAcquireMs`.
-   */
-  get mayReturn(): boolean {
-    return this.#node.featureLevel < featureLevels.queueOwners;
-  }
-
-  /**
    * Reads a share group's settings and owner. It asks only the coordinator, and so works while partitions have
    * no leader.
    */
@@ -146,7 +138,6 @@ export class QueueGroups {
     kept: string[] = [],
   ): Promise<void> {
     const { jobs } = (await this.#client(signal)).raw;
-    // The node's client may send the change to an older broker.
     const unset = allKeys.filter((key) => !kept.includes(key));
     // A conditional change cannot create the group. An empty one can, and harms no successor.
     if (owner === "") await jobs.configureIfOwner(groupId, undefined, new Map(), signal);

@@ -5,7 +5,6 @@
 
 import { decodeTopicClaim, encodeTopicClaim, exchangesTable, type TopicClaim, topicClaimsTable } from "@varve/api";
 import type { TopicId } from "@varve/client";
-import { featureLevels } from "@varve/model";
 import type { Routes } from "../../bus/routes.ts";
 import type { TopicRef } from "../../named-queues/named-entity.ts";
 import type { GatewayOptions } from "../../options.ts";
@@ -123,10 +122,7 @@ export class TopicClaims {
 
   /**
    * Stores, for all nodes to see, whether a deleted queue's topic is still in use or is being deleted.
-   * The write is skipped while the cluster's feature level is below `featureLevels.queueOwners`, since
-   * older nodes would ignore it.
-   * @returns the stored value's new version, 0 if the write was skipped, or undefined if `ifVersion`
-   *   did not match.
+   * @returns the stored value's new version, or undefined if `ifVersion` did not match.
    */
   async #store(
     key: TopicId,
@@ -136,7 +132,6 @@ export class TopicClaims {
     expiresAtMs?: number,
   ): Promise<number | undefined> {
     const { cluster } = this.#options;
-    if (cluster.featureLevel() < featureLevels.queueOwners) return 0;
     const change = { kind: "put", key, value: encodeTopicClaim(claim), ifVersion, expiresAtMs } as const;
     const result = await cluster.catalog.write(topicClaimsTable, [change], signal);
     return result.kind === "written" ? result.version : undefined;
