@@ -85,7 +85,7 @@ export interface TopicImage {
 export interface MetadataImage {
   /** The cluster's id. Undefined until the first record. */
   readonly clusterId: string | undefined;
-  /** The cluster's feature level: one of `featureLevels`. It never decreases. */
+  /** The cluster's feature level. It never decreases. */
   readonly featureLevel: number;
   /** A UUID that tells apart two metadata logs with the same cluster id. Absent at level 1. */
   readonly quorumId?: string | undefined;

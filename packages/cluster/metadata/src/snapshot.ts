@@ -7,7 +7,7 @@ import type { MetadataRecord, SettingResourceType } from "./record.ts";
 /** Yields the records that rebuild an image. It does so lazily, so that a large snapshot can be encoded in steps. */
 export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord> {
   if (image.clusterId !== undefined) yield { kind: "cluster", clusterId: image.clusterId };
-  // Before the records that need it, so that an older node stops here.
+  // Before the records that need it, so that a node which lacks the level stops here.
   if (image.featureLevel > featureLevels.base)
     yield { kind: "feature-level", level: image.featureLevel, quorumId: image.quorumId };
   if (image.nextProducerId > 0) yield { kind: "producer-ids", nextProducerId: image.nextProducerId };
