@@ -62,7 +62,8 @@ export function testFrozenData({ version, featureLevel: level }: (typeof release
     await expect
       .poll(() => varve.admin.describeHealth(), patiently)
       .toMatchObject({ featureLevel: supportedFeatureLevels.max, underReplicated: { count: 0 } });
-    await eachFeature(features, (feature) => feature.use?.(site));
+    // One at a time, since all at once can keep two busy cores from responding within the SDK's time limits.
+    for (const feature of features) await eachFeature([feature], ({ use }) => use?.(site));
     if (features.includes(backup)) await expectRestore(site, features, state);
 
     // The logs now hold state that both versions wrote, which a restart must load together.
