@@ -32,5 +32,8 @@ test(`every documented name of ${version} still exists`, { timeout: 240_000 }, a
   const isDocumented = (name: string) => !name.startsWith("export ") || words.has(name.split(/[ #]/).at(-1)!);
   // 0.5.0 makes this call between nodes only below feature level 6.
   const isUnused = (name: string) => name.endsWith(".AppendDeadLetters");
-  expect([...released.difference(current)].filter((name) => isDocumented(name) && !isUnused(name))).toEqual([]);
+  // A removed export is judged by its own name, since its members have common ones, such as `constructor`.
+  const isOfRemovedExport = (name: string) => name.includes("#") && !current.has(name.split("#")[0]!);
+  const removed = [...released.difference(current)].filter((name) => !isUnused(name) && !isOfRemovedExport(name));
+  expect(removed.filter(isDocumented)).toEqual([]);
 });
