@@ -29,7 +29,12 @@ test(`every documented name of ${version} still exists`, { timeout: 240_000 }, a
 
   // The reference lists every name of the other kinds, and the release's own programs make every call.
   const words = wordsOfManual();
-  const isDocumented = (name: string) => !name.startsWith("export ") || words.has(name.split(/[ #]/).at(-1)!);
+  const isDocumented = (name: string) =>
+    !name.startsWith("export ") ||
+    name
+      .split(" ")[2]!
+      .split("#")
+      .every((word) => words.has(word));
   // 0.5.0 makes this call between nodes only below feature level 6.
   const isUnused = (name: string) => name.endsWith(".AppendDeadLetters");
   // A removed export is judged by its own name, since its members have common ones, such as `constructor`.
