@@ -197,8 +197,6 @@ export interface Catalog extends CatalogApi {
    * of that late.
    */
   readonly owner: CatalogOwner | undefined;
-  /** The cluster's feature level, from this broker's metadata. It decides which forms of an entry may be stored. */
-  readonly featureLevel: number;
   /**
    * A number that rises whenever the cluster is promoted from a standby or restored, after which its catalog may
    * lack the last writes. It is 0 before that.

@@ -87,9 +87,6 @@ export function createCatalog(
         invariant(!isStarted && !services.has(table.name), `${table.name} is hosted too late, or twice`);
         services.set(table.name, { table, start });
       },
-      get featureLevel() {
-        return metadata.image.featureLevel;
-      },
       get promotedEpoch() {
         return stateTopicOf(metadata.image, catalogTopicName)?.config["mirror.promoted.epoch"] ?? 0;
       },

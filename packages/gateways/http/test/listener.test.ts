@@ -46,7 +46,7 @@ beforeAll(async () => {
       allowance: (bytesMax: number) => new Allowance(bytesMax),
     },
     topic: async () => ({ partitionCount: 1, config: defaults(topicConfigTable) }),
-    node: { isUsable: true, connected: { producer: () => producer } },
+    node: { connected: { producer: () => producer } },
   } as unknown as Gateway;
   listener = await serveGateway({
     address: "127.0.0.1:0",
