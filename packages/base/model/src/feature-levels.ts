@@ -17,6 +17,8 @@ export const featureLevels = {
   protocolGateways: 5,
   /** Access keys in user records. */
   accessKeys: 5,
+  /** Wanted replicas, write times of segments, decommissioned nodes and the other forms that 0.5.0 cannot read. */
+  safeDefaults: 9,
 } as const;
 
 /** The lowest and highest feature level at which a node can run, both inclusive. */
@@ -29,7 +31,7 @@ export interface FeatureLevelRange {
  * The feature levels at which this version serves. The lowest, the *floor*, is that of the last release. Metadata of
  * lower levels is still replayed, and then raised.
  */
-export const supportedFeatureLevels: FeatureLevelRange = { min: 8, max: 8 };
+export const supportedFeatureLevels: FeatureLevelRange = { min: 8, max: 9 };
 
 /** The feature level range that is assumed for a node that predates feature levels and so reports none. */
 export const baseFeatureLevels: FeatureLevelRange = { min: featureLevels.base, max: featureLevels.base };
