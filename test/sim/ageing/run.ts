@@ -127,10 +127,9 @@ async function runGeneration(
   });
 }
 
-/** Pauses every process, so that each periodic timer fires once for the whole time. */
 async function skipIdleTime(product: Product): Promise<void> {
   const { world, site } = product;
-  for (const node of world.nodes) if (node.alive) node.pause(skipMs);
-  await world.runFor(skipMs + awakeMs);
+  await world.run(product.skip(skipMs));
+  await world.runFor(awakeMs);
   await world.run(product.awaitHealthy(site));
 }

@@ -23,7 +23,14 @@ export interface Delay {
   readonly places?: readonly Place[];
 }
 
+/** Days in which no process runs. What has a time to live may expire in them. */
+export interface Pause {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
 export class Costs {
+  readonly #pauses: Pause[] = [];
   readonly #switches: Switch[] = [];
   readonly #delays: Delay[] = [];
   readonly #discardingHosts = new Set<string>();
@@ -39,6 +46,14 @@ export class Costs {
 
   declare(change: Switch): void {
     this.#switches.push(change);
+  }
+
+  declarePause(pause: Pause): void {
+    this.#pauses.push(pause);
+  }
+
+  hasPausedSince(timeMs: number): boolean {
+    return this.#pauses.some(({ untilMs }) => untilMs > timeMs);
   }
 
   /** @returns `delay`, whose end the event sets later. */

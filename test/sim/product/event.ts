@@ -17,5 +17,7 @@ export interface ProductEvent extends EventNeeds {
   readonly cost: string;
   /** Whether it gives the cluster a reason to demote a node. */
   readonly harmsNodes?: true;
+  /** Whether it begins only when the other events have ended, since their time limits would not survive it. */
+  readonly runsLast?: true;
   start(product: Product, random: Random): EventRun;
 }

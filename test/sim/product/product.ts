@@ -54,6 +54,8 @@ export class Product implements ApplicationHost {
   /** For new clusters. */
   featureLevelMax: number = supportedFeatureLevels.max;
   isAddingSite = false;
+  /** The simulated time in which every process was paused. */
+  skippedMs = 0;
   /** Set by the event that injects faults. It stops them until the returned function is called. */
   suspendFaults: () => () => void = () => () => {};
   #site: Site | undefined;
@@ -80,8 +82,21 @@ export class Product implements ApplicationHost {
 
   readonly nowMs = (): number => simulationStartMs + this.world.nowMs;
 
+  /** The simulated time, without the skipped. */
+  get awakeMs(): number {
+    return this.world.nowMs - this.skippedMs;
+  }
+
   sleep(durationMs: number): Promise<void> {
     return sleep(this.operator.ports.clock, durationMs);
+  }
+
+  /** Pauses every process, so that each periodic timer fires once for the whole time. */
+  skip(durationMs: number): Promise<void> {
+    this.skippedMs += durationMs;
+    this.costs.declarePause({ fromMs: this.nowMs(), untilMs: this.nowMs() + durationMs });
+    for (const node of this.world.nodes) if (node.alive) node.pause(durationMs);
+    return new Promise((resolve) => this.world.after(durationMs, resolve));
   }
 
   /** Records a violation, which fails the seed. */
@@ -230,21 +245,21 @@ export class Product implements ApplicationHost {
 
   /** A fault explains any one failure. @throws the last one if `work` does not succeed within `stepMsMax`. */
   async persist<T>(what: string, work: () => Promise<T>, clock: Clock = this.operator.ports.clock): Promise<T> {
-    for (const deadlineMs = this.world.nowMs + stepMsMax; ; await sleep(clock, retryMs)) {
+    for (const deadlineMs = this.awakeMs + stepMsMax; ; await sleep(clock, retryMs)) {
       try {
         return await work();
       } catch (error) {
-        if (this.world.nowMs > deadlineMs) throw new Error(`stalled: ${what}: ${error}`, { cause: error });
+        if (this.awakeMs > deadlineMs) throw new Error(`stalled: ${what}: ${error}`, { cause: error });
       }
     }
   }
 
   /** @param condition true once it holds; otherwise false, or what is missing. @throws after `stepMsMax`. */
   async until(what: string, condition: () => boolean | string): Promise<void> {
-    for (const deadlineMs = this.world.nowMs + stepMsMax; ; await this.sleep(pollMs)) {
+    for (const deadlineMs = this.awakeMs + stepMsMax; ; await this.sleep(pollMs)) {
       const result = condition();
       if (result === true) return;
-      if (this.world.nowMs > deadlineMs) throw new Error(`stalled until ${what}${result ? `: ${result}` : ""}`);
+      if (this.awakeMs > deadlineMs) throw new Error(`stalled until ${what}${result ? `: ${result}` : ""}`);
     }
   }
 

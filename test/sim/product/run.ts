@@ -54,7 +54,8 @@ async function runUntilViolation(product: Product, plan: Plan): Promise<void> {
     .then(() => {
       isOver = true;
     });
-  await product.world.runUntil(() => isOver || product.violations.length > 0, seedMsMax);
+  await product.world.runUntil(() => isOver || product.violations.length > 0 || product.awakeMs > seedMsMax);
+  if (!isOver && product.violations.length === 0) product.report(`the seed has not ended within ${seedMsMax} ms`);
 }
 
 async function runPhases(product: Product, plan: Plan): Promise<void> {
@@ -68,15 +69,15 @@ async function runPhases(product: Product, plan: Plan): Promise<void> {
   const recordCalls = watchCalls(world.trace);
   for (const application of applications) application.start();
   await awaitWrites(product, 1);
-  await Promise.all(
-    events.map(async ({ event, delayMs, running }) => {
-      await product.sleep(delayMs);
-      product.note(`${event.name} begins`);
-      await running.run();
-      product.note(`${event.name} has ended`);
-      for (const workload of plan.workloads) world.trace.count(pairCounter(workload, event));
-    }),
-  );
+  const runEvent = async ({ event, delayMs, running }: (typeof events)[number]) => {
+    await product.sleep(delayMs);
+    product.note(`${event.name} begins`);
+    await running.run();
+    product.note(`${event.name} has ended`);
+    for (const workload of plan.workloads) world.trace.count(pairCounter(workload, event));
+  };
+  await Promise.all(events.filter(({ event }) => !event.runsLast).map(runEvent));
+  for (const last of events.filter(({ event }) => event.runsLast)) await runEvent(last);
   await product.awaitHealthy(product.site);
   await awaitWrites(product, finalWritesMin);
   await endLoad(product);

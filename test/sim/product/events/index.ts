@@ -5,8 +5,10 @@ import { accessControl } from "./access-control.ts";
 import { commands } from "./commands.ts";
 import { demotion } from "./demotion.ts";
 import { faults } from "./faults.ts";
+import { fencedCreation } from "./fenced-creation.ts";
 import { grayFailure } from "./gray-failure.ts";
 import { heavyLoad } from "./heavy-load.ts";
+import { longPause } from "./long-pause.ts";
 import { nodeOutage } from "./node-outage.ts";
 import { moves, secondBrokers } from "./placement.ts";
 import { recreation } from "./recreation.ts";
@@ -34,4 +36,6 @@ export const allEvents: readonly ProductEvent[] = [
   demotion,
   commands,
   nodeOutage,
+  fencedCreation,
+  longPause,
 ];
