@@ -114,7 +114,9 @@ export class FakeController {
       openReplication: unplayed,
       openPresence: unplayed,
       node: {
-        describeNode: unplayed,
+        // The broker watches its peers with these two.
+        describeNode: async () => ({}) as never,
+        probeLink: async (padding) => padding,
         logBounds: unplayed,
         producerState: unplayed,
         readIntactBatches: unplayed,

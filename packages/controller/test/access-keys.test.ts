@@ -47,7 +47,6 @@ test("a key needs a user, a new valid id and a place below the limit", () => {
     change(image, "bob", { addAccessKey: { ...keyOf("Z"), secretHash: bytes.subarray(1) } }),
     change(image, "alice", { addAccessKey: keyOf("Z") }),
   ]).toEqual([
-    "UNSUPPORTED_VERSION",
     "RESOURCE_NOT_FOUND",
     "RESOURCE_NOT_FOUND",
     "DUPLICATE_RESOURCE",

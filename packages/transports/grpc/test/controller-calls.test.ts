@@ -65,7 +65,7 @@ const calls: readonly (readonly [name: keyof ControllerApi, request: readonly un
   ],
   [
     "heartbeat",
-    [{ brokerId: 1, brokerEpoch: 3, isDraining: false, problem: undefined, generation }],
+    [{ brokerId: 1, brokerEpoch: 3, isDraining: false, problem: undefined }],
     { isFenced: false, leaderCount: 0 },
   ],
   [
