@@ -242,7 +242,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A group shard on {{ $labels.instance }} holds {{ $value | humanizePercentage }} of its limit of groups
-          description: Groups with members or offsets are never evicted, so new groups may soon fail. Delete unused groups, or lower offsets.retention.minutes.
+          description: Groups with offsets are evicted only after seven idle days, so new groups may soon fail. Delete unused groups, or set offsets.retention.minutes.
 
       - alert: VarveQueueHoldsRetention
         expr: varve_queue_overdue_bytes > 0

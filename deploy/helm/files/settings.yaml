@@ -116,7 +116,7 @@ nats.listener: {}
 node.id: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"0","max":"2147483647"}
 num.partitions: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"10000"}
 offsets.retention.check.interval.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"1","max":"86400000"}
-offsets.retention.minutes: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"2147483647"}
+offsets.retention.minutes: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"0","max":"2147483647"}
 offsets.topic.num.partitions: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"1000"}
 offsets.topic.replication.factor: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"32767"}
 offsets.topic.segment.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"4096","max":"1073741824"}

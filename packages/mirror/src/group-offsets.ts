@@ -11,6 +11,7 @@ import {
   failureOf,
   invariant,
   type NodeId,
+  offsetsRetentionMinutes,
   validateGroupId,
 } from "@varve/model";
 import type { Clock } from "@varve/runtime";
@@ -145,7 +146,8 @@ export class OffsetReceiver {
     const { image } = this.#host.metadata;
     const keepsLater = hasMoved(this.#host, request.name, groupId);
     const renewBeforeMs =
-      this.#clock.wallMs() - renewalShare * this.#host.settings["offsets.retention.minutes"] * 60_000;
+      this.#clock.wallMs() -
+      renewalShare * offsetsRetentionMinutes(this.#host.settings["offsets.retention.minutes"]) * 60_000;
     const changed = offsets.filter(({ topicName, partition, offset, metadata }) => {
       const here = present.get(`${partition} ${topicName}`);
       if (topicByName(image, topicName)?.config["mirror.name"] !== request.name)

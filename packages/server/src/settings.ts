@@ -4,7 +4,7 @@ import type { ConnectPeer, PeerIdentity } from "@varve/api";
 import type { BrokerOptions } from "@varve/broker";
 import type { ControllerOptions, QuorumOptions } from "@varve/controller";
 import type { LogStoreOptions } from "@varve/log";
-import { defaults, type ServerConfig, topicConfigTable } from "@varve/model";
+import { defaults, offsetsRetentionMinutes, type ServerConfig, topicConfigTable } from "@varve/model";
 import { defaultGrpcLimits, type GrpcLimits } from "@varve/transport-grpc";
 import { type Voter, votersOf } from "./config/voters.ts";
 
@@ -77,7 +77,8 @@ export function brokerOptions(
     lagTimeMaxMs: config["replica.lag.time.max.ms"],
     groups: {
       groupSizeMax: config["group.consumer.max.size"],
-      offsetsRetentionMs: config["offsets.retention.minutes"] * 60_000,
+      offsetsRetentionMs: offsetsRetentionMinutes(config["offsets.retention.minutes"]) * 60_000,
+      keepsSdkGroups: config["offsets.retention.minutes"] === 0,
       expiryIntervalMs: config["offsets.retention.check.interval.ms"],
       topic: {
         partitionCount: config["offsets.topic.num.partitions"],

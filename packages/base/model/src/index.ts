@@ -9,6 +9,7 @@ export * from "./byte-reader.ts";
 export * from "./byte-writer.ts";
 export * from "./compression.ts";
 export * from "./config/balance-config.ts";
+export { offsetsRetentionMinutes } from "./config/coordinator-config.ts";
 export * from "./config/default-risks.ts";
 export * from "./config/dynamic-config.ts";
 export * from "./config/group-config.ts";

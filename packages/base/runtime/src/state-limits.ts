@@ -164,8 +164,8 @@ export const stateLimits = {
   },
   groups: {
     counts: "consumer groups",
-    effect: "a new group evicts an unused one, or is rejected",
-    remedy: "delete unused groups with `varve group rm`, or lower offsets.retention.minutes",
+    effect: "a new group evicts an unused or abandoned one, or is rejected",
+    remedy: "delete unused groups with `varve group rm`, or set offsets.retention.minutes",
   },
   queues: {
     counts: "queues",

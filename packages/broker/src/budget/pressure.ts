@@ -35,7 +35,7 @@ export const dependencyShare = 0.01;
 export const harmlessShare = 0.02;
 
 const remedies: Readonly<Record<MemoryOwner, string>> = {
-  groups: "delete unused groups with `varve group rm`, or lower offsets.retention.minutes",
+  groups: "delete unused groups with `varve group rm`, or set offsets.retention.minutes",
   transactions: "reuse transactional ids, or lower transactional.id.expiration.ms",
   producers: "reuse producers, or lower producer.id.expiration.ms",
   queues: "finish or purge waiting jobs, or delete unused queues with `varve queue rm`",

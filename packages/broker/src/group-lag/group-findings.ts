@@ -64,7 +64,8 @@ export class GroupFindings {
       this.#dueMs = this.#startMs;
       if (!positions.isRestoring) this.#checkProgress(positions, bounds, idleMs);
     }
-    if (Number.isFinite(positions.subscribedUntilMs + positions.retentionMs)) this.#checkStopped(positions, bounds);
+    if (Number.isFinite(positions.subscribedUntilMs) && !positions.isIndispensable)
+      this.#checkStopped(positions, bounds);
   }
 
   #checkProgress(positions: TopicPositions, byPartition: TopicBounds, idleMs: number): void {
@@ -90,6 +91,7 @@ export class GroupFindings {
       unread.isDeleted = true;
       this.#addDeleted(positions, partition, offset, bounds.logStart);
     });
+    if (!Number.isFinite(retentionMs)) return;
     const expiresAtMs = Math.max(subscribedUntilMs, unread.oldestCommitMs) + retentionMs;
     const warnsAtMs = expiresAtMs - retentionMs / 2;
     if (warnsAtMs <= this.#startMs) this.#addExpiring(positions, expiresAtMs);

@@ -7,9 +7,13 @@ import type { Logger, Metrics } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
 import type { StateTopicOptions } from "../coordinators/state-topic.ts";
+import type { LocalFinding } from "../health-sources.ts";
+
+/** The most abandoned groups that one health finding names. */
+const namedGroupsMax = 20;
 
 export interface GroupOptions
-  extends Pick<GroupShardOptions, "groupSizeMax" | "offsetsRetentionMs" | "expiryIntervalMs"> {
+  extends Pick<GroupShardOptions, "groupSizeMax" | "offsetsRetentionMs" | "keepsSdkGroups" | "expiryIntervalMs"> {
   readonly topic: StateTopicOptions;
 }
 
@@ -36,6 +40,7 @@ export function groupCoordinator(
   host.watchLimit("groups", (shard) => ({ used: shard.groupCount, max: groupsPerShardMax }));
   for (const limit of ["group-topics", "group-member-bytes"] as const)
     host.watchLimit(limit, (shard) => shard.limitUse(limit));
+  context.health.add(() => host.shards().flatMap((shard) => abandonedFindings(shard.abandoned.groupIds)));
   const rebalances = metrics.counter({
     name: "varve_group_rebalances_total",
     help: "Consumer group rebalances, by cause.",
@@ -58,6 +63,7 @@ export function groupCoordinator(
     compression,
     topics: new TopicCatalog(() => metadata.image),
     memory: context.memory.gate("groups"),
+    isMemoryShort: () => context.memory.spareBytes("lasting") <= 0,
     configOf: (groupId) => groupConfigOf(settingsOf(metadata.image, "group", groupId)),
     uniqueId: () => `${context.nodeId}-${clock.wallMs().toString(36)}-${idCount++}`,
     onRebalance(group, { groupEpoch, cause, detail, movedPartitions }) {
@@ -66,4 +72,14 @@ export function groupCoordinator(
     },
   };
   return host;
+}
+
+function abandonedFindings(groupIds: readonly string[]): LocalFinding[] {
+  if (groupIds.length === 0) return [];
+  const named = groupIds.slice(0, namedGroupsMax);
+  const more = groupIds.length > named.length ? ` and ${groupIds.length - named.length} more` : "";
+  const what = `the limit on groups or memory is near, and new groups will then replace those that have been idle longest: ${named.join(", ")}${more}`;
+  const next = "start the groups that you still need, and delete the others with `varve group rm`";
+  const resources = named.map((name) => ({ type: "group", name }) as const);
+  return [{ kind: "groups-abandoned", severity: "warning", what, next, resources }];
 }

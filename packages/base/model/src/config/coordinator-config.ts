@@ -29,11 +29,12 @@ export const coordinatorConfigTable = {
   },
   "offsets.retention.minutes": {
     type: "count",
-    default: 10_080,
-    min: 1,
+    default: 0,
+    min: 0,
     max: 2_147_483_647,
     restart: true,
-    about: "Committed offsets expire after their group has not subscribed to their topic for this long.",
+    about:
+      "Committed offsets expire after their group has not subscribed to their topic for this long. With 0, those of Kafka clients expire after seven days, and the SDK's stay.",
   },
   "offsets.retention.check.interval.ms": {
     type: "ms",
@@ -141,3 +142,8 @@ export const coordinatorConfigTable = {
   },
 } as const;
 coordinatorConfigTable satisfies Table;
+
+/** How long the offsets that expire are kept, by the value of `offsets.retention.minutes`. */
+export function offsetsRetentionMinutes(setting: number): number {
+  return setting || 10_080;
+}

@@ -1,6 +1,7 @@
-// Makes a place for a new group. A full shard evicts only a group that has nothing to lose.
+// Makes a place for a new group. A full shard evicts only groups that have nothing to lose, or are abandoned.
 
 import type { ReplicatedState } from "../shard/index.ts";
+import type { AbandonedGroups } from "./abandoned-groups.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup } from "./decide/delete.ts";
 import { requireMemoryForGroup } from "./decide/growth.ts";
@@ -9,29 +10,43 @@ import type { GroupRecord } from "./records/record.ts";
 import { type Group, type Groups, hasClassicMembers } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
+/** The most abandoned groups that one request deletes to free memory. */
+const evictionsMax = 1_000;
+
+export interface AdmissionContext extends Pick<DecisionContext, "memory" | "topics"> {
+  readonly abandoned: Pick<AbandonedGroups, "evictOne">;
+}
+
 /**
- * Prepares for a join that may create a group: checks the node's memory budget, and evicts an unused group if the
- * limit on groups is reached.
+ * Prepares for a join that may create a group: makes a place for it, and checks the node's memory budget.
  * @throws {ClusterError} if the group is new and the node has no memory for it.
  */
 export function admitGroup(
   store: ReplicatedState<Groups, GroupRecord>,
   groupId: string,
-  { memory, topics }: Pick<DecisionContext, "memory" | "topics">,
+  context: AdmissionContext,
   user?: string,
 ): void {
-  if (!store.state.has(groupId)) requireMemoryForGroup(memory, groupId, user);
-  evictIfFull(store, groupId, topics);
+  evictIfFull(store, groupId, context);
+  if (!store.state.has(groupId)) requireMemoryForGroup(context.memory, groupId, user);
 }
 
 /**
- * Deletes one group without members or offsets, if this partition of the offsets topic has reached its limit on
- * groups. Call it before a request that may create `groupId`.
+ * Deletes abandoned groups while the node has no memory for a new one. If this partition of the offsets topic has
+ * reached its limit on groups, deletes one without members or offsets, or else an abandoned one. Call it before a
+ * request that may create `groupId`.
  * @throws {ClusterError} if the eviction cannot be written.
  */
-export function evictIfFull(store: ReplicatedState<Groups, GroupRecord>, groupId: string, topics: TopicCatalog): void {
-  if (store.state.size < groupsPerShardMax || store.state.has(groupId)) return;
+export function evictIfFull(
+  store: ReplicatedState<Groups, GroupRecord>,
+  groupId: string,
+  { abandoned, memory, topics }: AdmissionContext,
+): void {
+  if (store.state.has(groupId)) return;
+  for (let count = 0; count < evictionsMax && memory.wouldReject("new"); count++) if (!abandoned.evictOne()) break;
+  if (store.state.size < groupsPerShardMax) return;
   for (const group of store.state.values()) if (isEvictable(group, topics)) return store.accept(deleteGroup(group));
+  abandoned.evictOne();
 }
 
 function isEvictable(group: Group, catalog: TopicCatalog): boolean {

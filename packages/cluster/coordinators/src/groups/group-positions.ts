@@ -3,7 +3,7 @@
 
 import type { TopicId } from "@varve/model";
 import type { DecisionContext } from "./decide/context.ts";
-import { canExpire, subscriptionTest, unsubscribedAtMs } from "./decide/delete.ts";
+import { isIndispensable, isKept, subscriptionTest, unsubscribedAtMs } from "./decide/delete.ts";
 import type { Membership } from "./membership.ts";
 import type { PositionVisitor } from "./offset-table.ts";
 import type { Group, Groups } from "./state.ts";
@@ -17,6 +17,8 @@ export interface TopicPositions {
   readonly subscribedUntilMs: number;
   /** How long an offset is kept after both its commit and `subscribedUntilMs`. It may be infinite. */
   readonly retentionMs: number;
+  /** Whether the group records a redrive or belongs to a pipeline with state. Neither skips deleted records. */
+  readonly isIndispensable: boolean;
   /** Whether the group is a pipeline that is restoring state, and so cannot commit everywhere. */
   readonly isRestoring: boolean;
   forEach(visit: PositionVisitor): void;
@@ -45,7 +47,7 @@ interface Shard {
 export function groupPositions(
   loaded: Shard,
   signal: AbortSignal,
-  { topics, offsetsRetentionMs }: Pick<DecisionContext, "topics" | "offsetsRetentionMs">,
+  { topics, offsetsRetentionMs, keepsSdkGroups }: Omit<DecisionContext, "nowMs">,
 ): GroupPositions {
   let shard: Shard | undefined = loaded;
   signal.addEventListener("abort", () => {
@@ -55,7 +57,8 @@ export function groupPositions(
     const { groupId, offsets } = group;
     const [restore] = group.members.size === 0 ? [] : membership.restoresOf(group);
     const isInUse = subscriptionTest(group, topics);
-    const retentionMs = canExpire(group, topics) ? offsetsRetentionMs : Number.POSITIVE_INFINITY;
+    const stays = isIndispensable(group, topics);
+    const retentionMs = stays || isKept(group, { keepsSdkGroups }) ? Number.POSITIVE_INFINITY : offsetsRetentionMs;
     const positions: TopicPositions[] = [];
     for (const topicName of offsets.topicNames()) {
       const topicId = topics.named(topicName)?.topicId;
@@ -66,6 +69,7 @@ export function groupPositions(
         topicId,
         subscribedUntilMs: isInUse(topicId) ? Number.POSITIVE_INFINITY : (unsubscribedAtMs(group, topicId) ?? 0),
         retentionMs,
+        isIndispensable: stays,
         isRestoring: restore !== undefined,
         forEach: (visit) => offsets.forEachPosition(topicName, topicId, visit),
       });

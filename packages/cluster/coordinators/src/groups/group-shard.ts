@@ -31,6 +31,7 @@ import type {
 import { ClusterError } from "@varve/model";
 import { forEachInSlices, type Holder, type LimitUse, resourceHolder } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
+import { AbandonedGroups, type AbandonedGroupsOptions } from "./abandoned-groups.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
 import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
@@ -41,7 +42,7 @@ import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.
 import { requireMemoryForCommit, requireMemoryToGrow } from "./decide/growth.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
-import { evictIfFull } from "./group-admission.ts";
+import { type AdmissionContext, evictIfFull } from "./group-admission.ts";
 import { type GroupPositions, groupPositions } from "./group-positions.ts";
 import { GroupSweeps } from "./group-sweeps.ts";
 import {
@@ -64,6 +65,7 @@ import { existingGroup, type Group, Groups, groupOrNew, replay } from "./state.t
 export interface GroupShardOptions
   extends CoordinatorPorts,
     Omit<DecisionContext, "nowMs">,
+    Pick<AbandonedGroupsOptions, "isMemoryShort">,
     Pick<MembershipOptions, "configOf">,
     Pick<ClassicMembershipOptions, "onRebalance" | "uniqueId"> {
   readonly expiryIntervalMs: number;
@@ -73,7 +75,9 @@ export class GroupShard {
   readonly transactions: OffsetTransactions;
   readonly mirror: MirrorCommits;
   readonly positions: GroupPositions;
+  readonly abandoned: AbandonedGroups;
   readonly #options: GroupShardOptions;
+  readonly #admission: AdmissionContext;
   readonly #store: ReplicatedState<Groups, GroupRecord>;
   readonly #membership: Membership;
   readonly #classic: ClassicMembership;
@@ -83,10 +87,14 @@ export class GroupShard {
     const { clock, onRebalance, configOf } = options;
     this.#options = options;
     this.#store = store;
+    const abandoned = new AbandonedGroups(options, store);
+    const admission = { abandoned, memory: options.memory, topics: options.topics };
+    this.abandoned = abandoned;
+    this.#admission = admission;
     const context = () => this.#context();
     const upgrade = (group: Group, request: GroupHeartbeatRequest) => mixed.upgrade(group, request);
-    this.#membership = new Membership({ clock, store, onRebalance, context, configOf, upgrade });
-    this.#classic = new ClassicMembership({ ...options, store, mixed: () => mixed });
+    this.#membership = new Membership({ clock, store, onRebalance, context, admission, configOf, upgrade });
+    this.#classic = new ClassicMembership({ ...options, store, admission, mixed: () => mixed });
     const mixed: MixedGroups = new MixedGroups({
       membership: this.#membership,
       classic: this.#classic,
@@ -98,13 +106,14 @@ export class GroupShard {
       clock,
       store,
       topics: options.topics,
+      admission,
       context,
       commit: (groupId, decide) => this.#commitUnbudgeted(groupId, undefined, decide),
       classicGroup: (groupId) => this.#classic.get(groupId),
       removeAllMembers: (groupId) => this.#removeAllMembers(groupId),
     });
     this.positions = groupPositions({ groups: store.state, membership: this.#membership }, store.signal, options);
-    this.#sweeps = new GroupSweeps({ ...options, store, context, membership: this.#membership });
+    this.#sweeps = new GroupSweeps({ ...options, store, context, abandoned, membership: this.#membership });
   }
 
   /**
@@ -335,8 +344,8 @@ export class GroupShard {
   }
 
   #context(): DecisionContext {
-    const { clock, topics, memory, groupSizeMax, offsetsRetentionMs } = this.#options;
-    return { nowMs: clock.wallMs(), topics, memory, groupSizeMax, offsetsRetentionMs };
+    const { clock, topics, memory, groupSizeMax, offsetsRetentionMs, keepsSdkGroups } = this.#options;
+    return { nowMs: clock.wallMs(), topics, memory, groupSizeMax, offsetsRetentionMs, keepsSdkGroups };
   }
 
   #commit(
@@ -365,8 +374,8 @@ export class GroupShard {
     decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
     user: string | undefined,
   ): Promise<Outcome<void>[]> {
-    const { memory, topics } = this.#options;
-    evictIfFull(this.#store, groupId, topics);
+    const { memory } = this.#options;
+    evictIfFull(this.#store, groupId, this.#admission);
     return this.#store.execute((groups) => {
       const { records, response } = decide(groups);
       const group = groupOrNew(groups, groupId);
@@ -387,7 +396,7 @@ export class GroupShard {
     transaction: CommitTransaction | undefined,
     decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
   ): Promise<Outcome<void>[]> {
-    evictIfFull(this.#store, groupId, this.#options.topics);
+    evictIfFull(this.#store, groupId, this.#admission);
     if (transaction !== undefined) return this.transactions.commit(groupId, transaction, decide);
     return this.#store.execute((groups) => {
       const { records, response } = decide(groups);

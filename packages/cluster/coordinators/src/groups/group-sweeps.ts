@@ -3,6 +3,7 @@
 import { failureOf } from "@varve/model";
 import { type Clock, deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
 import type { ReplicatedState } from "../shard/index.ts";
+import type { AbandonedGroups } from "./abandoned-groups.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { expireOffsets } from "./decide/delete.ts";
 import { type Membership, retryBackoffMs } from "./membership.ts";
@@ -13,6 +14,7 @@ export interface GroupSweepsOptions {
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
   readonly membership: Pick<Membership, "refreshTopics">;
+  readonly abandoned: Pick<AbandonedGroups, "survey">;
   readonly context: () => DecisionContext;
   readonly expiryIntervalMs: number;
 }
@@ -62,6 +64,7 @@ export class GroupSweeps {
         store.accept(records, true);
       });
       if (!skipsIdle) last = isComplete ? now : undefined;
+      await this.#options.abandoned.survey();
     }
   }
 

@@ -2,7 +2,7 @@
 
 /**
  * The most groups in one partition of the offsets topic. A further one evicts the longest idle group without
- * members or offsets.
+ * members or offsets, or else an abandoned one.
  */
 export const groupsPerShardMax = 25_000;
 /** From this many members, the joins and leaves that arrive together share a rebalance. */

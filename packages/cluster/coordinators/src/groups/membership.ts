@@ -20,13 +20,14 @@ import { changeMembers, type MemberChange } from "./decide/change-members.ts";
 import { consumerResponse, resumeStaticMember, toHeartbeat } from "./decide/consumer-heartbeat.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { noteDeadLetterTopic } from "./decide/dead-letter-topic.ts";
+import { noteClient } from "./decide/group-client.ts";
 import { admit, hasSameSubscription } from "./decide/join.ts";
 import { type ExpiryCause, leave, removalByExpiry, removalByLeave, removalByOperator, remove } from "./decide/leave.ts";
 import { refreshTopics } from "./decide/rebalance.ts";
 import { reconcile } from "./decide/reconcile.ts";
 import { repairMembership } from "./decide/repair.ts";
 import { requireSubscription, validateHeartbeat } from "./decide/validate.ts";
-import { admitGroup } from "./group-admission.ts";
+import { type AdmissionContext, admitGroup } from "./group-admission.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { outcomeOf } from "./outcome.ts";
 import { assignedTopics } from "./queries.ts";
@@ -41,6 +42,7 @@ export interface MembershipOptions {
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
   readonly context: () => DecisionContext;
+  readonly admission: AdmissionContext;
   readonly configOf: (groupId: string) => GroupConfig;
   /** Called before a join to a group that runs the classic protocol. May throw a `ClusterError`. */
   readonly upgrade: (group: Group, request: GroupHeartbeatRequest) => void;
@@ -184,10 +186,11 @@ export class Membership {
   }
 
   async #poll(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
-    const { store } = this.#options;
+    const { store, context } = this.#options;
     const { groupId, memberId } = request;
     const session = this.#apply(request, connection);
     const group = store.state.get(groupId)!;
+    store.accept(noteClient(group, true, context()));
     const { sessionTimeoutMs } = group.members.get(memberId)!;
     if (
       group.current.get(memberId)!.version === request.assignmentVersion &&
@@ -208,6 +211,8 @@ export class Membership {
     this.accept(groupId, resumeStaticMember(state.get(groupId), heartbeat));
     this.#apply(heartbeat, connection);
     const group = state.get(groupId)!;
+    if (request.memberEpoch === joinEpoch)
+      this.#options.store.accept(noteClient(group, false, this.#options.context()));
     // A client that never received a partition would never ack its revocation, so what it owns
     // also counts for a revocation that this heartbeat started.
     if (request.owned !== undefined) this.accept(groupId, reconcile(group, toHeartbeat(group, request, config)));
@@ -219,11 +224,11 @@ export class Membership {
    * assignment.
    */
   #apply(request: GroupHeartbeatRequest, connection: AbortSignal): Session {
-    const { store, context, upgrade } = this.#options;
+    const { store, context, admission, upgrade } = this.#options;
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
     if (request.memberEpoch === joinEpoch) {
-      admitGroup(store, groupId, context(), request.user);
+      admitGroup(store, groupId, admission, request.user);
       const stored = store.state.get(groupId);
       if (stored !== undefined && hasClassicMembers(stored)) upgrade(stored, request);
     }

@@ -15,7 +15,7 @@ import {
   redriveGroupsIn,
   rewoundOffsets,
 } from "./decide/rewind-offsets.ts";
-import { evictIfFull } from "./group-admission.ts";
+import { type AdmissionContext, evictIfFull } from "./group-admission.ts";
 import type { GroupRecord, OffsetRecord } from "./records/record.ts";
 import { type Group, type Groups, groupOrNew } from "./state.ts";
 
@@ -28,6 +28,7 @@ const rewoundOffsetsMax = 500;
 export interface MirrorCommitsOptions extends Pick<DecisionContext, "topics"> {
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
+  readonly admission: AdmissionContext;
   context(): DecisionContext;
   classicGroup(groupId: string): ClassicGroup | undefined;
   commit(
@@ -61,8 +62,8 @@ export class MirrorCommits {
   }
 
   async addHistory(groupId: string, history: GroupHistory): Promise<void> {
-    const { store, topics } = this.#shard;
-    evictIfFull(store, groupId, topics);
+    const { store, admission } = this.#shard;
+    evictIfFull(store, groupId, admission);
     const records = addHistory(groupOrNew(store.state, groupId), history, this.#shard.context());
     if (records.length > 0) await store.execute(() => ({ records, response: undefined }));
   }

@@ -61,6 +61,10 @@ export class OffsetTable {
     return this.#heapBytes;
   }
 
+  get hasCommitter(): boolean {
+    return this.#pages.some(({ details }) => details.some(({ memberId }) => memberId !== undefined));
+  }
+
   /** Returns a copy of the committed offset in a partition, if there is one. */
   get(topicName: string, partition: number): GroupOffset | undefined {
     const at = this.#findPage(topicName, partition);

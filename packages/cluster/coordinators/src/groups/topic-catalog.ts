@@ -34,6 +34,10 @@ export class TopicCatalog {
     return this.#image().topics;
   }
 
+  hasLevel(featureLevel: number): boolean {
+    return this.#image().featureLevel >= featureLevel;
+  }
+
   get(topicId: TopicId): TopicImage | undefined {
     return this.#image().topics.get(topicId);
   }

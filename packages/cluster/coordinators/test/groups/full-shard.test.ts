@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { ClassicClient, codeOf, offering } from "./classic-client.ts";
-import { withShard } from "./rig.ts";
+import { retentionMs, withShard } from "./rig.ts";
 
 vi.mock("../../src/groups/limits.ts", async (original) => ({
   ...(await original<object>()),
@@ -67,5 +67,45 @@ test(
     expect(rig.shard.limitUse("group-topics")).toMatchObject({ used: 2, max: 5_000 });
     await wide.heartbeat({ memberEpoch: -1 });
     expect(rig.shard.limitUse("group-topics").used).toBe(1);
+  }),
+);
+
+async function abandon(rig, ...groupIds) {
+  await rig.failOver({ keepsSdkGroups: true });
+  for (const groupId of groupIds) {
+    const offsets = [{ id: { topicId: rig.image.topicIds.get("t"), partition: 0 }, offset: 1, metadata: "" }];
+    await rig.shard.commitOffsets({ groupId, member: undefined, offsets });
+    await rig.pass(100);
+  }
+}
+
+test(
+  "at the limit, abandoned groups go oldest first, and only after health has named them",
+  withShard(async (rig) => {
+    await abandon(rig, "r.redrive", "z", "back", "y", "x", "w");
+    await rig.pass(retentionMs - 5_000);
+    expect(await codeOf(rig.join("m", {}, "new"))).toBe("POLICY_VIOLATION");
+    await rig.pass(15_000);
+    expect(rig.shard.abandoned.groupIds).toEqual(["z", "back", "y", "x", "w"]);
+    expect(await codeOf(rig.join("m", {}, "new"))).toBe("POLICY_VIOLATION");
+    await rig.pass(10_000);
+    await visit(rig, "back");
+    await rig.join("m", {}, "new");
+    await new ClassicClient(rig, "m", { groupId: "classic" }).join();
+    const left = (await rig.shard.listLocalGroups()).map(({ groupId }) => groupId);
+    expect(left.sort()).toEqual(["back", "classic", "new", "r.redrive", "w", "x"]);
+  }),
+);
+
+test(
+  "abandoned groups go until a new group has memory, and stay unreported below the limits",
+  withShard(async (rig) => {
+    await abandon(rig, "a", "b", "c");
+    await rig.pass(3 * retentionMs);
+    expect(rig.shard.abandoned.groupIds).toEqual([]);
+    rig.memory.wouldReject = () => rig.shard.groupCount > 1;
+    await rig.pass(20_000);
+    await rig.join("m", {}, "new");
+    expect((await rig.shard.listLocalGroups()).map(({ groupId }) => groupId).sort()).toEqual(["c", "new"]);
   }),
 );

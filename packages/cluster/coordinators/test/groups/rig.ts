@@ -54,7 +54,13 @@ class Rig {
   image = emptyImage;
   groupSettings = {};
   batches = [];
-  memory = { rejectionOfNew() {}, rejectionOfGrowth() {}, rejectionOfEssential() {}, rejectionOfDependency() {} };
+  memory = {
+    wouldReject() {},
+    rejectionOfNew() {},
+    rejectionOfGrowth() {},
+    rejectionOfEssential() {},
+    rejectionOfDependency() {},
+  };
   topicsCreated = 0;
   idsIssued = 0;
   log = {
@@ -88,6 +94,7 @@ class Rig {
       compression,
       topics,
       memory: this.memory,
+      isMemoryShort: () => this.memory.wouldReject("new"),
       ...limits,
       ...changedLimits,
       uniqueId,
@@ -103,8 +110,12 @@ class Rig {
     const partitions = SortedMap.of(Array.from({ length: count }, (_, at) => [at, {}]));
     this.image =
       count === 0
-        ? { topics: topics.delete(topicId), topicIds: topicIds.delete(name) }
-        : { topics: topics.set(topicId, { topicId, name, partitions }), topicIds: topicIds.set(name, topicId) };
+        ? { ...this.image, topics: topics.delete(topicId), topicIds: topicIds.delete(name) }
+        : {
+            ...this.image,
+            topics: topics.set(topicId, { topicId, name, partitions }),
+            topicIds: topicIds.set(name, topicId),
+          };
     this.shard.topicsChanged();
     return this.pass(1);
   }

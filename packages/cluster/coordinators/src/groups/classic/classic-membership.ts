@@ -17,7 +17,7 @@ import { failureOf } from "@varve/model";
 import { type Clock, EntityAmounts, sleep, type Timer } from "@varve/runtime";
 import { type ReplicatedState, StepQueue } from "../../shard/index.ts";
 import { storableClientId, validateJoin } from "../decide/validate.ts";
-import { admitGroup } from "../group-admission.ts";
+import { type AdmissionContext, admitGroup } from "../group-admission.ts";
 import {
   classicGroupBytesMax,
   classicGroupShareBytes,
@@ -49,6 +49,7 @@ export interface ClassicAdapter {
 }
 
 export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "freeBytes" | "partitionCount"> {
+  readonly admission: AdmissionContext;
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
   readonly topics: TopicCatalog;
@@ -124,7 +125,7 @@ export class ClassicMembership {
       validateJoin(request);
       const { store, uniqueId } = this.#options;
       const { groupId, memberId, instanceId, clientId } = request;
-      admitGroup(store, groupId, this.#options);
+      admitGroup(store, groupId, this.#options.admission);
       const stored = groupOrNew(store.state, groupId);
       let newId: string | undefined;
       if (memberId === "") {

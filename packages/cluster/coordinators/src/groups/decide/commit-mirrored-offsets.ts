@@ -8,6 +8,7 @@ import { Groups, groupOrNew } from "../state.ts";
 import { commitNamedOffsets } from "./commit-named-offsets.ts";
 import type { DecisionContext } from "./context.ts";
 import { subscriptionTest } from "./delete.ts";
+import { outsideCommitter } from "./group-client.ts";
 
 /**
  * Commits offsets that a mirror has copied, for a group that has members in this cluster, as when topics are
@@ -46,5 +47,9 @@ export function commitAsOutsider(
   context: DecisionContext,
 ): Decision<OffsetRecord, Outcome<void>[]> {
   const sender = { groupId, memberId: "", instanceId: undefined, generation: -1 };
-  return commitNamedOffsets(groups, classic, sender, offsets, context);
+  const { records, response } = commitNamedOffsets(groups, classic, sender, offsets, context);
+  return {
+    records: records.map((one) => ({ ...one, value: { ...one.value, committer: outsideCommitter } })),
+    response,
+  };
 }

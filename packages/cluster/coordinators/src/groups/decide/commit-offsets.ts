@@ -6,6 +6,7 @@ import type { Decision } from "../../shard/index.ts";
 import type { OffsetRecord, StoredOffset } from "../records/record.ts";
 import { type Group, type Groups, groupOfMember, groupOrNew, requireNoMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
+import { outsideCommitter } from "./group-client.ts";
 import { redriveEndsOf } from "./redrive-ends.ts";
 
 const encoder = new TextEncoder();
@@ -21,7 +22,7 @@ export function commitOffsets(
   if (member === undefined) requireNoMembers(group);
 
   const committer =
-    member === undefined || sequence === undefined ? undefined : { memberId: member.memberId, sequence };
+    member === undefined || sequence === undefined ? outsideCommitter : { memberId: member.memberId, sequence };
   const redriveEnds = redriveEndsOf(request, context);
   const records: OffsetRecord[] = [];
   const response = offsets.map((commit): Outcome<void> => {

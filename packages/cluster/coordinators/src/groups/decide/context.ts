@@ -10,4 +10,6 @@ export interface DecisionContext {
   readonly memory: MemoryGate;
   readonly groupSizeMax: number;
   readonly offsetsRetentionMs: number;
+  /** Whether the SDK's groups are exempt from `offsetsRetentionMs`, as they are unless an operator has set it. */
+  readonly keepsSdkGroups: boolean;
 }

@@ -19,6 +19,7 @@ import type { GroupRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers, requireNoMembers } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
 import type { DecisionContext } from "./context.ts";
+import { isSdkGroup } from "./group-client.ts";
 import { pendingTombstones } from "./pending-offsets.ts";
 import { isSubscribed } from "./subscribed-topics.ts";
 
@@ -121,8 +122,9 @@ export function classicTombstone({ groupId, classic }: Group): GroupRecord[] {
  */
 export function expireOffsets(
   group: Group,
-  { nowMs, offsetsRetentionMs, topics }: DecisionContext,
+  context: DecisionContext,
 ): { readonly records: GroupRecord[]; readonly dueMs: number } {
+  const { nowMs, offsetsRetentionMs, topics } = context;
   let dueMs = Number.POSITIVE_INFINITY;
   // If the transaction aborts, the group resumes from its committed offsets.
   if (group.pending.size > 0) return { records: [], dueMs };
@@ -131,7 +133,7 @@ export function expireOffsets(
     dueMs = Math.min(dueMs, timeMs + offsetsRetentionMs);
     return false;
   };
-  const mayExpire = canExpire(group, topics);
+  const mayExpire = !isKept(group, context) && !isIndispensable(group, topics);
   const isInUse = subscriptionTest(group, topics);
   const isAbandoned = (topicId: TopicId) => mayExpire && !isInUse(topicId) && isOld(unsubscribedAtMs(group, topicId));
   const expired = offsetTombstones(
@@ -141,6 +143,7 @@ export function expireOffsets(
   // A copy of a group has topics, but no rebalances.
   const isUnused =
     isEmpty(group) &&
+    !isKept(group, context) &&
     expired.length === group.offsets.size &&
     isOld(group.metadata?.rebalances.at(-1)?.timeMs) &&
     [...group.topics.values()].every((topic) => isOld(topic.unsubscribedAtMs));
@@ -148,15 +151,20 @@ export function expireOffsets(
   return { records, dueMs };
 }
 
+/** Whether a group outlasts any pause, with its offsets and its subscription history. */
+export function isKept(group: Group, { keepsSdkGroups }: Pick<DecisionContext, "keepsSdkGroups">): boolean {
+  return keepsSdkGroups && isSdkGroup(group);
+}
+
 /**
- * Whether a group's offsets may expire. Two kinds of group keep them. One records which dead letters were sent
- * back (redriven), and losing that would run finished jobs again. The other is a stream pipeline with a changelog,
- * whose state is right only at those offsets.
+ * Whether a group's offsets stay under any setting and at any limit. Two kinds of group keep them. One records
+ * which dead letters were sent back (redriven), and losing that would run finished jobs again. The other is a
+ * stream pipeline with a changelog, whose state is right only at those offsets.
  */
-export function canExpire({ groupId }: Group, topics: DecisionContext["topics"]): boolean {
+export function isIndispensable({ groupId }: Group, topics: DecisionContext["topics"]): boolean {
   const changelog = topics.changelogOf(groupId);
   return (
-    !groupId.endsWith(redriveProgressSuffix) && (changelog === undefined || pipelineTopicOf(changelog) === undefined)
+    groupId.endsWith(redriveProgressSuffix) || (changelog !== undefined && pipelineTopicOf(changelog) !== undefined)
   );
 }
 

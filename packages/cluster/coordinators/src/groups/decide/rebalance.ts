@@ -68,9 +68,7 @@ export function rebalance(
   const entry = { groupEpoch: epoch, timeMs: context.nowMs, cause, detail, movedPartitions };
   const rebalances = withRebalance(group.metadata?.rebalances ?? [], entry);
   const lastPattern = members.size === 0 ? [...group.members.values()][0]?.topicPattern : undefined;
-  const deadLetterTopic = group.metadata?.deadLetterTopic;
-  const value = { epoch, rebalances, lastPattern, ...(deadLetterTopic !== undefined && { deadLetterTopic }) };
-  return [...records, { kind: "group", groupId, value }];
+  return [...records, { kind: "group", groupId, value: { ...group.metadata, epoch, rebalances, lastPattern } }];
 }
 
 /** Appends a rebalance to a group's history, and keeps the history within its limits. */

@@ -147,17 +147,20 @@ export const layouts: readonly Layout[] = [
       ),
       lastPattern: tagged(1001, string),
       deadLetterTopic: tagged(1002, string),
+      isSdk: tagged(1003, int8),
     }),
-    toStored: ({ epoch, rebalances, lastPattern, deadLetterTopic }) => ({
+    toStored: ({ epoch, rebalances, lastPattern, deadLetterTopic, isSdk }) => ({
       epoch,
       lastPattern,
       deadLetterTopic,
+      isSdk: isSdk === undefined ? undefined : Number(isSdk),
       rebalances: rebalances.map((entry) => ({ ...entry, timeMs: BigInt(entry.timeMs) })),
     }),
-    fromStored: ({ epoch, rebalances = [], lastPattern, deadLetterTopic }) => ({
+    fromStored: ({ epoch, rebalances = [], lastPattern, deadLetterTopic, isSdk }) => ({
       epoch,
       lastPattern,
       ...(deadLetterTopic !== undefined && { deadLetterTopic }),
+      ...(isSdk !== undefined && { isSdk: isSdk === 1 }),
       rebalances: rebalances.map((entry) => ({
         ...entry,
         timeMs: Number(entry.timeMs),

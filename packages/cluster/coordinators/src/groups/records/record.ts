@@ -45,7 +45,7 @@ export interface StoredOffset {
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
   readonly commitTimeMs: number;
-  /** The member that committed the offset, and its sequence number. Undefined unless it sent one. */
+  /** The member that committed the offset, and its sequence number. Undefined for a Kafka client. */
   readonly committer: { readonly memberId: string; readonly sequence: number } | undefined;
   /** The topics that hold transactional output for the records below `offset`, oldest first. */
   readonly outputs?: readonly OutputStart[] | undefined;
@@ -63,6 +63,8 @@ export interface GroupMetadata {
   readonly lastPattern: string | undefined;
   /** The topic to which the members write dead letters. The setting outlasts them, as their letters do. */
   readonly deadLetterTopic?: string | undefined;
+  /** Whether the last members were the SDK's, or Kafka clients. Undefined if none has joined at feature level 9. */
+  readonly isSdk?: boolean | undefined;
 }
 
 /** A topic that the group subscribes to, or did within the offset retention time. */

@@ -2,6 +2,7 @@
 
 import type { InspectionApi, SettingDescription } from "@varve/api";
 import {
+  offsetsRetentionMinutes,
   type Property,
   printValue,
   type ServerConfig,
@@ -85,7 +86,9 @@ export function brokerEntries(api: InspectionApi, dynamic: readonly SettingDescr
   ];
   const configured = Object.entries(serverKeys).map(([name, key]) => {
     const property = serverConfigTable[key];
-    const entry = defaultEntry(name, property, name);
+    // To Kafka's tools, a retention of 0 would mean that offsets expire at once.
+    const shown = key === "offsets.retention.minutes" ? { ...property, default: offsetsRetentionMinutes(0) } : property;
+    const entry = defaultEntry(name, shown as Property, name);
     return printValue(settings[key]) === printValue(property.default)
       ? entry
       : overridden(entry, settings[key], configSources.file);
