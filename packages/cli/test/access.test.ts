@@ -203,7 +203,7 @@ test("acl test names the deciding rule, and acl rm deletes only exact matches", 
 });
 
 test.each([
-  ["acl allow admin read --topic orders* --dry-run", 0, '--topic-prefix "orders"'],
+  ["acl allow admin read --topic orders* --dry-run", 2, 'use the prefix "orders"'],
   ["acl allow admin read,write --topic t --group g --dry-run", 0, "write has no meaning for a group"],
   ["acl allow admin --consumer --topic t --dry-run", 0, "also needs --group"],
   ["acl allow amdin read --topic t --dry-run", 0, "no user amdin"],
@@ -219,7 +219,7 @@ test.each([
 
 test("names from the cluster cannot drive the terminal", async () => {
   const results = [
-    await admin("acl allow e\u202eve read --group g\u202e"),
+    await admin("acl allow e\u202eve read --group g\u202eg"),
     await admin("acl ls"),
     await admin("acl rm e\u202eve --yes"),
   ];

@@ -1,6 +1,6 @@
 // Decisions about users, ACLs and quotas.
 
-import type { QuotaChange, UserChange } from "@varve/api";
+import type { Outcome, QuotaChange, UserChange } from "@varve/api";
 import { decodeRecords, encodeRecords, type MetadataImage, replayAll, SortedMap } from "@varve/metadata";
 import {
   type Acl,
@@ -171,7 +171,7 @@ test("a cluster full of the largest ACLs takes no more, and the last of 1,000 fi
     host: "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff",
     permission: "allow",
     operation: "describe-configs",
-    resourceType: "transactional-id",
+    resourceType: "group",
     resourceName: String(at).padStart(255, "0"),
     patternType: "prefixed",
   });
@@ -245,4 +245,70 @@ test("a request with too many items is rejected as a whole", () => {
   expect(rejection(() => createAcls(empty, new Array(requestSecurityChangesMax + 1).fill(acl)))[0]).toBe(
     "INVALID_REQUEST",
   );
+});
+
+const problemOf = ({ response: [outcome] }: { response: readonly Outcome<void>[] }) =>
+  outcome!.kind === "failed" ? outcome!.failure.message : undefined;
+
+test.each<[Partial<Acl>, string]>([
+  [{ resourceName: "secret-*", patternType: "prefixed" }, 'is not a wildcard; use the prefix "secret-"'],
+  [{ resourceName: "secret-*" }, 'use the prefix "secret-"'],
+  [{ resourceName: "*-secret" }, "use the name * alone for every topic"],
+  [{ resourceName: "secret-payroll " }, 'did you mean "secret-payroll"?'],
+  [{ resourceName: "a,b" }, "no topic can match it"],
+  [{ resourceName: ".." }, "is reserved"],
+  [{ resourceName: "t".repeat(250), patternType: "prefixed" }, "the limit is 249"],
+  [{ resourceType: "group", resourceName: "app-*" }, 'use the prefix "app-"'],
+  [{ resourceType: "group", resourceName: " app" }, 'did you mean "app"?'],
+  [{ resourceType: "group", operation: "write" }, "no request needs write on a group"],
+  [{ principal: "User:eve " }, 'did you mean "eve"?'],
+  [{ principal: "User:eve\u200b" }, 'did you mean "eve"?'],
+  [{ principal: "User:User:eve" }, 'the name is just "eve"'],
+  [{ principal: "User:team-*" }, "is not a wildcard"],
+  [{ host: "0.0.0.0" }, "use the host *"],
+])("a deny that can match nothing is rejected: %j", (fields, problem) => {
+  expect(problemOf(createAcls(empty, [{ ...acl, permission: "deny", ...fields }]))).toContain(problem);
+});
+
+test.each<Partial<Acl>>([
+  { principal: "User:CN=Ada Lovelace, OU=Payments,O=Example" },
+  { principal: "User:*.clients.example.com" },
+  { principal: "User:auth0|5f7c8ec7" },
+  { principal: "User:system:serviceaccount:prod:api" },
+  { principal: "User:ANONYMOUS" },
+  { principal: "User:*", resourceName: "*", host: "::1" },
+  { resourceName: ".", patternType: "prefixed" },
+  { resourceType: "group", resourceName: "my group/a*b" },
+])("an ACL that can match is created: %j", (fields) => {
+  expect(problemOf(createAcls(empty, [{ ...acl, ...fields }]))).toBeUndefined();
+});
+
+test.each(["bob ", " ", "..", "User:bob"])("no new user or quota gets the name %j", (name) => {
+  const created = alterUsers(empty, [user({ name, set: [credential(sha256)] })], [uuidOf(1)]);
+  expect(problemOf(created)).toContain(`the user name ${JSON.stringify(name)}`);
+  expect(problemOf(alterQuotas(empty, [quota({ user: name, set: { connections: 1 } })], false))).toBe(
+    problemOf(created),
+  );
+});
+
+test("a stored user, ACL and quota with a name that is now rejected load, change and can be deleted", () => {
+  const stored = encodeRecords([
+    { kind: "user", user: { name: "bob ", userId: uuidOf(1), credentials: [credential(sha256)] } },
+    { kind: "acl", acl: { ...acl, principal: "User:bob ", resourceName: "secret-*" } },
+    { kind: "quota", user: "User:bob", values: { connections: 1 } },
+  ]);
+  const image = replayAll(empty, decodeRecords(stored));
+  expect(
+    problemOf(alterUsers(image, [user({ name: "bob ", set: [credential(sha512)] })], [uuidOf(2)])),
+  ).toBeUndefined();
+  const after = replayAll(image, [
+    ...alterUsers(image, [user({ name: "bob ", remove: "all" })], [uuidOf(2)]).records,
+    ...deleteAcls(image, [{ principal: "User:bob ", resourceName: "secret-*" }]).records,
+    ...alterQuotas(image, [quota({ user: "User:bob", unset: ["connections"] })], false).records,
+  ]);
+  expect({ users: after.users.size, acls: after.acls.size, quotas: after.quotas.size }).toEqual({
+    users: 0,
+    acls: 0,
+    quotas: 0,
+  });
 });

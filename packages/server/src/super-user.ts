@@ -42,6 +42,8 @@ export async function createSuperUser(
           target: name,
           result: "ok",
         });
+      else if (outcome?.failure.code === "UNACCEPTABLE_CREDENTIAL")
+        logger.error("the super user was not created; correct super.users", { reason: outcome.failure.message });
       // Otherwise another node was first.
       await broker.security.syncAccess(closing);
       return true;

@@ -69,6 +69,7 @@ export * from "./security/access-key.ts";
 export * from "./security/acl.ts";
 export * from "./security/ip-address.ts";
 export * from "./security/key-prefix.ts";
+export * from "./security/new-names.ts";
 export * from "./security/node-uri.ts";
 export * from "./security/principal.ts";
 export * from "./security/quota.ts";

@@ -2,7 +2,7 @@
 
 import type { Outcome } from "@varve/api";
 import { aclFilterProblem, type MetadataImage, type MetadataRecord } from "@varve/metadata";
-import { type Acl, type AclFilter, aclKey, aclProblem, aclsMax, ClusterError } from "@varve/model";
+import { type Acl, type AclFilter, aclKey, aclsMax, ClusterError, newAclProblem } from "@varve/model";
 import { AclFilterIndex } from "./acl-filter-index.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
@@ -13,7 +13,7 @@ import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
  */
 export function createAcls(image: MetadataImage, acls: readonly Acl[]): Decision<readonly Outcome<void>[]> {
   checkSecurityRequest(acls.length);
-  return decideInOrder(image, acls, createAcl);
+  return decideInOrder(image, acls, (current, acl) => createAcl(current, acl, newAclProblem(acl)));
 }
 
 /**
@@ -48,8 +48,16 @@ export function deleteAcls(
   return { records, response };
 }
 
-function createAcl({ acls }: MetadataImage, requested: Acl): MetadataRecord | undefined {
-  const problem = aclProblem(requested);
+/**
+ * Returns the record that adds an ACL, unless it exists.
+ * @param problem why the ACL is invalid, if it is.
+ * @throws {ClusterError} INVALID_REQUEST, POLICY_VIOLATION.
+ */
+export function createAcl(
+  { acls }: MetadataImage,
+  requested: Acl,
+  problem: string | undefined,
+): MetadataRecord | undefined {
   if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", problem);
   const { keyPrefix } = requested;
   if (acls.has(aclKey(requested))) return undefined;

@@ -22,6 +22,7 @@ import {
 } from "@varve/metadata";
 import {
   aclKey,
+  aclProblem,
   allocatedProducerIdsMax,
   ClusterError,
   type MirrorConfig,
@@ -30,7 +31,7 @@ import {
   producerIdMargin,
   type TopicId,
 } from "@varve/model";
-import { createAcls } from "./alter-acls.ts";
+import { createAcl } from "./alter-acls.ts";
 import { alterSettings } from "./alter-settings.ts";
 import type { TopicDefaults } from "./create-topics.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
@@ -187,7 +188,6 @@ function securityRecords(
     return [...(isReplaced ? [removal] : []), ...(isRemoval ? [] : [record])];
   }
   if (isRemoval) return image.acls.has(aclKey(record.acl)) ? [{ kind: "remove-acl", acl: record.acl }] : [];
-  const { records, response } = createAcls(image, [record.acl]);
-  if (response[0]?.kind === "failed") throw new ClusterError(response[0].failure.code, response[0].failure.message);
-  return records;
+  const created = createAcl(image, record.acl, aclProblem(record.acl));
+  return created === undefined ? [] : [created];
 }

@@ -2,7 +2,15 @@
 
 import type { Outcome, QuotaChange } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
-import { ClusterError, type QuotaKey, quotaEntityKey, quotaKeys, quotaProblem, quotasMax } from "@varve/model";
+import {
+  ClusterError,
+  newUserNameProblem,
+  type QuotaKey,
+  quotaEntityKey,
+  quotaKeys,
+  quotaProblem,
+  quotasMax,
+} from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
@@ -31,6 +39,8 @@ function alterQuota({ quotas }: MetadataImage, change: QuotaChange): MetadataRec
     if (value !== undefined) values[key] = value;
   }
   if (quotaKeys.every((key) => values[key] === before?.[key])) return undefined;
+  const nameProblem = before === undefined ? newUserNameProblem(user) : undefined;
+  if (nameProblem !== undefined) throw new ClusterError("INVALID_REQUEST", nameProblem);
   if (before === undefined && quotas.size >= quotasMax) {
     throw new ClusterError("POLICY_VIOLATION", `${quotasMax} users and client ids have a quota, which is the limit`);
   }

@@ -4,6 +4,7 @@ import type { Outcome, UserChange } from "@varve/api";
 import { credentialsProblem, type MetadataImage, type MetadataRecord } from "@varve/metadata";
 import {
   ClusterError,
+  newUserNameProblem,
   type ScramCredential,
   scramMechanisms,
   type User,
@@ -39,6 +40,8 @@ function alterUser(image: MetadataImage, change: UserChange, freshId: string, no
   const before = users.get(name);
   checkChange(change);
   checkPreconditions(change, before);
+  const problem = before === undefined ? newUserNameProblem(name) : undefined;
+  if (problem !== undefined) throw new ClusterError("UNACCEPTABLE_CREDENTIAL", problem);
   if (before === undefined && users.size >= usersMax) {
     throw new ClusterError("POLICY_VIOLATION", `the cluster has ${usersMax} users, which is the limit`);
   }

@@ -3,9 +3,9 @@
 import {
   type Acl,
   type AclOperation,
-  aclProblem,
   anonymousUser,
   describeAcl,
+  newAclProblem,
   separatorOfTopic,
   userOf,
 } from "@varve/model";
@@ -82,7 +82,7 @@ function aclsOf(
     return whole.flatMap((acl) => keyPrefixes.map((keyPrefix) => ({ ...acl, keyPrefix })));
   });
   if (acls.length === 0) throw new UsageError([...warnings].map((warning) => warning.replace(/; skipped$/, "")));
-  const problems = new Set(acls.flatMap((acl) => aclProblem(acl) ?? []));
+  const problems = new Set(acls.flatMap((acl) => newAclProblem(acl) ?? []));
   if (problems.size > 0) throw new UsageError([...problems]);
   for (const warning of patterns.flatMap((pattern) => nameWarningOf(pattern) ?? [])) warnings.add(warning);
   for (const warning of acls.flatMap(keyWarningsOf)) warnings.add(warning);
@@ -109,14 +109,6 @@ function keyWarningsOf({ permission, operation, resourceName: name, patternType,
   return warnings;
 }
 
-function nameWarningOf({ resourceType: type, resourceName: name }: Pattern): string | undefined {
-  if (name === "*") return undefined;
-  const quoted = JSON.stringify(name);
-  if (name.includes("*")) {
-    const prefix = JSON.stringify(name.slice(0, name.indexOf("*")));
-    return `the * in ${quoted} is not a wildcard${name.startsWith("*") ? "" : `; did you mean --${type}-prefix ${prefix}?`}`;
-  }
-  return type === "topic" && /[^\w.-]/.test(name)
-    ? `no topic can match ${quoted}; a name has letters, digits, ".", "_" and "-"`
-    : undefined;
+function nameWarningOf({ resourceName: name }: Pattern): string | undefined {
+  return name !== "*" && name.includes("*") ? `the * in ${JSON.stringify(name)} is not a wildcard` : undefined;
 }

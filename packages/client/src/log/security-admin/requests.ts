@@ -7,10 +7,10 @@ import {
   type AclFilter,
   type AclOperation,
   type AclResourceType,
-  aclProblem,
   allQuotaUsers,
   ClusterError,
   clusterResource,
+  newAclProblem,
   type QuotaEntity,
   type QuotaKey,
   quotaKeys,
@@ -115,7 +115,7 @@ export function aclOf(spec: AclSpec, what: string): Acl {
   const resourceName = nameOf(resourceType, spec.resourceName);
   const keys = spec.keyPrefix !== undefined && { keyPrefix: spec.keyPrefix };
   const acl = { principal, host, permission, operation, resourceType, resourceName, patternType, ...keys };
-  rejectProblem(what, aclProblem(acl));
+  rejectProblem(what, newAclProblem(acl));
   return acl;
 }
 

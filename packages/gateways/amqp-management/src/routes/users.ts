@@ -3,7 +3,7 @@
 
 import { topicNameOf } from "@varve/gateway-exchanges";
 import { RestError } from "@varve/listener";
-import { type Acl, type AclOperation, clusterResource } from "@varve/model";
+import { type Acl, type AclOperation, clusterResource, newAclProblem } from "@varve/model";
 import { type Call, found, type Routes, Status } from "../call.ts";
 
 type Security = Awaited<ReturnType<Call["context"]["gateway"]["acquire"]>>["varve"]["admin"]["security"];
@@ -87,7 +87,9 @@ export async function revokePermissions(
   if (revoked.length === 0) return;
   await security.createAcls(
     otherTopics.flatMap((resourceName) =>
-      revoked.map((acl): Acl => ({ ...acl, resourceName, patternType: "literal" })),
+      revoked
+        .map((acl): Acl => ({ ...acl, resourceName, patternType: "literal" }))
+        .filter((acl) => !newAclProblem(acl)),
     ),
   );
   await revoke(security, revoked);
