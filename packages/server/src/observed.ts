@@ -18,6 +18,8 @@ export interface Observed {
   readonly tls: ServerTls | undefined;
   /** Authenticates and authorizes requests for the metrics. The health probes need no login. */
   readonly gatekeeper: Gatekeeper<unknown>;
+  /** The public host names under which the metrics are served, in lower case. Undefined allows any. */
+  readonly allowedHosts?: ReadonlySet<string> | undefined;
   /** Returns true while access to the metrics cannot be decided, because the node has not loaded the users and ACLs. */
   readonly isAwaitingAcls?: () => boolean;
   /** Renders the response to a metrics scrape. */

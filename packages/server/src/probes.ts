@@ -1,6 +1,6 @@
 // Connects `http.listener` to a node's status, metrics and access control.
 
-import type { ServerConfig } from "@varve/model";
+import { hostOf, type ServerConfig } from "@varve/model";
 import type { AccessControl } from "@varve/security";
 import { exportHealth } from "./health-metrics.ts";
 import type { NodeStatus } from "./lifecycle/node-status.ts";
@@ -28,6 +28,8 @@ export class Probes {
       logger: ports.logger,
       tls: ports.security?.tls?.clients,
       gatekeeper: access.bareGatekeeper(),
+      // A page that has rebound its name to this node cannot log in.
+      allowedHosts: config["access.control"] === "enforce" ? undefined : metricsHosts(config),
       isAwaitingAcls: () => !this.#areAclsKnown,
       exposeMetrics,
       readiness: () => status.readiness(),
@@ -58,4 +60,18 @@ export class Probes {
   async close(): Promise<void> {
     await this.#listener?.close();
   }
+}
+
+/** The names under which a node expects scrapes: its own, and those of `gateway.allowed.hosts`. */
+export function metricsHosts(config: ServerConfig): ReadonlySet<string> {
+  const addresses = [config["advertised.listener"], config["advertised.kafka.listener"], config["advertised.cluster.listener"]];
+  const own = [config["http.listener"], ...addresses.flat()].flatMap((address) => hostOf(address) ?? []);
+  return new Set([...own, ...own.flatMap(kubernetesAliases), ...config["gateway.allowed.hosts"]].map((host) => host.toLowerCase()));
+}
+
+/** The other names under which Kubernetes resolves a pod `POD.SERVICE.NAMESPACE.svc.DOMAIN`, and its service. */
+function kubernetesAliases(host: string): readonly string[] {
+  const [, pod, service, namespace, domain] = /^([^.]+)\.([^.]+)\.([^.]+)\.(svc(?:\..+)?)$/.exec(host) ?? [];
+  if (pod === undefined) return [];
+  return [`${pod}.${service}`, `${pod}.${service}.${namespace}`, `${service}.${namespace}`, `${service}.${namespace}.${domain}`];
 }

@@ -1,10 +1,13 @@
 // Health and metrics over HTTP, on a real socket.
 
+import { get as httpGet } from "node:http";
 import { connect, type Socket } from "node:net";
+import { defaults, serverConfigTable } from "@varve/model";
 import { openGatekeeper } from "@varve/security";
 import type { Observed, ReadinessCheck } from "@varve/server";
 import { afterEach, expect, test } from "vitest";
 import { serveHttp } from "../src/http/listener.ts";
+import { metricsHosts } from "../src/probes.ts";
 
 const closers: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -114,4 +117,37 @@ test("a 65th connection closes the oldest", async () => {
   for (const { responseText } of served) expect(responseText).toContain("200 OK");
   expect(served.filter(({ socket }) => socket.closed)).toEqual([served[0]]);
   for (const { socket } of served) socket.destroy();
+});
+
+test.each([
+  ["/metrics", "rebound.example.com:9644", 403],
+  ["/readyz", "rebound.example.com:9644", 200],
+  ["/metrics", "10.0.0.1:9644", 200],
+  ["/metrics", "[::1]:9644", 200],
+  ["/metrics", "varve-1:9644", 200],
+  ["/metrics", "varve-1.varve-nodes:9644", 200],
+  ["/metrics", "varve-nodes.prod:9644", 200],
+  ["/metrics", "varve-1.varve-nodes.prod.svc.example.org:9644", 200],
+  ["/metrics", "Metrics.example.com", 200],
+])("%s under the host %s responds %i", async (path, host, status) => {
+  const silent = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
+  const listener = await serveHttp("127.0.0.1:0", {
+    logger: silent,
+    tls: undefined,
+    gatekeeper: openGatekeeper(undefined),
+    allowedHosts: metricsHosts({
+      ...defaults(serverConfigTable),
+      "advertised.listener": ["varve-1.varve-nodes.prod.svc.example.org:7070"],
+      "gateway.allowed.hosts": ["metrics.example.com"],
+    }),
+    exposeMetrics: async () => ({ contentType: "text/plain", text: "" }),
+    readiness: () => [good],
+    stopChecks: async () => [good],
+  });
+  closers.push(() => listener.close());
+  const responded = new Promise((resolve, reject) => {
+    const url = `http://${listener.address}${path}`;
+    httpGet(url, { headers: { host } }, (response) => resolve(response.resume().statusCode)).on("error", reject);
+  });
+  expect(await responded).toBe(status);
 });

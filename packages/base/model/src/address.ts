@@ -39,3 +39,17 @@ export function isListedHost(entries: readonly string[], host: string, port: num
     .map((entry) => entry.toLowerCase())
     .some((entry) => texts.some((text) => (entry.startsWith("*.") ? text.endsWith(entry.slice(1)) : text === entry)));
 }
+
+/** An IP address, a name without dots such as a container's, or one under a private top-level name. */
+const privateHost = /^(?:\[.*\]|[\d.]+|[^.]*|.*\.(?:localhost|local|internal|svc))$/;
+
+/**
+ * Returns an error message if an HTTP `Host` header has a name that a public DNS server can answer for. With DNS
+ * rebinding, such a name lets another site's page read this node's responses.
+ * @param allowedHosts the exceptions, in lower case.
+ */
+export function foreignHostProblem(header: string | undefined, allowedHosts: ReadonlySet<string>): string | undefined {
+  const name = (header ?? "").toLowerCase().replace(/:\d*$/, "");
+  if (privateHost.test(name) || allowedHosts.has(name)) return undefined;
+  return `${name.slice(0, 200)} is no known name of this node; use an IP address, or add it to gateway.allowed.hosts`;
+}

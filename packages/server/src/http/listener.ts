@@ -2,7 +2,7 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { type ErrorCode, hostOf } from "@varve/model";
+import { type ErrorCode, foreignHostProblem, hostOf } from "@varve/model";
 import type { HttpListener, Observed, ReadinessCheck } from "../observed.ts";
 import { HttpAccess } from "./access.ts";
 import { checkReport } from "./check-report.ts";
@@ -117,6 +117,9 @@ async function respond(
     case "/stopz":
       return report("safe to stop", await observed.stopChecks());
     case "/metrics": {
+      // The probes name no topic, so they respond under any name.
+      const problem = observed.allowedHosts && foreignHostProblem(request.headers.host, observed.allowedHosts);
+      if (problem !== undefined) return send(403, "text/plain; charset=utf-8", `${problem}\n`);
       if (observed.isAwaitingAcls?.() === true)
         return send(503, "text/plain", "the node is starting, and has not loaded the users and ACLs yet\n");
       const failure = await access.checkDescribe(request);

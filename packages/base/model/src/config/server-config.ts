@@ -100,7 +100,7 @@ const generalConfigTable = {
     default: [],
     restart: true,
     about:
-      "More host names under which callers need no login: for gateway.listener, and for a GET to sqs.listener, pubsub.listener, registry.listener or management.listener. IP addresses and localhost always work.",
+      "More host names under which callers need no login: for gateway.listener and /metrics, and for a GET to sqs.listener, pubsub.listener, registry.listener or management.listener. IP addresses and localhost always work.",
   },
   "gateway.allowed.origins": {
     type: "list",

@@ -3,10 +3,8 @@
 // this node. Browsers send Origin with every method but GET and HEAD. For those two the Host must be a
 // name that no public DNS server can answer for, and the service must not change anything.
 
+import { foreignHostProblem } from "@varve/model";
 import type { RequestHead } from "./request-head.ts";
-
-/** An IP address, a name without dots such as a container's, or one under a private top-level name. */
-const privateHost = /^(?:\[.*\]|[\d.]+|[^.]*|.*\.(?:localhost|local|internal|svc))$/;
 
 /**
  * Checks whether a request may come from another site's web page.
@@ -21,7 +19,5 @@ export function siteProblem(
   if (headers.has("origin") || site === "cross-site" || site === "same-site")
     return "web pages may not use this listener; if a proxy is in front, have it remove the Origin header";
   if (allowedHosts === undefined || (method !== "GET" && method !== "HEAD")) return undefined;
-  const name = (headers.get("host") ?? "").toLowerCase().replace(/:\d*$/, "");
-  if (privateHost.test(name) || allowedHosts.has(name)) return undefined;
-  return `${name.slice(0, 200)} is no known name of this node; use an IP address, or add it to gateway.allowed.hosts`;
+  return foreignHostProblem(headers.get("host"), allowedHosts);
 }
