@@ -395,7 +395,7 @@ export function createBroker(
         if (image.clusterId !== undefined) membership.setFeatureLevel(image.featureLevel);
         // Skip images from before this incarnation registered. The first one after that may have retired it already.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
-        isKnown ||= image.retiredBrokers.get(nodeId) === incarnation;
+        isKnown ||= image.retiredBrokers.get(nodeId)?.incarnation === incarnation;
         if (isKnown && image.featureLevel >= supportedFeatureLevels.min) commit(image, index);
         publisher.follow(image);
       });

@@ -89,8 +89,9 @@ class Balancer {
     const incoming = plan.running.flatMap(({ added }) => added);
     if (incoming.some((id) => incoming.filter((other) => other === id).length > movesPerBrokerMax))
       report("a broker receives too many replicas at once");
-    for (const [id, incarnation] of retiredBrokers)
-      if (brokers.get(id)?.incarnation === incarnation) report(`the decommissioned broker ${id} is back`);
+    for (const [id, { incarnation, directoryId = "" }] of retiredBrokers)
+      if (brokers.get(id)?.incarnation === incarnation || brokers.get(id)?.directoryId === directoryId)
+        report(`the decommissioned broker ${id} is back`);
     for (const { name, partitions } of topics.values()) {
       for (const [partition, { replicas }] of partitions)
         if (!replicas.every((id) => brokers.has(id))) report(`${name}-${partition} is on a removed broker`);

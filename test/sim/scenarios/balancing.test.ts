@@ -157,7 +157,7 @@ test("a decommission removes live and dead brokers, and a live one stays out unt
     await stop(cluster, joiners[0]!);
     await start(cluster, joiners[0]!);
     await world.runFor(500);
-    expect(await brokerIds(cluster)).toEqual([1, 2, 3, 4]);
+    expect(await brokerIds(cluster)).toEqual([1, 2, 3]);
   }));
 
 test("a decommission that has become impossible says so, and goes on when a broker joins", () =>

@@ -7,7 +7,7 @@ import { connectWire } from "../../support/clients/wire-client.ts";
 import { bothRoles, planServers, type Roles } from "../server-plans.ts";
 import { untilDone } from "./growing-cluster.ts";
 import { inPlannedCluster, settings } from "./small-world.ts";
-import { stop } from "./steps.ts";
+import { start, stop } from "./steps.ts";
 
 const shape: readonly Roles[] = [bothRoles, bothRoles, bothRoles, ["broker"]];
 const plans = planServers(shape, "dmFydmUtc21hbGwtd29ybA", (name) => ({
@@ -59,3 +59,36 @@ test("a broker that is decommissioned before it has seen its own registration st
     await world.runUntil(() => server.isUp, 60_000);
     expect(cluster.serverErrors).toEqual([]);
   }));
+
+test.each([
+  { role: "broker", nodeId: 4, isDown: false },
+  { role: "voter", nodeId: 1, isDown: false },
+  { role: "broker that was down", nodeId: 4, isDown: true },
+])("a decommissioned $role that restarts is ready, and stays out until it is readmitted", ({ nodeId, isDown }) =>
+  inPlannedCluster(1, plans, noFaults, async (cluster) => {
+    const { world, varve, servers } = cluster;
+    const server = servers[nodeId - 1]!;
+    const brokerIds = async () => (await world.run(varve.admin.describeHealth(), 60_000)).brokers.map(({ id }) => id);
+    await world.run(varve.admin.createTopic({ name: "early", partitions: 4, replicationFactor: 3 }));
+    await world.run(varve.send("early", { value: "a" }), 60_000);
+    if (isDown) await stop(cluster, server);
+    await world.run(varve.admin.balancing.decommission([nodeId]));
+    await untilDone(cluster);
+    if (!isDown) await stop(cluster, server);
+    const logged = server.node.logBook.text().length;
+    await start(cluster, server);
+    await world.runFor(30_000);
+    expect(await brokerIds()).not.toContain(nodeId);
+    expect(server.node.logBook.text().slice(logged)).toContain(`varve cluster readmit ${nodeId}`);
+    expect(server.probes!.readiness().filter(({ problem }) => problem !== undefined)).toEqual([]);
+
+    await world.run(varve.admin.setDemoted(nodeId, false), 60_000);
+    await world.runFor(10_000);
+    expect(await brokerIds()).toEqual([1, 2, 3, 4]);
+    await world.run(varve.admin.balancing.balance());
+    await untilDone(cluster);
+    const { partitions } = await world.run(varve.admin.describeTopic("early"));
+    expect(partitions.flatMap(({ inSyncReplicas }) => inSyncReplicas)).toContain(nodeId);
+    expect(cluster.serverErrors).toEqual([]);
+  }),
+);

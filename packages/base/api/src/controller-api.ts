@@ -166,7 +166,7 @@ export interface ControllerApi
   removeBroker(brokerId: NodeId, signal: AbortSignal): Promise<void>;
   /**
    * Demotes a node's brokers, which moves leaderships and ISR membership away from them until this is reversed, or
-   * ends any demotion of them.
+   * ends any demotion of them. `false` also lets a decommissioned node register again.
    * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over.
    */
   setDemoted(nodeId: NodeId, isDemoted: boolean, signal: AbortSignal): Promise<void>;

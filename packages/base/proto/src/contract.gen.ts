@@ -9451,7 +9451,14 @@ export interface RemovedTopicRecord {
  */
 export interface RetiredBrokerRecordInput {
   brokerId?: number | undefined;
+  /**
+   * From feature level 9, empty readmits the broker.
+   */
   incarnation?: Uint8Array | undefined;
+  /**
+   * From feature level 9: no later incarnation on this data directory may register either.
+   */
+  directoryId?: Uint8Array | undefined;
 }
 
 /**
@@ -9459,7 +9466,14 @@ export interface RetiredBrokerRecordInput {
  */
 export interface RetiredBrokerRecord {
   brokerId: number;
+  /**
+   * From feature level 9, empty readmits the broker.
+   */
   incarnation: Uint8Array;
+  /**
+   * From feature level 9: no later incarnation on this data directory may register either.
+   */
+  directoryId: Uint8Array;
 }
 
 /**

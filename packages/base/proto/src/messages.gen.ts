@@ -32471,6 +32471,7 @@ this[ks[i]] = p[ks[i]];
 }
 RetiredBrokerRecord.prototype.brokerId = 0;
 RetiredBrokerRecord.prototype.incarnation = $util.newBuffer([]);
+RetiredBrokerRecord.prototype.directoryId = $util.newBuffer([]);
 RetiredBrokerRecord.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -32482,6 +32483,8 @@ if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
 w.uint32(8).int32(m.brokerId);
 if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation"))
 w.uint32(18).bytes(m.incarnation);
+if (m.directoryId != null && Object.hasOwnProperty.call(m, "directoryId"))
+w.uint32(26).bytes(m.directoryId);
 return w;
 };
 RetiredBrokerRecord.decode = function decode(r, l, e, n) {
@@ -32503,6 +32506,10 @@ break;
 }
 case 2: {
 m.incarnation = r.bytes();
+break;
+}
+case 3: {
+m.directoryId = r.bytes();
 break;
 }
 default:
@@ -32529,12 +32536,22 @@ d.incarnation = [];
 if (o.bytes !== Array)
 d.incarnation = $util.newBuffer(d.incarnation);
 }
+if (o.bytes === String)
+d.directoryId = "";
+else {
+d.directoryId = [];
+if (o.bytes !== Array)
+d.directoryId = $util.newBuffer(d.directoryId);
+}
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
 }
 if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation")) {
 d.incarnation = o.bytes === String ? $util.base64.encode(m.incarnation, 0, m.incarnation.length) : o.bytes === Array ? Array.prototype.slice.call(m.incarnation) : m.incarnation;
+}
+if (m.directoryId != null && Object.hasOwnProperty.call(m, "directoryId")) {
+d.directoryId = o.bytes === String ? $util.base64.encode(m.directoryId, 0, m.directoryId.length) : o.bytes === Array ? Array.prototype.slice.call(m.directoryId) : m.directoryId;
 }
 return d;
 };

@@ -104,7 +104,7 @@ export class TopicsApplier {
   #reportUnregistered({ brokers, retiredBrokers }: MetadataImage): void {
     const { nodeId, incarnation, logger } = this.#options;
     // The next heartbeat reports a decommission, with the controller's advice.
-    if (retiredBrokers.get(nodeId) === incarnation) return;
+    if (retiredBrokers.get(nodeId)?.incarnation === incarnation) return;
     const hint = brokers.has(nodeId) ? "; is a second process using this node.id?" : "";
     logger.warn(`this incarnation is not registered, so its partitions are idle${hint}`);
   }

@@ -38,7 +38,8 @@ export function demotionFootprint(nodeId: NodeId): Footprint {
   return (image) =>
     [...image.brokers.values()]
       .filter(({ id }) => id === nodeId || nodeOfBroker(id) === nodeId)
-      .map(({ demotion }) => demotion?.cause);
+      .map(({ demotion }): unknown => demotion?.cause)
+      .concat(image.retiredBrokers.has(nodeId));
 }
 
 /** Selects all settings but the nodes' memory figures, which brokers store at any time. */

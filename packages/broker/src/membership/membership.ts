@@ -207,7 +207,8 @@ export class Membership {
         this.#epoch = epoch;
         this.#lastResponseMs = clock.monotonicMs();
         this.#loggedProblem = undefined;
-        logger.info("this broker is registered", { epoch });
+        // A decommissioned broker gets no epoch. Its first heartbeat logs why.
+        if (epoch > 0) logger.info("this broker is registered", { epoch });
         return;
       } catch (error) {
         if (signal.aborted) throw error;

@@ -123,7 +123,7 @@ export const tree: readonly Command[] = [
   }),
   command({
     path: "cluster readmit",
-    about: "End a node's demotion",
+    about: "End a node's demotion, or let a decommissioned node join again",
     arguments: [{ usage: "<node>", about: "The node id" }],
     flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,

@@ -164,6 +164,7 @@ export class Admin extends TopicAdmin {
    * Demotes a node, or ends its demotion. A demoted node keeps replicating, but hands over its leaderships, and
    * leaves each ISR that still has `min.insync.replicas` without it. The demotion outlasts restarts. `false` also
    * ends a demotion that the cluster started by itself for a faulty node; that begins again if the fault remains.
+   * For a decommissioned node, `false` lets it join the cluster again.
    * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if no other broker could take over.
    */
   setDemoted(nodeId: NodeId, isDemoted: boolean, options: CallOptions = {}): Promise<void> {

@@ -46,18 +46,32 @@ export interface BalancePlanRecord {
   readonly plan: BalancePlan;
 }
 
-/** The metadata record that keeps a decommissioned broker's process from registering again. */
-export interface RetiredBrokerRecord {
+/** Identifies a decommissioned broker. */
+export interface RetiredBroker {
+  /** The broker's latest process. */
+  readonly incarnation: string;
+  /** The broker's data directory, on which a later process stays out too. Omitted below feature level 9. */
+  readonly directoryId?: string;
+}
+
+/** The metadata record that keeps a decommissioned broker from registering again. */
+export interface RetiredBrokerRecord extends Partial<RetiredBroker> {
+  /** Without an `incarnation`, the record readmits the broker, which needs feature level 9. */
   readonly kind: "retired-broker";
   readonly brokerId: NodeId;
-  readonly incarnation: string;
 }
 
 export type BalanceRecord = BalancePlanRecord | RetiredBrokerRecord;
 
 export function balanceMessage(record: BalanceRecord): contract.MetadataRecordInput {
-  if (record.kind === "retired-broker")
-    return { retiredBroker: { brokerId: record.brokerId, incarnation: uuidFromText(record.incarnation) } };
+  if (record.kind === "retired-broker") {
+    const { brokerId, incarnation, directoryId } = record;
+    const ids = {
+      ...(incarnation && { incarnation: uuidFromText(incarnation) }),
+      ...(directoryId && { directoryId: uuidFromText(directoryId) }),
+    };
+    return { retiredBroker: { brokerId, ...ids } };
+  }
   const running = record.plan.running.map(({ id, ...move }) => ({
     ...move,
     topicId: uuidFromText(id.topicId),
@@ -69,8 +83,13 @@ export function balanceMessage(record: BalanceRecord): contract.MetadataRecordIn
 /** Converts a decoded protobuf record about balancing. Undefined for a record of any other kind. */
 export function balanceRecordOf({ balancePlan, retiredBroker }: contract.MetadataRecord): BalanceRecord | undefined {
   if (retiredBroker != null) {
-    const { brokerId, incarnation } = retiredBroker;
-    return { kind: "retired-broker", brokerId, incarnation: uuidToText(incarnation) };
+    const { brokerId, incarnation, directoryId } = retiredBroker;
+    const directory = directoryId.length > 0 && { directoryId: uuidToText(directoryId) };
+    return {
+      kind: "retired-broker",
+      brokerId,
+      ...(incarnation.length > 0 && { incarnation: uuidToText(incarnation), ...directory }),
+    };
   }
   if (balancePlan == null) return undefined;
   const running = balancePlan.running.map(({ topicId, partition, replicas, added, bytes }) => ({

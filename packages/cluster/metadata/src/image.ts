@@ -19,7 +19,7 @@ import {
   topicConfigTable,
   type User,
 } from "@varve/model";
-import type { BalancePlan } from "./balance-records.ts";
+import type { BalancePlan, RetiredBroker } from "./balance-records.ts";
 import type { ControllerEndpoint, PartitionState, SettingResourceType } from "./record.ts";
 import { SortedMap } from "./sorted-map.ts";
 
@@ -115,8 +115,8 @@ export interface MetadataImage {
   readonly nextProducerId: number;
   /** The running balancing plan, or else the last. */
   readonly balancePlan: BalancePlan | undefined;
-  /** The incarnation that each decommissioned broker had. */
-  readonly retiredBrokers: SortedMap<NodeId, string>;
+  /** The decommissioned brokers. An entry stays when another broker takes its id. */
+  readonly retiredBrokers: SortedMap<NodeId, RetiredBroker>;
   /** The users by name. */
   readonly users: SortedMap<string, User>;
   /** The ACLs, keyed by `aclKey`. */

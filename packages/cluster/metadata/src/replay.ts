@@ -64,8 +64,12 @@ export function replay(image: MetadataImage, record: MetadataRecord): MetadataIm
       return runAtOnce(replaySetting(image, record));
     case "balance-plan":
       return { ...image, balancePlan: record.plan };
-    case "retired-broker":
-      return { ...image, retiredBrokers: image.retiredBrokers.set(record.brokerId, record.incarnation) };
+    case "retired-broker": {
+      const { brokerId, incarnation, directoryId } = record;
+      if (incarnation === undefined) return { ...image, retiredBrokers: image.retiredBrokers.delete(brokerId) };
+      const retired = { incarnation, ...(directoryId && { directoryId }) };
+      return { ...image, retiredBrokers: image.retiredBrokers.set(brokerId, retired) };
+    }
     case "user":
     case "remove-user":
     case "acl":

@@ -40,7 +40,7 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
   }
   for (const [topicId, holders] of image.removedTopics) yield { kind: "removed-topic", topicId, holders };
   if (image.balancePlan !== undefined) yield { kind: "balance-plan", plan: image.balancePlan };
-  for (const [brokerId, incarnation] of image.retiredBrokers) yield { kind: "retired-broker", brokerId, incarnation };
+  for (const [brokerId, retired] of image.retiredBrokers) yield { kind: "retired-broker", brokerId, ...retired };
   for (const user of image.users.values()) yield { kind: "user", user };
   for (const acl of image.acls.values()) yield { kind: "acl", acl };
   for (const [key, values] of image.quotas) yield { kind: "quota", ...quotaEntityOf(key), values };

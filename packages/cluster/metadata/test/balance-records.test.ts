@@ -40,7 +40,7 @@ test("a snapshot keeps the latest plan and the retired brokers", () => {
   ];
   const snapshot = encodeRecords(snapshotRecords(replayAll(emptyImage, records)));
   const { balancePlan, retiredBrokers } = replayAll(emptyImage, decodeRecords(snapshot));
-  expect([balancePlan, [...retiredBrokers]]).toEqual([plan, [[0, uuid]]]);
+  expect([balancePlan, [...retiredBrokers]]).toEqual([plan, [[0, { incarnation: uuid }]]]);
 });
 
 test.each([
@@ -49,4 +49,13 @@ test.each([
   [{ bytesQueued: 0.5 }, "0.5 is not a whole number"],
 ])("a plan with %o is invalid", (change, problem) => {
   expect(recordProblem({ kind: "balance-plan", plan: { ...plan, ...change } as BalancePlan })).toContain(problem);
+});
+
+test("a retired broker's directory survives a snapshot, and a record without an incarnation readmits it", () => {
+  const retired = { incarnation: uuid, directoryId: uuid };
+  const image = replayAll(emptyImage, [{ kind: "retired-broker", brokerId: 4, ...retired }]);
+  const loaded = replayAll(emptyImage, decodeRecords(encodeRecords([...snapshotRecords(image)])));
+  expect([...loaded.retiredBrokers]).toEqual([[4, retired]]);
+  const readmission = decodeRecords(encodeRecords([{ kind: "retired-broker", brokerId: 4 }]));
+  expect(replayAll(loaded, readmission).retiredBrokers.size).toBe(0);
 });

@@ -15,6 +15,7 @@ import { ClusterError, type NodeId } from "@varve/model";
 import type { Decision } from "../decide/decision.ts";
 import { removalRecords } from "../decide/file-settings.ts";
 import { reassignPartitions } from "../decide/reassign-partitions.ts";
+import { retirement } from "../decide/retired-brokers.ts";
 import { availableBrokers, checkThrottle, holdsReplicas, runningPlan } from "./goal.ts";
 import { finalReplicas, type QueuedMove, totalOf } from "./plan-moves.ts";
 
@@ -217,9 +218,9 @@ export function finishPlan(image: MetadataImage, plan: BalancePlan): Decision<st
   if (holder !== undefined)
     return { records: [], response: `a reassignment outside the plan still has a replica on broker ${holder.id}` };
   let records: readonly MetadataRecord[] = [];
-  for (const { id: brokerId, incarnation } of removed) {
-    const removal = removalRecords(replayAll(image, records), brokerId);
-    records = [...records, ...removal, { kind: "retired-broker", brokerId, incarnation }];
+  for (const broker of removed) {
+    const removal = removalRecords(replayAll(image, records), broker.id);
+    records = [...records, ...removal, retirement(image, broker)];
   }
   const balancedBrokers = plan.balancedBrokers.filter((id) => !plan.leaving.includes(id));
   const done: BalancePlan = { ...plan, state: "done", balancedBrokers, movesQueued: 0, bytesQueued: 0 };

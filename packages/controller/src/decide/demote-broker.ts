@@ -5,6 +5,7 @@ import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metad
 import { ClusterError, type Demotion, type NodeId, nodeOfBroker, type Steps } from "@varve/model";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
+import { isRetired, readmission } from "./retired-brokers.ts";
 
 const byOperator: Demotion = { cause: "operator", evidence: "", quietMs: 0, isRecalled: false };
 
@@ -36,10 +37,11 @@ export function* changeDemotions(
 
 /**
  * Demotes a node's brokers at an operator's request, so that they give up their leaderships and ISR seats, or
- * readmits them. Idempotent.
+ * readmits them, also after a decommission. Idempotent.
  * @throws {ClusterError} as `ControllerApi.setDemoted`.
  */
 export function* setDemoted(image: MetadataImage, nodeId: NodeId, isDemoted: boolean): Steps<Decision<void>> {
+  if (!isDemoted && isRetired(image, nodeId)) return { records: readmission(image, nodeId), response: undefined };
   const { named = [], others = [] } = Object.groupBy(image.brokers.values(), ({ id }) =>
     id === nodeId || nodeOfBroker(id) === nodeId ? "named" : "others",
   );

@@ -27,7 +27,7 @@ import {
 import { brokersMax, lostPartitionsMax } from "../limits.ts";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
-import { rejectIfRetired } from "./retired-brokers.ts";
+import { keepOut } from "./retired-brokers.ts";
 import { isStaleDirectory } from "./stale-directory.ts";
 import { wasRelaxed } from "./unclean-recovery.ts";
 
@@ -35,7 +35,7 @@ const brokerIdMax = 2 ** 31 - 1;
 
 /**
  * Registers a broker. Idempotent: an identical registration gets its existing epoch, and a different one replaces
- * it.
+ * it. A decommissioned broker stays unregistered, and gets epoch 0.
  * @param isAlive whether a broker is known to be running. For other brokers, false is always safe.
  * @param successors by partition key, replicas whose logs extend this broker's and lead instead.
  * @throws {ClusterError} INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION,
@@ -65,7 +65,8 @@ export function* registerBroker(
     );
   }
   requireFeatureLevel(`broker ${brokerId}`, featureLevels, image.featureLevel);
-  rejectIfRetired(image, brokerId, incarnation);
+  const keptOut = keepOut(image, registration);
+  if (keptOut !== undefined) return { records: keptOut, response: { epoch: 0 } };
   const before = image.brokers.get(brokerId);
   if (before !== undefined && isSame(before, registration)) return { records: [], response: { epoch: before.epoch } };
   if (before !== undefined && before.incarnation !== incarnation && isAlive(before)) {

@@ -32,7 +32,7 @@ export async function run(invocation: Invocation<typeof decommissionFlags>): Pro
 function nextStep(nodeId: number, isController: boolean): string {
   if (!isController) return `node ${nodeId} is removed; stop it if it still runs`;
   return (
-    `node ${nodeId} is no longer a broker, but still a controller: give it \`roles: controller\` before its next ` +
-    `restart, or stop it and run \`varve cluster remove ${nodeId}\``
+    `node ${nodeId} is no longer a broker, but still a controller: give it \`roles: controller\`, ` +
+    `or stop it and run \`varve cluster remove ${nodeId}\``
   );
 }

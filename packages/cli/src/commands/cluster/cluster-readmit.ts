@@ -1,4 +1,4 @@
-// `varve cluster readmit`: ends a node's demotion, whether an operator or the cluster began it.
+// `varve cluster readmit`: ends a node's demotion, or lets a decommissioned node join again.
 
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";

@@ -46,7 +46,7 @@ export async function retireIfSurplus(
     logger.info("moving the partitions off this surplus broker; see `varve cluster balance --status`");
   }
   let rejections = 0;
-  while (broker.image.retiredBrokers.get(brokerId) !== broker.incarnation) {
+  while (broker.image.retiredBrokers.get(brokerId)?.incarnation !== broker.incarnation) {
     const plan = broker.image.balancePlan;
     if (plan?.state === "running" && plan.goal === "decommission" && plan.leaving.includes(brokerId)) {
       await delay(pollMs, undefined, { signal });
