@@ -89,6 +89,7 @@ export class QueueDriver {
       lingerMs: 0,
       deliveryTimeoutMs,
       inFlightMax: 5,
+      startHolds: { add() {}, retryAtMs() {} },
       waitReports: { open: () => ({ set() {}, clear() {}, close() {} }) },
       waits: { track: () => ({ retrying() {}, end() {} }) },
       compression,

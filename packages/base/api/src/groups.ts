@@ -152,6 +152,11 @@ export interface CommitOffsetsRequest {
   readonly redriveTargets?: readonly RedriveTarget[] | undefined;
   /** For an administrative commit that copies another group: that group's history, which is added to this one's. */
   readonly history?: GroupHistory | undefined;
+  /**
+   * Whether a client that is about to join sends these offsets as the group's start. The group may then have members,
+   * and the commit skips each partition in which the group has an offset, or which it reads from its start.
+   */
+  readonly isStart?: boolean | undefined;
   /** The user who commits, to whom the group's memory is charged. The broker that receives the request sets it. */
   readonly user?: string | undefined;
 }

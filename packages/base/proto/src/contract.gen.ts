@@ -7258,7 +7258,14 @@ export interface CommitOffsetsRequestInput {
    * For an administrative commit that copies another group. Releases up to 0.4 ignore it.
    */
   history?: GroupHistoryInput | null | undefined;
+  /**
+   * For a commit without a member, by a client that is about to join. The group may then have members, and
+   * the commit skips each partition in which the group has an offset, or which it reads from its start.
+   * Releases up to 0.5 ignore it.
+   */
+  isStart?: boolean | undefined;
   _sequence?: "sequence" | undefined;
+  _isStart?: "isStart" | undefined;
 }
 
 export interface CommitOffsetsRequest {
@@ -7285,7 +7292,14 @@ export interface CommitOffsetsRequest {
    * For an administrative commit that copies another group. Releases up to 0.4 ignore it.
    */
   history: GroupHistory | null;
+  /**
+   * For a commit without a member, by a client that is about to join. The group may then have members, and
+   * the commit skips each partition in which the group has an offset, or which it reads from its start.
+   * Releases up to 0.5 ignore it.
+   */
+  isStart?: boolean | undefined;
   _sequence?: "sequence" | undefined;
+  _isStart?: "isStart" | undefined;
 }
 
 export interface CommitOffsetsResponseInput {

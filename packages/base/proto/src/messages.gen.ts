@@ -26750,10 +26750,16 @@ CommitOffsetsRequest.prototype.offsets = $util.emptyArray;
 CommitOffsetsRequest.prototype.sequence = null;
 CommitOffsetsRequest.prototype.redriveTargets = $util.emptyArray;
 CommitOffsetsRequest.prototype.history = null;
+CommitOffsetsRequest.prototype.isStart = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(CommitOffsetsRequest.prototype, "_sequence", {
 get: $util.oneOfGetter($oneOfFields = ["sequence"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(CommitOffsetsRequest.prototype, "_isStart", {
+get: $util.oneOfGetter($oneOfFields = ["isStart"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 CommitOffsetsRequest.encode = function encode(m, w, q) {
@@ -26779,6 +26785,8 @@ $root.varve.v1.RedriveTarget.encode(m.redriveTargets[i], w.uint32(42).fork(), q 
 }
 if (m.history != null && Object.hasOwnProperty.call(m, "history"))
 $root.varve.v1.GroupHistory.encode(m.history, w.uint32(50).fork(), q + 1).ldelim();
+if (m.isStart != null && Object.hasOwnProperty.call(m, "isStart"))
+w.uint32(56).bool(m.isStart);
 return w;
 };
 CommitOffsetsRequest.decode = function decode(r, l, e, n) {
@@ -26820,6 +26828,10 @@ break;
 }
 case 6: {
 m.history = $root.varve.v1.GroupHistory.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 7: {
+m.isStart = r.bool();
 break;
 }
 default:
@@ -26876,6 +26888,11 @@ d.redriveTargets[j] = $root.varve.v1.RedriveTarget.toObject(m.redriveTargets[j],
 }
 if (m.history != null && Object.hasOwnProperty.call(m, "history")) {
 d.history = $root.varve.v1.GroupHistory.toObject(m.history, o, q + 1);
+}
+if (m.isStart != null && Object.hasOwnProperty.call(m, "isStart")) {
+d.isStart = m.isStart;
+if (o.oneofs)
+d._isStart = "isStart";
 }
 return d;
 };

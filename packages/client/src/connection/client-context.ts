@@ -7,6 +7,7 @@ import type { Tracing } from "../base/telemetry/tracing.ts";
 import type { Brokers, BrokersOptions } from "./brokers/brokers.ts";
 import type { CoordinatorCalls } from "./brokers/coordinator-calls.ts";
 import type { MetadataCache } from "./metadata/metadata-cache.ts";
+import type { StartHolds } from "./start-holds.ts";
 import type { WaitReports } from "./waits/wait-reports.ts";
 
 /** A client's I/O. If these are supplied, the client uses none of Node's, and does not load gRPC. */
@@ -107,6 +108,7 @@ export interface ClientContext {
   readonly brokers: Brokers;
   readonly coordinators: CoordinatorCalls;
   readonly metadata: MetadataCache;
+  readonly startHolds: StartHolds;
   readonly unknownOptions: OptionChecker;
   /** Reports a likely mistake or a long wait to `onWarning` and the logger, or else as a process warning. */
   readonly warn: (message: string, fields?: Partial<LogFields>) => void;

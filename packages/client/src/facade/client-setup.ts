@@ -13,6 +13,7 @@ import { CoordinatorCalls } from "../connection/brokers/coordinator-calls.ts";
 import type { ClientContext, ClientPorts } from "../connection/client-context.ts";
 import { MetadataCache } from "../connection/metadata/metadata-cache.ts";
 import { resolveWildcardHosts } from "../connection/metadata/wildcard-hosts.ts";
+import { StartHolds } from "../connection/start-holds.ts";
 import { WaitReports } from "../connection/waits/wait-reports.ts";
 import { parseBootstrap } from "./bootstrap.ts";
 import type { ConnectOptions } from "./connect-options.ts";
@@ -104,6 +105,7 @@ export function buildContext(setup: ClientSetup, ports: ClientPorts, firstContac
     brokers,
     coordinators,
     metadata,
+    startHolds: new StartHolds(clock),
     unknownOptions,
     warn,
     log,

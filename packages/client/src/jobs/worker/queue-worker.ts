@@ -252,6 +252,7 @@ export class QueueWorker {
     );
     this.closed.then(this.#ready.resolve, this.#ready.reject);
     this.#ready.promise.catch(() => {});
+    if (from === "latest") context.startHolds.add((topic) => this.#topics.includes(topic), this.#ready.promise);
     context.log.follow("worker", groupId, this.#ready.promise, this.closed);
   }
 

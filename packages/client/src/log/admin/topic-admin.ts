@@ -8,6 +8,7 @@ import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { callBroker } from "../../connection/routing/call-broker.ts";
 import { listPositions, type PartitionOffset } from "../../connection/routing/list-positions.ts";
+import { listTopics, topicsPerPage } from "../../connection/routing/list-topics.ts";
 import { resolvePlace } from "../consumer/places.ts";
 import { publicOutcome } from "../topic-setup/public-outcome.ts";
 import { configMap } from "../topic-setup/topic-spec.ts";
@@ -25,8 +26,6 @@ import { createTopics } from "./topic-creation.ts";
 import { type SizedTopic, withSizes } from "./topic-sizes.ts";
 import { TopicWarnings } from "./topic-warnings.ts";
 
-/** The most topics that one request lists or describes. */
-const topicsPerPage = 1_000;
 const sizesMs = 2_000;
 
 /** Creates, describes, configures and deletes topics. `varve.admin` has all of these methods. */
@@ -41,18 +40,7 @@ export class TopicAdmin {
 
   /** Lists all topics, sorted by name (UTF-16 code units). */
   async listTopics(options: CallOptions = {}): Promise<readonly TopicSummary[]> {
-    const topics: TopicSummary[] = [];
-    for (let more = true; more; ) {
-      const after = topics.at(-1)?.name ?? "";
-      const page = await this.#context.brokers.lookUp(
-        "listing topics",
-        ({ admin }, signal) => admin.listTopics(after, topicsPerPage, signal),
-        options.signal,
-      );
-      topics.push(...page.topics);
-      more = page.more && page.topics.length > 0;
-    }
-    return topics;
+    return listTopics(this.#context, options.signal);
   }
 
   /**

@@ -47,7 +47,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
 
   /**
    * Resolves when the member has joined and knows where its first partitions start. It may have
-   * none yet, while other members are still giving them up.
+   * none yet, while other members are still giving them up. The group gets every record that is acked later.
    */
   ready(options: CallOptions = {}): Promise<void> {
     return this.#member.ready(options.signal);

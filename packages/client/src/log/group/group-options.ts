@@ -36,7 +36,7 @@ export type RebalanceCallback = (partitions: readonly TopicPartition[], member: 
 export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   /** The consumer group's id. Members with the same id share the partitions. */
   readonly group: string;
-  /** Where to start in partitions without a committed offset. Default "latest". */
+  /** Where to start in partitions without a committed offset. Default "latest", the end at the time of the call. */
   readonly from?: LogPlaceInput | undefined;
   /**
    * What to do if the position is outside the log, like Kafka's `auto.offset.reset`. By default an

@@ -15,6 +15,7 @@ import { retryIndefinitely } from "../consumer/locator.ts";
 import { PartitionReader } from "../consumer/partition-reader.ts";
 import { type Resolved, resolveRange } from "../consumer/places.ts";
 import type { GroupControl } from "../consumer/position-recovery.ts";
+import { FirstOffsets } from "./first-offsets.ts";
 import { type GroupConsumerOptions, type GroupTimeouts, memberSettings, type Subscription } from "./group-options.ts";
 import type { OwnedPartition } from "./owned-partition.ts";
 import { Ownership, type OwnershipHost } from "./ownership.ts";
@@ -101,6 +102,9 @@ export class Member implements OwnershipHost {
   readonly #closing = new AbortController();
   readonly #abandoned = new AbortController();
   readonly #ready = Promise.withResolvers<void>();
+  /** Resolves with the metadata of the group's first offsets, once the member's setup step has run. */
+  readonly #prepared = Promise.withResolvers<string>();
+  readonly #firstOffsets: FirstOffsets | undefined;
   #failure: { readonly error: unknown } | undefined;
   #yielding: Promise<void> | undefined;
   #closeTimer: Timer | undefined;
@@ -141,6 +145,18 @@ export class Member implements OwnershipHost {
     this.reader = new PartitionReader(context, control, { ...this.options, signal: undefined }, () => {});
     const kind = isPipeline ? "pipeline" : options.positionsIn === undefined ? "group" : "sink";
     this.waits = context.waitReports.open({ kind, name: options.group, topics: settings.topicNames });
+    if (this.options.from === "latest" && !options.signal?.aborted)
+      this.#firstOffsets = new FirstOffsets(context, {
+        groupId: options.group,
+        topics:
+          topics instanceof RegExp
+            ? topics
+            : settings.topicNames.filter((name) => !extension?.wholeTopics.includes(name)),
+        topicPattern: settings.topicPattern,
+        isolation: options.isolation,
+        prepared: this.#prepared.promise,
+        closing: this.closing,
+      });
     members.add(this);
     this.closed = this.#run(settings.topicNames, prepare).finally(() => members.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
@@ -172,7 +188,12 @@ export class Member implements OwnershipHost {
       // A further assignment brings the other topics.
       if (hasLock && !this.partitions.some((one) => one.topic !== topic && one.position !== undefined)) return;
     }
-    this.#ready.resolve();
+    // Other members' partitions count too. If the member fails meanwhile, `closed` rejects `ready`.
+    if (this.#firstOffsets === undefined) this.#ready.resolve();
+    else
+      this.#firstOffsets.done.then(() => {
+        if (this.#failure === undefined) this.#ready.resolve();
+      }, this.#ready.reject);
   }
 
   /** The next fetched batch, or undefined once the member is closing or `signal` has aborted. */
@@ -255,6 +276,8 @@ export class Member implements OwnershipHost {
         ),
       );
       if (prepare) await retryIndefinitely(context, backoff, closing, () => prepare(closing).then(() => true));
+      this.#prepared.resolve(this.extension?.startMetadata() ?? "");
+      await this.#firstOffsets?.beforeJoin();
       while (!closing.aborted) {
         await this.#runSession();
         await sleep(context.ports.clock, backoff.delayMs(1), closing);

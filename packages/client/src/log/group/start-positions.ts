@@ -36,6 +36,19 @@ export interface StartContext {
  */
 export async function findStartPositions(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
   const { context, session } = start;
+  await startAtCommitted(session, partitions);
+  // A deleted topic must not hold up the others, nor a partition without an offset those that have one.
+  const byTopic = [...Map.groupBy(partitions, ({ id, next }) => `${id.topicId} ${next === undefined}`).values()];
+  await Promise.all(
+    byTopic.map(async (ofTopic) => {
+      // The leaders must be known to tell the partitions apart. If this fails, the lookups report why.
+      await context.metadata.resolve(ofTopic[0]!.topic, anySignal([session.signal])).catch(() => {});
+      await startIndependently(context, ofTopic, (some) => locateWithRetry(start, some));
+    }),
+  );
+}
+
+async function startAtCommitted(session: Session, partitions: readonly OwnedPartition[]): Promise<void> {
   const topics = toTopicPartitions(partitions.map(({ id }) => id));
   const offsets = await session.call("fetching committed offsets", (groups, signal) =>
     groups.fetchOffsets(session.groupId, topics, signal),
@@ -45,15 +58,6 @@ export async function findStartPositions(start: StartContext, partitions: readon
     const checkpoint = committed.get(partitionKey(partition.id));
     if (checkpoint !== undefined) partition.startAt(checkpoint);
   }
-  // A deleted topic must not hold up the others.
-  const byTopic = [...Map.groupBy(partitions, ({ id }) => id.topicId).values()];
-  await Promise.all(
-    byTopic.map(async (ofTopic) => {
-      // The leaders must be known to tell the partitions apart. If this fails, the lookups report why.
-      await context.metadata.resolve(ofTopic[0]!.topic, anySignal([session.signal])).catch(() => {});
-      await startIndependently(context, ofTopic, (some) => locateWithRetry(start, some));
-    }),
-  );
 }
 
 async function locateWithRetry(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
@@ -76,9 +80,15 @@ async function locateOnce(
   partitions: readonly OwnedPartition[],
 ): Promise<void> {
   const { from, until } = start.options;
-  const fresh = partitions.filter(({ next }) => next === undefined);
-  const offsets = await lookUp(start, findStarts, fresh, ({ isWhole }) => ({ place: isWhole ? "earliest" : from }));
-  const checkpoints = offsets.map(({ offset }) => ({ offset, leaderEpoch: undefined, metadata: start.metadata }));
+  const isFresh = ({ next }: OwnedPartition) => next === undefined;
+  const open = partitions.filter(isFresh);
+  const offsets = await lookUp(start, findStarts, open, ({ isWhole }) => ({ place: isWhole ? "earliest" : from }));
+  // A new member may have stored an earlier end during the lookup, and then sent records.
+  if (from === "latest" && open.length > 0) await startAtCommitted(start.session, open);
+  const fresh = open.filter(isFresh);
+  const checkpoints = offsets
+    .filter((_, at) => isFresh(open[at]!))
+    .map(({ offset }) => ({ offset, leaderEpoch: undefined, metadata: start.metadata }));
   // Without this commit, a member that takes over would resolve "latest" again and skip records.
   // An explicit offset needs none, and must not be stored before it has proved to be in range.
   if (fresh.length > 0 && !(typeof from === "object" && "offset" in from)) {

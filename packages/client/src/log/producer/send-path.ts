@@ -115,6 +115,7 @@ export function createSendPath(
     backoff,
     brokers,
     metadata,
+    startHolds: context.startHolds,
     accumulator,
     requestTimeoutMs,
     requestBytes,

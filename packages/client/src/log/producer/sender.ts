@@ -10,6 +10,7 @@ import { silentMsMax } from "../../base/retries/retry-state.ts";
 import type { Brokers } from "../../connection/brokers/brokers.ts";
 import { StreamRoute } from "../../connection/brokers/stream-route.ts";
 import type { MetadataCache } from "../../connection/metadata/metadata-cache.ts";
+import type { StartHolds } from "../../connection/start-holds.ts";
 import type { Accumulator } from "./accumulator.ts";
 import type { BatchQueue } from "./batch-queue.ts";
 import type { Attempt, PendingBatch } from "./pending-batch.ts";
@@ -22,6 +23,7 @@ export interface SenderOptions {
   readonly backoff: Backoff;
   readonly brokers: Brokers;
   readonly metadata: MetadataCache;
+  readonly startHolds: StartHolds;
   readonly accumulator: Accumulator;
   readonly requestTimeoutMs: number;
   readonly requestBytes: number;
@@ -281,9 +283,12 @@ export class Sender {
           this.wake(queue);
           continue;
         }
-        const batch = this.#limits.prepare(queue)
-          ? queue.next(nowMs, destination.topicId, request, producer)
-          : undefined;
+        const heldUntilMs = this.#options.startHolds.retryAtMs(queue.topic, queue.partition, destination.leaderEpoch);
+        if (heldUntilMs !== undefined) this.#alarm.at(heldUntilMs);
+        const batch =
+          heldUntilMs === undefined && this.#limits.prepare(queue)
+            ? queue.next(nowMs, destination.topicId, request, producer)
+            : undefined;
         if (batch === undefined) {
           this.#track(queue, nowMs);
           continue;

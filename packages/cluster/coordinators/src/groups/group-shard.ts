@@ -36,6 +36,7 @@ import { ClassicMembership, type ClassicMembershipOptions } from "./classic/clas
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
 import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
+import { commitStarts } from "./decide/commit-starts.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { addHistory, historyOf } from "./decide/copied-history.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
@@ -168,7 +169,8 @@ export class GroupShard {
 
   commitOffsets(request: CommitOffsetsRequest, transaction?: CommitTransaction): Promise<readonly Outcome<void>[]> {
     const { groupId, member, history, user } = request;
-    const decide = (groups: Groups) => commitOffsets(groups, request, this.#context());
+    const commit = request.isStart && member === undefined ? commitStarts : commitOffsets;
+    const decide = (groups: Groups) => commit(groups, request, this.#context());
     const isCopy = history !== undefined && member === undefined && transaction === undefined;
     if (isCopy) return this.#commitCopy(groupId, history, decide, user);
     return this.#commit(groupId, transaction, decide, user);

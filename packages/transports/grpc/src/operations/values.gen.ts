@@ -3783,6 +3783,7 @@ export type CommitOffsetsRequest = {
   readonly sequence: number | undefined;
   readonly redriveTargets?: readonly RedriveTarget[];
   readonly history?: GroupHistory;
+  readonly isStart: boolean | undefined;
 };
 export type CommitOffsetsRequestInput = {
   readonly groupId?: string | undefined;
@@ -3791,6 +3792,7 @@ export type CommitOffsetsRequestInput = {
   readonly sequence?: number | undefined;
   readonly redriveTargets?: readonly RedriveTargetInput[] | undefined;
   readonly history?: GroupHistoryInput | undefined;
+  readonly isStart?: boolean | undefined;
 };
 export function toCommitOffsetsRequest(message: contract.CommitOffsetsRequest, bounds: Bounds): CommitOffsetsRequest {
 return {
@@ -3800,6 +3802,7 @@ return {
   sequence: message.sequence != null ? toSafeInteger(message.sequence, "sequence") : undefined,
   ...(message.redriveTargets.length > 0 && { redriveTargets: withinBound(message.redriveTargets, "redrive_targets", bounds.redriveTargets).map((item) => toRedriveTarget(item, bounds)) }),
   ...(message.history != null && { history: toGroupHistory(message.history, bounds) }),
+  isStart: message.isStart != null ? message.isStart : undefined,
 };
 }
 export function fromCommitOffsetsRequest(value: CommitOffsetsRequestInput): contract.CommitOffsetsRequestInput {
@@ -3810,6 +3813,7 @@ return {
   sequence: value.sequence,
   redriveTargets: value.redriveTargets === undefined ? undefined : value.redriveTargets.map((item) => fromRedriveTarget(item)),
   history: value.history === undefined ? undefined : fromGroupHistory(value.history),
+  isStart: value.isStart,
 };
 }
 

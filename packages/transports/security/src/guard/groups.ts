@@ -41,15 +41,10 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       signal,
     );
     for (const { id } of request.offsets) throwIfFailed(topics.check("read", id));
-    return auditOne(
-      caller,
-      "set-offsets",
-      request.groupId,
-      groups.commitOffsets(
-        { ...request, history: request.history && visibleHistory(request.history), user: caller.user },
-        signal,
-      ),
-    );
+    const history = request.history && visibleHistory(request.history);
+    const committing = groups.commitOffsets({ ...request, history, user: caller.user }, signal);
+    // A group's start moves no offset, and is a part of joining.
+    return request.isStart ? committing : auditOne(caller, "set-offsets", request.groupId, committing);
   }
 
   /**
