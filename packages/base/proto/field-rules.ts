@@ -91,6 +91,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "ListOffsetsEntry.allows_pending_end": { isOptional: true },
   "ListOffsetsResult.pending_end": { isOptional: true },
   "ListOffsetsResult.records_end_offset": { name: "recordsEnd", isOptional: true },
+  "LetterOwnersRequest.shard": { range: 0 },
   "ListShardQueuesRequest.partition": { range: 0 },
   "ListTopicsRequest.limit": { zeroIsUndefined: true },
   "ListTransactionsRequest.partition": { range: 0 },

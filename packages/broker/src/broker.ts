@@ -295,7 +295,7 @@ export function createBroker(
   const groups = groupCoordinator(context, logger, metrics, options.groups);
   const catalog = createCatalog(context, logger, metrics, lifetime.signal);
   const transactions: Transactions = createTransactions(context, groups, logger, metrics);
-  const queues = createQueues(context, logger, metrics, new BoundsCache(bounds), catalog.api);
+  const queues = createQueues(context, logger, metrics, new BoundsCache(bounds), catalog.api, groups);
   const tiering: Tiering = new Tiering({
     broker: context,
     clock,

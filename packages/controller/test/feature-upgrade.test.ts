@@ -155,3 +155,14 @@ test("a level above this version's range is not replayed", () => {
   const bytes = encodeRecords([{ kind: "feature-level", level: top + 1 }]);
   expect(() => [...decodeRecords(bytes)]).toThrow(`this node supports only level ${top}`);
 });
+
+test("an upgrade of the oldest data stores no setting, such as log.retention.strict", () =>
+  withPeers(
+    { 1: "new", 2: "new" },
+    async (controller, nextPoll) => {
+      for (let poll = 0; poll < 15; poll++) await nextPoll();
+      expect(controller.image.featureLevel).toBeGreaterThanOrEqual(floor);
+      expect([...controller.image.settings.cluster]).toEqual([]);
+    },
+    [...snapshotRecords({ ...clusterOf(1, 2), featureLevel: 2 })],
+  ));

@@ -156,21 +156,31 @@ test("steady updates run after the longest wait of their debounce, across a fail
 test.each([
   ["an id", (id) => ({ id })],
   ["a debounce id", (id) => ({ deduplication: { id, mode: "debounce" }, delayMs: 5_000 })],
-])("two job names with %s warn, from one client or two, and ids with the name run both", async (_, optionsOf) => {
-  await using world = await syncWorld();
-  const other = (await world.connect()).queue("q");
-  for (const [id, second] of Object.entries({ u1: world.queue, u2: other })) {
-    await world.run(world.queue.add("welcome", 1, optionsOf(id)));
-    await world.run(second.add("invoice", 2, optionsOf(id)));
-    await world.cluster.pass(500);
-    expect(world.warnings.splice(0)).toEqual([expect.stringMatching(/welcome and invoice.*put the name into the id/)]);
-  }
-  void other.work({ welcome: () => "welcomed", invoice: () => "billed" });
-  const added = await world.run(
-    other.addBulk(["welcome", "invoice"].map((name) => ({ name, ...optionsOf(`${name}:u3`) }))),
-  );
-  expect(await world.run(Promise.all(added.map((job) => job.result())))).toEqual(["welcomed", "billed"]);
-});
+])(
+  "two job names with %s fail or warn, from one client or two, and ids with the name run both",
+  async (_, optionsOf) => {
+    await using world = await syncWorld();
+    const other = (await world.connect()).queue("q");
+    for (const [id, second] of Object.entries({ u1: world.queue, u2: other })) {
+      await world.run(world.queue.add("welcome", 1, optionsOf(id)));
+      const adding = world.run(second.add("invoice", 2, optionsOf(id)));
+      if ("id" in optionsOf(id)) {
+        await expect(adding).rejects.toThrow(/invoice.*welcome.*put the name into the id/);
+        continue;
+      }
+      await adding;
+      await world.cluster.pass(500);
+      expect(world.warnings.splice(0)).toEqual([
+        expect.stringMatching(/welcome and invoice.*put the name into the id/),
+      ]);
+    }
+    void other.work({ welcome: () => "welcomed", invoice: () => "billed" });
+    const added = await world.run(
+      other.addBulk(["welcome", "invoice"].map((name) => ({ name, ...optionsOf(`${name}:u3`) }))),
+    );
+    expect(await world.run(Promise.all(added.map((job) => job.result())))).toEqual(["welcomed", "billed"]);
+  },
+);
 
 test("a redrive counts and warns of the jobs that a newer one may have overtaken, also after a second failure", async () => {
   await using world = await queueWorld();

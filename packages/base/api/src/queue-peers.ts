@@ -173,6 +173,12 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
    */
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
   /**
+   * Lists the groups of one coordinator that write dead letters to the topic of `id`, each with the offset 0. A
+   * coordinator of consumer groups also lists each group `ID.redrive` with its offset in that partition.
+   * @param ofGroups whether `shard` is a partition of the offsets topic, or else of the internal queue topic.
+   */
+  letterOwners(shard: number, id: PartitionId, ofGroups: boolean, signal: AbortSignal): Promise<readonly QueueReader[]>;
+  /**
    * Lists the share groups that read the topic of `id`, among those stored in partition `shard` of the
    * internal queue topic. The call goes to that partition's leader.
    * @param includesStrict also lists groups that retention ignores.

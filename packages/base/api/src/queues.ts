@@ -26,6 +26,8 @@ export interface QueueConfigChange {
    * settings.
    */
   readonly workerId?: string | undefined;
+  /** Whether an operator makes the change. No worker then overwrites these values, until they are unset. */
+  readonly pins?: boolean | undefined;
   /**
    * A record key to pause or resume, without changing the other keys in `share.paused.keys`. `set` must hold
    * just that setting, with an empty value.

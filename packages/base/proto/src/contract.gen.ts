@@ -5601,6 +5601,48 @@ export interface JobEntry {
   _rootOffset?: "rootOffset" | undefined;
 }
 
+/**
+ * From feature level 9.
+ */
+export interface LetterOwnersRequestInput {
+  /**
+   * A partition of `__share_group_state`, or with of_groups of `__consumer_offsets`.
+   */
+  shard?: number | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  ofGroups?: boolean | undefined;
+}
+
+/**
+ * From feature level 9.
+ */
+export interface LetterOwnersRequest {
+  /**
+   * A partition of `__share_group_state`, or with of_groups of `__consumer_offsets`.
+   */
+  shard: number;
+  topicId: Uint8Array;
+  partition: number;
+  ofGroups: boolean;
+}
+
+export interface LetterOwnersResponseInput {
+  /**
+   * The shard's groups that write dead letters to the topic, each with the offset 0, and its groups
+   * `ID.redrive`, each with its offset in the partition.
+   */
+  owners?: readonly QueueReaderInput[] | undefined;
+}
+
+export interface LetterOwnersResponse {
+  /**
+   * The shard's groups that write dead letters to the topic, each with the offset 0, and its groups
+   * `ID.redrive`, each with its offset in the partition.
+   */
+  owners: readonly QueueReader[];
+}
+
 export interface ListShardQueuesRequestInput {
   /**
    * Of `__share_group_state`.
@@ -10179,10 +10221,15 @@ export interface AlterQueueConfigRequestInput {
    * How long pause_key pauses at least. 0 resumes the key. If absent, it pauses until it is resumed.
    */
   pauseMs?: number | undefined;
+  /**
+   * An operator makes the change. No worker then overwrites these values, until they are unset.
+   */
+  pins?: boolean | undefined;
   _ifOwner?: "ifOwner" | undefined;
   _workerId?: "workerId" | undefined;
   _pauseKey?: "pauseKey" | undefined;
   _pauseMs?: "pauseMs" | undefined;
+  _pins?: "pins" | undefined;
 }
 
 export interface AlterQueueConfigRequest {
@@ -10208,10 +10255,15 @@ export interface AlterQueueConfigRequest {
    * How long pause_key pauses at least. 0 resumes the key. If absent, it pauses until it is resumed.
    */
   pauseMs?: number | undefined;
+  /**
+   * An operator makes the change. No worker then overwrites these values, until they are unset.
+   */
+  pins?: boolean | undefined;
   _ifOwner?: "ifOwner" | undefined;
   _workerId?: "workerId" | undefined;
   _pauseKey?: "pauseKey" | undefined;
   _pauseMs?: "pauseMs" | undefined;
+  _pins?: "pins" | undefined;
 }
 
 export interface AlterQueueConfigResponseInput {

@@ -39903,6 +39903,175 @@ return d;
 };
 return TakeQueuePermitsResponse;
 })();
+v1.LetterOwnersRequest = (function() {
+function LetterOwnersRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LetterOwnersRequest.prototype.shard = 0;
+LetterOwnersRequest.prototype.topicId = $util.newBuffer([]);
+LetterOwnersRequest.prototype.partition = 0;
+LetterOwnersRequest.prototype.ofGroups = false;
+LetterOwnersRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.shard != null && Object.hasOwnProperty.call(m, "shard"))
+w.uint32(8).int32(m.shard);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.ofGroups != null && Object.hasOwnProperty.call(m, "ofGroups"))
+w.uint32(32).bool(m.ofGroups);
+return w;
+};
+LetterOwnersRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LetterOwnersRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.shard = r.int32();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.ofGroups = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LetterOwnersRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.shard = 0;
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.ofGroups = false;
+}
+if (m.shard != null && Object.hasOwnProperty.call(m, "shard")) {
+d.shard = m.shard;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.ofGroups != null && Object.hasOwnProperty.call(m, "ofGroups")) {
+d.ofGroups = m.ofGroups;
+}
+return d;
+};
+return LetterOwnersRequest;
+})();
+v1.LetterOwnersResponse = (function() {
+function LetterOwnersResponse(p) {
+this.owners = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LetterOwnersResponse.prototype.owners = $util.emptyArray;
+LetterOwnersResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.owners != null && m.owners.length) {
+for (var i = 0; i < m.owners.length; ++i)
+$root.varve.v1.QueueReader.encode(m.owners[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+LetterOwnersResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LetterOwnersResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.owners && m.owners.length))
+m.owners = [];
+m.owners.push($root.varve.v1.QueueReader.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LetterOwnersResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.owners = [];
+}
+if (m.owners && m.owners.length) {
+d.owners = [];
+for (var j = 0; j < m.owners.length; ++j) {
+d.owners[j] = $root.varve.v1.QueueReader.toObject(m.owners[j], o, q + 1);
+}
+}
+return d;
+};
+return LetterOwnersResponse;
+})();
 v1.QueueReadersRequest = (function() {
 function QueueReadersRequest(p) {
 if (p)
@@ -45582,6 +45751,7 @@ AlterQueueConfigRequest.prototype.ifOwner = null;
 AlterQueueConfigRequest.prototype.workerId = null;
 AlterQueueConfigRequest.prototype.pauseKey = null;
 AlterQueueConfigRequest.prototype.pauseMs = null;
+AlterQueueConfigRequest.prototype.pins = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AlterQueueConfigRequest.prototype, "_ifOwner", {
@@ -45601,6 +45771,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AlterQueueConfigRequest.prototype, "_pauseMs", {
 get: $util.oneOfGetter($oneOfFields = ["pauseMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AlterQueueConfigRequest.prototype, "_pins", {
+get: $util.oneOfGetter($oneOfFields = ["pins"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 AlterQueueConfigRequest.encode = function encode(m, w, q) {
@@ -45631,6 +45806,8 @@ if (m.pauseKey != null && Object.hasOwnProperty.call(m, "pauseKey"))
 w.uint32(58).string(m.pauseKey);
 if (m.pauseMs != null && Object.hasOwnProperty.call(m, "pauseMs"))
 w.uint32(64).int64(m.pauseMs);
+if (m.pins != null && Object.hasOwnProperty.call(m, "pins"))
+w.uint32(72).bool(m.pins);
 return w;
 };
 AlterQueueConfigRequest.decode = function decode(r, l, e, n) {
@@ -45699,6 +45876,10 @@ break;
 }
 case 8: {
 m.pauseMs = r.int64();
+break;
+}
+case 9: {
+m.pins = r.bool();
 break;
 }
 default:
@@ -45771,6 +45952,11 @@ else
 d.pauseMs = o.longs === String ? $util.Long.prototype.toString.call(m.pauseMs) : o.longs === Number ? new $util.LongBits(m.pauseMs.low >>> 0, m.pauseMs.high >>> 0).toNumber() : m.pauseMs;
 if (o.oneofs)
 d._pauseMs = "pauseMs";
+}
+if (m.pins != null && Object.hasOwnProperty.call(m, "pins")) {
+d.pins = m.pins;
+if (o.oneofs)
+d._pins = "pins";
 }
 return d;
 };

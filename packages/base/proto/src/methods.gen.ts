@@ -395,6 +395,7 @@ export const coordinationMethods: {
   readonly TakeQueuePermits: MethodCodec<contract.TakeQueuePermitsRequestInput, contract.TakeQueuePermitsRequest, contract.TakeQueuePermitsResponseInput, contract.TakeQueuePermitsResponse>;
   readonly ListShardQueues: MethodCodec<contract.ListShardQueuesRequestInput, contract.ListShardQueuesRequest, contract.ListShardQueuesResponseInput, contract.ListShardQueuesResponse>;
   readonly QueueReaders: MethodCodec<contract.QueueReadersRequestInput, contract.QueueReadersRequest, contract.QueueReadersResponseInput, contract.QueueReadersResponse>;
+  readonly LetterOwners: MethodCodec<contract.LetterOwnersRequestInput, contract.LetterOwnersRequest, contract.LetterOwnersResponseInput, contract.LetterOwnersResponse>;
   readonly QueueHeartbeat: MethodCodec<contract.QueueHeartbeatRequestInput, contract.QueueHeartbeatRequest, contract.QueueHeartbeatResponseInput, contract.QueueHeartbeatResponse>;
   readonly DescribeQueueConfig: MethodCodec<contract.DescribeQueueConfigRequestInput, contract.DescribeQueueConfigRequest, contract.DescribeQueueConfigResponseInput, contract.DescribeQueueConfigResponse>;
   readonly AlterQueueConfig: MethodCodec<contract.AlterQueueConfigRequestInput, contract.AlterQueueConfigRequest, contract.AlterQueueConfigResponseInput, contract.AlterQueueConfigResponse>;
@@ -416,6 +417,7 @@ export const coordinationMethods: {
   TakeQueuePermits: ["TakeQueuePermitsRequest", "TakeQueuePermitsResponse"],
   ListShardQueues: ["ListShardQueuesRequest", "ListShardQueuesResponse"],
   QueueReaders: ["QueueReadersRequest", "QueueReadersResponse"],
+  LetterOwners: ["LetterOwnersRequest", "LetterOwnersResponse"],
   QueueHeartbeat: ["QueueHeartbeatRequest", "QueueHeartbeatResponse"],
   DescribeQueueConfig: ["DescribeQueueConfigRequest", "DescribeQueueConfigResponse"],
   AlterQueueConfig: ["AlterQueueConfigRequest", "AlterQueueConfigResponse"],

@@ -120,6 +120,7 @@ export function describeConfigs({ metadata }: BrokerContext, topicName: string):
     key in inertTopicConfigTable ||
     key in throttledReplicasTable ||
     key === "remote.storage.restore" ||
+    key === "queue.start.offset" ||
     isManagedTopicKey(key) ||
     (key in tieredTopicConfigTable && !topic.config["remote.storage.enable"]);
   const listed = Object.entries(topicConfigTable).filter(

@@ -2,7 +2,7 @@
 // leads, and hands out the jobs of the other partitions that it leads.
 
 import type { CatalogApi, LocalQueueApi, QueuePeerApi } from "@varve/api";
-import { QueueShard } from "@varve/coordinators";
+import { type GroupShard, QueueShard } from "@varve/coordinators";
 import type { ExpiryGate } from "@varve/log";
 import { ClusterError, type Failure, failureOf, type PartitionId, queueTopicName, type TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
@@ -60,6 +60,7 @@ export function createQueues(
   metrics: Metrics,
   bounds: BoundsCache,
   catalog: CatalogApi,
+  groups: ShardHost<GroupShard>,
 ): Queues {
   const { clock, compression, settings } = broker;
   const lifetime = new AbortController();
@@ -107,7 +108,7 @@ export function createQueues(
   };
   const registry = new QueueRegistry(context, catalog);
   const monitor = new QueueMonitor(context, () => host.shards(), bounds);
-  const peerApi: QueuePeerApi = queuePeerApi(context, host, registry, monitor);
+  const peerApi: QueuePeerApi = queuePeerApi(context, host, registry, monitor, groups);
   const expiryGateOf = (id: PartitionId) => context.retention.gateOf(id);
   broker.logs.gateExpiry(expiryGateOf);
   broker.logs.gateCompaction((id, wanted) => context.retention.compactionLimit(id, wanted));

@@ -70,14 +70,17 @@ test("a dead letter that is too large for its topic blocks no other", () =>
     expect([await rig.states(), await rig.deadLetters()]).toMatchObject([["0 dead"], [{ value: "small" }]]);
   }));
 
-test.each(["", "orders"])("with the dead-letter topic %j, a rejected job is dropped", (name) =>
+test.each([
+  ["", "is dropped", [[], 1, ["dropped failed jobs"]]],
+  ["orders", "waits", [["0 dead"], 0, ["cannot store dead letters; their jobs wait"]]],
+])("with the dead-letter topic %j, a rejected job %s", (name, _, expected) =>
   withQueues(async (rig) => {
     await rig.configure({ [deadLetterTopic]: name });
     await rig.send(["job"]);
     await rig.acquire();
     await rig.ack(0, "reject");
     expect(await rig.values({ maxWaitMs: 1_000 })).toEqual([]);
-    expect([await rig.states(), jobsTotal(rig, "dropped"), rig.warnings]).toEqual([[], 1, ["dropped failed jobs"]]);
+    expect([await rig.states(), jobsTotal(rig, "dropped"), rig.warnings]).toEqual(expected);
   }),
 );
 

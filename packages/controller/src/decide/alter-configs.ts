@@ -27,7 +27,7 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange): Decisi
     else if (!Object.hasOwn(topicConfigTable, key))
       problems.push(`${JSON.stringify(key)} is not a topic configuration`);
   }
-  const texts = checkTopicConfig(name, change.set, problems);
+  const texts = checkTopicConfig(image, name, change.set, problems);
   const records = configChanges(image, topic, texts, change.unset);
   return { records: change.validateOnly ? [] : records, response: undefined };
 }

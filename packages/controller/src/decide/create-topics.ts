@@ -110,7 +110,7 @@ function createTopic(
     Math.min(effectiveSetting(image, file, "default.replication.factor"), up);
   if (assignments !== undefined) checkAssignments(image, name, assignments, partitionCount, replicationFactor);
   checkReplicationFactor(image, name, replicationFactor, up);
-  const config = checkTopicConfig(name, topic.config);
+  const config = checkTopicConfig(image, name, topic.config);
   checkTieredConfig(image, name, undefined, config);
   if (image.topics.size + taken.names.size >= topicsMax) {
     throw new ClusterError("POLICY_VIOLATION", `${name}: the cluster has ${topicsMax} topics, which is the limit`);

@@ -109,7 +109,9 @@ export function followTopic(
   const { topicId, configTexts, partitions, config: before } = topicByName(draft.image, name)!;
   const isOwn = (key: string) => isManagedTopicKey(key) || key in throttledReplicasTable;
   const unset = [...configTexts.keys()].filter((key) => !config.has(key) && !isOwn(key));
-  draft.add(configChanges(draft.image, draft.image.topics.get(topicId)!, checkTopicConfig(name, config), unset));
+  draft.add(
+    configChanges(draft.image, draft.image.topics.get(topicId)!, checkTopicConfig(draft.image, name, config), unset),
+  );
   draft.setTopicKeys(topicId, {
     "mirror.name": mirror.name,
     "mirror.source.id": spec.topicId,

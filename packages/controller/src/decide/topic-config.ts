@@ -1,9 +1,12 @@
+import type { MetadataImage } from "@varve/metadata";
 import {
   ClusterError,
+  featureLevels,
   isManagedTopicKey,
   managedKeyProblem,
   parseTopicConfig,
   printValue,
+  requireFeature,
   throttledReplicasProblem,
 } from "@varve/model";
 import { listedProblemsMax } from "../limits.ts";
@@ -14,10 +17,12 @@ import { listedProblemsMax } from "../limits.ts";
  * @throws {ClusterError} INVALID_CONFIG with every problem of `texts`, after those in `problems`.
  */
 export function checkTopicConfig(
+  { featureLevel }: Pick<MetadataImage, "featureLevel">,
   topicName: string,
   texts: ReadonlyMap<string, string>,
   problems: readonly string[] = [],
 ): readonly (readonly [key: string, value: string])[] {
+  if (texts.has("queue.start.offset")) requireFeature("queue.start.offset", featureLevels.safeDefaults, featureLevel);
   const parsed = parseTopicConfig(texts);
   const malformed = [...texts].flatMap(([key, text]) => throttledReplicasProblem(key, text) ?? []);
   malformed.push(...[...texts.keys()].filter(isManagedTopicKey).map(managedKeyProblem));

@@ -235,6 +235,7 @@ const peerRows: readonly Row[] = [
   ],
   ["queues", "takeQueuePermits", ["g", 7, { jobs: 2, atMs: 2 ** 41 }], { granted: 3, waitMs: 900, atMs: 2 ** 42 }],
   ["queues", "listShardQueues", [3, "a"], { queues: [{ groupId: "g", memberCount: 0 }], more: false }],
+  ["queues", "letterOwners", [3, id, true], [{ groupId: "g.redrive", startOffset: 2 ** 40 }]],
   ["queues", "queueStatus", ["g", [id, id]], [ok(status), failed]],
   ["queues", "releaseReservation", ["g", id, 3, 2 ** 40], undefined],
   [

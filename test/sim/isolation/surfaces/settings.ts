@@ -17,6 +17,7 @@ const texts: Readonly<Record<string, (names: Names) => string>> = {
   "pulsar.namespace": (names) => `${names.tenant}/prod`,
   "share.own.topic.id": (names) => Buffer.from(names.handlesOf("topic").topicId).toString("base64url"),
   "share.paused.keys": () => "",
+  "share.pinned": () => "",
   "share.filter": () => "",
   "message.format.version": () => "3.0",
 };

@@ -164,6 +164,13 @@ export const queueConfigTable = {
     about:
       "With declared, no worker changes the settings by starting. A queue object that has no policy yet has default.",
   },
+  "share.pinned": {
+    type: "text",
+    default: "",
+    restart: false,
+    about:
+      "The settings that an operator has set, with commas between. No worker changes one by starting, until it is unset.",
+  },
   "share.own.topic.id": {
     type: "text",
     default: "",
@@ -225,6 +232,20 @@ export function hasOwnQueueSettings(keys: Iterable<string>): boolean {
   return [...keys].some((key) => key !== "share.lock.expiry");
 }
 
+/** The settings that an operator has set, and that no worker changes. */
+export function pinnedQueueKeys(config: ReadonlyMap<string, string>): string[] {
+  return (config.get("share.pinned") ?? "").split(",").filter((key) => Object.hasOwn(queueConfigTable, key));
+}
+
+/**
+ * Whether a worker's value for a setting has no effect, because the policy is declared or an operator has set it.
+ * Order per key always has, since a handler that asks for it is wrong without it.
+ */
+export function isOverruled(config: ReadonlyMap<string, string>, key: string, text: string): boolean {
+  if (key === "share.order" && text === "key") return false;
+  return config.get("share.policy") === "declared" || pinnedQueueKeys(config).includes(key);
+}
+
 const ownerLengthMax = 255;
 const limitKeys = [
   "share.delivery.count.limit",
@@ -264,6 +285,8 @@ export function parseQueueConfig(texts: ReadonlyMap<string, string>): QueueSetti
   }
   if (settings["share.owner"].length > ownerLengthMax)
     throw new ClusterError("INVALID_CONFIG", `share.owner may have at most ${ownerLengthMax} characters`);
+  if (settings["share.pinned"] !== [...new Set(pinnedQueueKeys(texts))].join())
+    throw new ClusterError("INVALID_CONFIG", "share.pinned must list queue settings, each once");
   if (settings["share.filter"] !== "") compileJobFilter(settings["share.filter"]);
   parsePausedKeys(settings["share.paused.keys"]);
   return settings;

@@ -71,6 +71,15 @@ const coreTable = {
     restart: false,
     about: "Elect an out-of-sync replica if no other is available. This can lose acknowledged records.",
   },
+  "queue.start.offset": {
+    type: "count",
+    default: 0,
+    min: 0,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about:
+      "Where a new queue with the topic's name starts in partition 0. Deleting a queue object's queue sets it, so that its jobs do not run again.",
+  },
   "retention.bytes": {
     type: "bytes",
     default: -1,

@@ -1,7 +1,7 @@
 // Serves the queue calls of other brokers, and this broker's own.
 
 import type { QueuePeerApi } from "@varve/api";
-import type { QueueShard } from "@varve/coordinators";
+import type { GroupShard, QueueShard } from "@varve/coordinators";
 import { ClusterError, failureOf } from "@varve/model";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
@@ -19,12 +19,14 @@ import { unavailable } from "../routing/queue-router.ts";
 import { withInherited } from "../state/inherited-config.ts";
 import { jobPeerApi } from "./job-api.ts";
 import { pushChange } from "./settings-push.ts";
+import { storeSuccessorStart } from "./successor-start.ts";
 
 export function queuePeerApi(
   context: QueueContext,
   host: ShardHost<QueueShard>,
   registry: QueueRegistry,
   monitor: QueueMonitor,
+  groups: ShardHost<GroupShard>,
 ): QueuePeerApi {
   const { broker, router } = context;
   const letters = new LetterStore(broker);
@@ -35,7 +37,7 @@ export function queuePeerApi(
    * taken the coordinator over, the new metadata has closed it by then. Read-only requests need this
    * wait, or a deposed coordinator would respond to them from stale state.
    */
-  async function confirmed(shard: QueueShard, signal: AbortSignal): Promise<QueueShard> {
+  async function confirmed<Shard>(shard: Shard, signal: AbortSignal): Promise<Shard> {
     const failure = await awaitCurrentMetadata(broker, signal);
     if (failure !== undefined) throw unavailable(failure);
     return shard;
@@ -91,14 +93,22 @@ export function queuePeerApi(
     },
     async deleteQueue(groupId, topicIds, ifOwner, signal) {
       const shard = await confirmed(shardOf(groupId), signal);
-      const isReserved = shard.isReserved(groupId);
       const deleted = { groupId, topicIds: topicIds ?? shard.topicIdsOf(groupId) };
+      if (ifOwner === undefined && !shard.hasMembers(groupId))
+        await storeSuccessorStart(broker, { ...deleted, config: shard.configOf(groupId) }, signal);
+      const isReserved = shard.isReserved(groupId);
       await shard.delete(groupId, topicIds, ifOwner);
       if (isReserved) await pushChange(context, deleted, true, signal);
       // This only frees the leaders' memory, so an unreachable one must not delay the response.
       else pushChange(context, deleted, false, context.signal).catch(failureOf);
     },
     listShardQueues: async (partition, after) => host.shard(partition).list(after),
+    async letterOwners(shard, id, ofGroups, signal) {
+      if (ofGroups) return (await confirmed(groups.shard(shard), signal)).letterOwners(id);
+      const queues = await confirmed(host.shard(shard), signal);
+      const topic = broker.metadata.image.topics.get(id.topicId);
+      return topic === undefined ? [] : queues.letterOwners(topic.name);
+    },
     queueReaders: async (shard, id, includesStrict, signal) =>
       (await confirmed(host.shard(shard), signal)).readers(id, includesStrict),
 

@@ -119,7 +119,8 @@ export class DeadLetters {
     const { partition, signal } = this.#place;
     const name = this.#jobs.settings["errors.deadletterqueue.topic.name"];
     if (name === "") return this.#drop(dead, "the group has no dead-letter topic");
-    if (name === partition.topicName) return this.#drop(dead, "they are in the group's dead-letter topic already");
+    if (name === partition.topicName)
+      throw new ClusterError("INVALID_CONFIG", `the queue reads its own dead-letter topic ${name}; set another one`);
     const topic = topicByName(broker.metadata.image, name);
     if (topic === undefined)
       throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `the dead-letter topic ${name} does not exist; create it`);

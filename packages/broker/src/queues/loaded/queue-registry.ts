@@ -18,7 +18,7 @@ import { attempt } from "../../calls/attempt.ts";
 import { internalTopicFailure, isInternal } from "../../coordinators/internal-topic.ts";
 import { queueLoadWaitMsMax, queueTickMs } from "../limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
-import { unavailable } from "../routing/queue-router.ts";
+import { confirmLeaderships, unavailable } from "../routing/queue-router.ts";
 import { Holds } from "./holds.ts";
 import { LoadedQueue } from "./loaded-queue.ts";
 import { UncountedDelays } from "./uncounted-delays.ts";
@@ -277,7 +277,7 @@ export class QueueRegistry {
     if (truncation !== undefined) queue.source.reportLoss(voided, "truncated", truncation);
     if (!queue.jobs.isStarted) {
       await this.#join(place);
-      queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
+      queue.reset(startsAtEarliest(queue, first, from) ? await earliestStart(this.#context, place) : "latest");
     }
     await queue.handover.lockPossiblyDelivered();
     this.holds.loaded(queue);
@@ -310,6 +310,18 @@ async function confirmOwner(queue: LoadedQueue, owner: string): Promise<void> {
   await queue.commit();
   if (queue.jobs.settings["share.owner"] !== owner)
     throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${queue.place.groupId} has another share.owner`);
+}
+
+/** The oldest offset that a new queue may start at: behind the jobs of a deleted queue object of its name. */
+async function earliestStart(
+  context: QueueContext,
+  { groupId, partition, leadership, signal }: QueuePlace,
+): Promise<number> {
+  if (groupId !== partition.topicName || partition.id.partition > 0 || leadership.highWatermark === 0) return 0;
+  // The deletion may have changed the topic's settings a moment ago.
+  await confirmLeaderships(context, signal);
+  signal.throwIfAborted();
+  return Math.min(partition.config["queue.start.offset"], leadership.highWatermark);
 }
 
 function startsAtEarliest(

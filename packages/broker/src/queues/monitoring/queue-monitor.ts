@@ -172,12 +172,12 @@ export class QueueMonitor {
     });
     const { failure } = retention;
     if (failure !== undefined) {
-      const what = `retention has stopped, because a queue coordinator does not respond: ${failure.message}`;
+      const what = `retention has stopped, because a group or queue coordinator does not respond: ${failure.message}`;
       yield {
         kind: "retention-stopped",
         severity: "warning",
         what,
-        next: "it resumes when __share_group_state is available",
+        next: "it resumes when __consumer_offsets and __share_group_state are available",
         resources: [],
       };
     }

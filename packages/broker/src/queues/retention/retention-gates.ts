@@ -1,12 +1,12 @@
 // Keeps retention by age, and a size limit or compaction that a topic has only by default, from removing
 // unfinished jobs. Before a leader removes records, it asks every queue coordinator how far its
 // groups have come. Followers remove only what their leader has removed. The gates also apply the holds of
-// absent MQTT sessions.
+// absent MQTT sessions, and of outstanding dead letters.
 
 import type { CatalogApi, QueueReader } from "@varve/api";
 import type { ExpiryGate } from "@varve/log";
-import { tornRangeOf } from "@varve/metadata";
-import { type Failure, failureOf, type Offset, offsetZero, type PartitionId } from "@varve/model";
+import { offsetsTopicOf, tornRangeOf } from "@varve/metadata";
+import { type Failure, failureOf, featureLevels, type Offset, offsetZero, type PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { baseOffsetOf } from "@varve/record";
 import { deletionTimeMs } from "@varve/runtime";
@@ -15,6 +15,7 @@ import { isInternal } from "../../coordinators/internal-topic.ts";
 import type { QueueRouter } from "../routing/queue-router.ts";
 import { BacklogGuard, type Blocker, hasDefaultLimit, queueBlocker, sessionBlocker } from "./backlog-guard.ts";
 import { DelayHolds } from "./delay-holds.ts";
+import { firstOutstandingLetter } from "./outstanding-letters.ts";
 import { SessionHolds } from "./session-holds.ts";
 import type { SessionLimit } from "./session-queries.ts";
 
@@ -109,7 +110,7 @@ export class RetentionGates {
     // A mirror deletes only what its source has deleted.
     if (partition.config["mirror.name"] !== "") return closed;
     if (
-      (this.#mayHaveQueues(partition) || this.delays.mayExist) &&
+      (this.#mayHaveQueues(partition) || this.delays.mayExist || this.#keepsLetters(partition)) &&
       (this.protects(partition) || hasDefaultLimit(partition)) &&
       !isInternal(metadata.image, partition.topicName)
     ) {
@@ -136,7 +137,9 @@ export class RetentionGates {
     if (tornRangeOf(this.#broker.metadata.image, id) !== undefined) return offsetZero;
     if (this.#compactsByChoice(id)) return wanted;
     if (partition === undefined || !this.#broker.metadata.image.topics.has(id.topicId)) return offsetZero;
-    return this.#mayHaveQueues(partition) ? this.#limit(this.#compactions, partition, wanted) : wanted;
+    return this.#mayHaveQueues(partition) || this.#keepsLetters(partition)
+      ? this.#limit(this.#compactions, partition, wanted)
+      : wanted;
   }
 
   /**
@@ -173,6 +176,14 @@ export class RetentionGates {
     return this.#router.topic !== undefined || role !== "leader";
   }
 
+  /** Whether the partition may have dead letters, and only inherits the retention that would delete them. */
+  #keepsLetters(partition: Partition): boolean {
+    const { image } = this.#broker.metadata;
+    if (image.featureLevel < featureLevels.safeDefaults || !this.protects(partition)) return false;
+    const isInherited = image.topics.get(partition.id.topicId)?.configTexts.has("retention.ms") === false;
+    return isInherited && (this.#router.topic ?? offsetsTopicOf(image)) !== undefined;
+  }
+
   #exceededLimit(partition: Partition): RetentionHold["key"] {
     const bytesMax = partition.config["retention.bytes"];
     const isLarge = bytesMax >= 0 && partition.log.byteLength > bytesMax && this.protectsFromSize(partition);
@@ -189,9 +200,14 @@ export class RetentionGates {
     const reported = checks === this.#compactions ? behind.filter(isStalled) : behind;
     if (behind.length === 0) checks.delete(partition);
     else checks.set(partition, { wanted, cleanedOffset: partition.log.cleaning.cleanedOffset, behind, reported });
-    return readers === undefined
-      ? offsetZero
-      : (behind.reduce((least: number, { startOffset }) => Math.min(least, startOffset), wanted) as Offset);
+    if (readers === undefined) return offsetZero;
+    const limit = behind.reduce((least: number, { startOffset }) => Math.min(least, startOffset), wanted) as Offset;
+    if (limit <= partition.history.logStart || !this.#keepsLetters(partition)) return limit;
+    const search = { broker: this.#broker, router: this.#router, signal: this.#signal };
+    return firstOutstandingLetter(search, partition, limit).catch((error: unknown) => {
+      this.#outage = { failure: failureOf(error), atMs: this.#broker.clock.monotonicMs() };
+      return offsetZero;
+    });
   }
 
   /**

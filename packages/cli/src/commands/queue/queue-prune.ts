@@ -21,6 +21,6 @@ export async function run(
     output.print(`${dryRun ? "would delete" : "deleted"} ${counted(queues.length, "queue")}`);
   }
   const advice =
-    "nothing was deleted; add --yes to delete. A new worker of such a queue may then get finished jobs again";
+    "nothing was deleted; add --yes to delete. Unless it is a queue object, a new worker of such a queue may then get finished jobs again";
   return queues.length === 0 ? 0 : exitOfPlan(invocation, advice);
 }

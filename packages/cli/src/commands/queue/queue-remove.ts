@@ -40,6 +40,6 @@ export async function run(
     );
   return exitOfPlan(
     invocation,
-    "nothing was deleted; add --yes to delete. A new worker may then get finished jobs again",
+    "nothing was deleted; add --yes to delete. Unless it is a queue object, a new worker may then get finished jobs again",
   );
 }

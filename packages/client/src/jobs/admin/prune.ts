@@ -55,6 +55,7 @@ export async function prune(
     const name = `dlq.${groupId}`;
     const isOwn = queue.config[deadLetterTopicKey] === name && topicUsers.get(name)?.length === 1;
     if (!dryRun && (await unlessChanged(targets.deleteQueue(groupId).then(() => true))) === undefined) return undefined;
+    if (!dryRun && depthOf(queue) === 0) await keepNewJobs(context, queue, signal);
     // Checked after the deletion, when no further dead letter can arrive.
     const deadLetterTopic = isOwn && (await isEmpty(context, name, signal)) ? name : undefined;
     if (!dryRun && deadLetterTopic !== undefined) await targets.deleteTopic(name);
@@ -77,6 +78,29 @@ function isUnused(queue: QueueState, { idleMs, withJobs }: PruneOptions & { idle
     isIdle &&
     (withJobs === true || depthOf(queue) === 0)
   );
+}
+
+/**
+ * The successor of a queue object starts at the topic's end as of the deletion. This moves that start back to the jobs
+ * that were added after the queue was found empty. It needs the right to alter the topic, and does nothing without.
+ */
+async function keepNewJobs(
+  context: ClientContext,
+  { groupId, config, partitions }: QueueState,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const own = partitions.find(({ topic, partition }) => topic === groupId && partition === 0);
+  if (own?.status === undefined || (config["share.policy"] ?? "workers") === "workers") return;
+  const [range] = await rangesOf(context, [own], signal);
+  if (range!.end <= own.status.startOffset) return;
+  const set = new Map([["queue.start.offset", String(own.status.startOffset)]]);
+  const change = { topicName: groupId, set, unset: [], validateOnly: false };
+  await context.brokers
+    .change(`configuring ${groupId}`, ({ admin }, within) => admin.alterConfigs(change, within), signal)
+    .catch((error: unknown) => {
+      if (!["TOPIC_AUTHORIZATION_FAILED", "UNSUPPORTED_VERSION", "INVALID_CONFIG"].includes(toFailure(error).code))
+        throw error;
+    });
 }
 
 function depthOf({ partitions }: QueueState): number {

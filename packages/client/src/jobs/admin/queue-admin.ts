@@ -183,7 +183,7 @@ export class QueueAdmin {
 
   /**
    * Sets or resets a queue's settings. Creates the queue if needed, and any dead-letter topic that
-   * `changes` names.
+   * `changes` names. A value holds against the options of workers until it is unset.
    * @throws {ClusterError} INVALID_CONFIG
    */
   async configure(groupId: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
@@ -193,7 +193,7 @@ export class QueueAdmin {
     const { validateOnly = false, signal } = options;
     const set = new Map(Object.entries(changes.set ?? {}).map(([key, value]) => [key, String(value)]));
     const alter = (isCheck: boolean) => {
-      const change = { groupId, set, unset: changes.unset ?? [], validateOnly: isCheck };
+      const change = { groupId, set, unset: changes.unset ?? [], validateOnly: isCheck, pins: true };
       return brokers.change(
         `configuring queue ${groupId}`,
         ({ queues }, within) => queues.alterQueueConfig(change, within),

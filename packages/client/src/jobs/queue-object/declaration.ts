@@ -92,6 +92,17 @@ export class Declaration {
     return this.#declaring;
   }
 
+  /**
+   * Stores the order per key that this client has declared, whatever policy the queue has. Call it after `ensure`,
+   * before a worker starts.
+   * @throws {ClusterError} GROUP_AUTHORIZATION_FAILED, since the worker must not run without that order.
+   */
+  async requireOrder(signal: AbortSignal): Promise<void> {
+    if (this.#policy.get("share.order") !== "key") return;
+    const settings = this.#settings(this.#policy);
+    await settings.storeOrder(await settings.read(signal), signal);
+  }
+
   /** Forgets that the queue exists, so that its next use creates it again. */
   forget(): void {
     this.isDone = false;
@@ -141,15 +152,18 @@ export class Declaration {
     if (stored === undefined) return;
     const state = stored.get("share.policy") ?? "workers";
     const wanted = this.#policy.size > 0 ? "declared" : "default";
-    if (state === "declared") this.#warnOfDifferences(stored);
-    else if (state !== wanted) {
+    if (state === "declared") {
+      this.#warnOfDifferences(stored);
+      await settings.storeOrder(stored, signal).catch(ifGroupDenied);
+    } else if (state !== wanted) {
       const defaults = Object.entries(newQueue).filter(([key]) => !stored.has(key)) as [QueueConfigKey, string][];
       const storing = this.#settings(new Map([...defaults, ...this.#policy, ["share.policy", wanted]])).store(signal, {
         workerId: "",
       });
       await (wanted === "declared" ? storing : storing.catch(ifGroupDenied));
       // Another client may have been first.
-      this.#warnOfDifferences(await settings.read(signal));
+      const declared = await settings.read(signal);
+      if (declared.get("share.policy") === "declared") this.#warnOfDifferences(declared);
     }
     // A topic that was there before may be one that others read.
     if (this.#createdTopicId !== undefined && this.#createdTopicId === partitions[0]?.topicId)

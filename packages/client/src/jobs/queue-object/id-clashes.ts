@@ -1,9 +1,11 @@
-// Warns when jobs of two names share an id or a deduplication id, so that one drops or replaces the other.
+// Detects jobs of two names that share an id or a deduplication id, so that one drops or replaces the other.
 
-import { queueHeaders } from "@varve/model";
+import { ClusterError, type Offset, queueHeaders } from "@varve/model";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import { nameOf, textOf } from "../../log/job-records/job-fields.ts";
 import { recordsAt } from "../listing/peek.ts";
-import type { NewJob } from "./job-records.ts";
+import type { Admission } from "./admissions.ts";
+import { jobPartition, type NewJob } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
 import type { AddedJob } from "./queue-options.ts";
 
@@ -19,9 +21,16 @@ const lookupIntervalMs = 10_000;
  */
 const searchedJobs = 50;
 
+/** How long an add waits for the names of the jobs that have its ids. Its duplicates count as its own after that. */
+const nameLookupMsMax = 10_000;
+
+interface AdmittedJob extends NewJob, Admission {
+  readonly offset: Offset | undefined;
+}
+
 /**
- * Warns when jobs with different names share an id, so that one silently drops or replaces the other. It
- * checks until its one warning, remembers a bounded number of ids, and never delays an add.
+ * Fails an add whose job was dropped because a job of another name has its id. It only warns, once, of a shared
+ * deduplication id, and of a clash in a transaction, whose outcome is not known before the commit.
  */
 export class IdClashes {
   readonly #host: QueueHost;
@@ -33,12 +42,60 @@ export class IdClashes {
    * the monotonic clock.
    */
   readonly #lookupsMs = new Map<string, number>();
+  /** The names of recent jobs that have an id, by topic id and offset. */
+  readonly #namesAt = new Map<string, string | undefined>();
   /** Whether new jobs are still checked for shared ids. False once the single warning has been emitted. */
   #isChecking = true;
 
   constructor(host: QueueHost, queue: string) {
     this.#host = host;
     this.#queue = queue;
+  }
+
+  /**
+   * Checks that each job which was dropped for its id has the name of the job that has the id.
+   * @throws {ClusterError} DUPLICATE_RESOURCE
+   */
+  async requireOwnIds(jobs: readonly AdmittedJob[], signal: AbortSignal | undefined): Promise<void> {
+    const withIds = jobs.filter(({ options }) => options.id !== undefined);
+    if (withIds.length === 0) return;
+    const { context } = this.#host;
+    const topic = context.metadata.get(this.#queue);
+    const keyOf = (offset: Offset | undefined) => `${topic?.kind === "known" ? topic.topicId : ""} ${offset}`;
+    if (this.#namesAt.size >= rememberedIdsMax) this.#namesAt.clear();
+    for (const { offset, kind } of withIds) this.#namesAt.set(keyOf(offset), kind.name);
+    const dropped = withIds.filter(({ outcome, original }) => outcome === "dropped" && original !== undefined);
+    const names = new Map(dropped.map(({ original }) => [original!, this.#namesAt.get(keyOf(original))]));
+    const unknown = [...names.keys()]
+      .filter((offset) => names.get(offset) === undefined)
+      .sort((one, other) => one - other);
+    const lookUp = async (within: AbortSignal) => {
+      const items = unknown.map((offset) => ({ offset }));
+      for await (const [{ offset }, record] of recordsAt(
+        context,
+        { topic: this.#queue, partition: jobPartition },
+        items,
+        within,
+      )) {
+        names.set(offset, nameOf(record));
+        this.#namesAt.set(keyOf(offset), nameOf(record));
+      }
+    };
+    // The jobs are stored, so an error would make the application add them again.
+    if (unknown.length > 0)
+      await withDeadline(context.ports.clock, nameLookupMsMax, "reading jobs", signal, lookUp).catch(() => {});
+    const [clash, ...more] = dropped.filter(({ kind, original }) => (names.get(original!) ?? kind.name) !== kind.name);
+    if (clash === undefined) return;
+    const {
+      kind: { name },
+      options: { id },
+      original,
+    } = clash;
+    const problem = `the job ${name} was not added, because a job named ${names.get(original!)} has its id ${JSON.stringify(id)}`;
+    const rest =
+      jobs.length === 1 ? "" : `; of the call's other jobs, ${more.length} clash too, and the rest are added`;
+    const advice = `put the name into the id, as in ${JSON.stringify(`${name}:${id}`)}`;
+    throw new ClusterError("DUPLICATE_RESOURCE", `queue ${this.#queue}: ${problem}; ${advice}${rest}`);
   }
 
   /**
@@ -53,7 +110,7 @@ export class IdClashes {
     const earlier = names.get(id);
     if (names.size >= rememberedIdsMax) names.clear();
     names.set(id, name);
-    if (added?.outcome === "added") return;
+    if (added !== undefined && (added.outcome === "added" || (option === "id" && added.outcome === "dropped"))) return;
     const compare = (other: string | undefined) => {
       if (other === undefined || other === name || !this.#isChecking) return;
       this.#isChecking = false;

@@ -11,7 +11,7 @@ import { JobChecks } from "../../log/job-records/job-checks.ts";
 import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
 import { isTopicGone } from "../handles/job-status.ts";
 import { AddedJobHandle } from "./added-job.ts";
-import { Admissions } from "./admissions.ts";
+import { type Admission, Admissions } from "./admissions.ts";
 import type { Declaration } from "./declaration.ts";
 import type { FlatJob } from "./flow-records.ts";
 import { checkFlowSize } from "./flow-size.ts";
@@ -25,6 +25,7 @@ import type { AddedFlow, AddedJob } from "./queue-options.ts";
  * its offset. No real job has this offset.
  */
 const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
+const admitted: Admission = { outcome: "added" };
 
 /**
  * Implements a queue's `add`, `addBulk` and `addFlow` outside transactions. Jobs are sent in call order
@@ -59,17 +60,29 @@ export class JobAdder {
         this.#host.producer().sendAll(this.#name, ready, { signal }, undefined, declared),
       );
       const mayBeDuplicate = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
-      const outcomes = jobs.some(mayBeDuplicate)
+      const admissions = jobs.some(mayBeDuplicate)
         ? await Promise.all(
-            jobs.map((job, at) => (mayBeDuplicate(job) ? this.#outcomeOf(receipts[at]!.offset) : "added")),
+            jobs.map((job, at) =>
+              mayBeDuplicate(job) ? this.#admissionOf(receipts[at]!.offset, job.options.id !== undefined) : admitted,
+            ),
           )
         : undefined;
+      if (admissions !== undefined)
+        await this.#clashes.requireOwnIds(
+          jobs.map((job, at) => ({ ...job, ...admissions[at]!, offset: receipts[at]!.offset })),
+          signal,
+        );
       return receipts.map((receipt, at) => {
         const stored =
           receipt.offset === undefined
             ? { ...receipt, offset: unknownOffset }
             : (receipt as Receipt & { offset: Offset });
-        const added = new AddedJobHandle(this.#host.lookups, stored, jobs[at]!.kind.result, outcomes?.[at] ?? "added");
+        const added = new AddedJobHandle(
+          this.#host.lookups,
+          stored,
+          jobs[at]!.kind.result,
+          admissions?.[at]?.outcome ?? "added",
+        );
         this.#clashes.check(jobs[at]!, added);
         return added;
       });
@@ -89,7 +102,9 @@ export class JobAdder {
       const { offset, timestamp } = await this.#store(records, (ready, declared) =>
         this.#sendFlow(ready, declared, signal),
       );
-      const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
+      const { outcome, original } = jobId === undefined ? admitted : await this.#admissionOf(offset, true);
+      const root = { kind: jobs[0]!.kind, options: { id: jobId } };
+      await this.#clashes.requireOwnIds([{ ...root, outcome, original, offset }], signal);
       const handles = new Array<AddedFlow>(jobs.length);
       for (let at = jobs.length - 1; at >= 0; at -= 1) {
         const { kind, children } = jobs[at]!;
@@ -108,15 +123,15 @@ export class JobAdder {
           children.map((child) => handles[child]!),
         );
       }
-      this.#clashes.check({ kind: jobs[0]!.kind, options: { id: jobId } }, handles[0]);
+      this.#clashes.check(root, handles[0]);
       return handles[0]!;
     } finally {
       this.#host.adds.end();
     }
   }
 
-  #outcomeOf(offset: Offset | undefined): MaybePromise<AddedJob["outcome"]> {
-    return offset === undefined ? "unknown" : this.#admissions.of(offset);
+  #admissionOf(offset: Offset | undefined, hasId: boolean): MaybePromise<Admission> {
+    return offset === undefined ? { outcome: "unknown" } : this.#admissions.of(offset, hasId);
   }
 
   /**

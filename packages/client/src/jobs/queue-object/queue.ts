@@ -392,9 +392,10 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     checkNames(`a worker of queue ${this.name}`, options, optionNames, new Map([["batchSize", batchSizeAdvice]]));
     const { timeoutMs, ...rest } = options;
     const named = new NamedHandlers(this.#host, this.#kinds, handlers);
-    const declare = (signal: AbortSignal) => {
+    const declare = async (signal: AbortSignal) => {
       this.#declaration.invalidate();
-      return this.ready({ signal });
+      await this.ready({ signal });
+      await this.#declaration.requireOrder(signal);
     };
     const workOptions = { ...rest, group: this.name, processingTimeoutMs: checkTimeoutMs(timeoutMs) };
     const worker = { declare, selection: named.selection, blocksOtherJobs: named.keys.blocksOtherJobs };

@@ -23,7 +23,10 @@ export async function warnOfEarlierRecords(
   topics: readonly string[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const count = (within: AbortSignal) => countEarlierRecords(context, topics, within);
+  const count = async (within: AbortSignal) =>
+    topics.includes(group) && (await hasStoredStart(context, group, within))
+      ? { old: 0, deleted: 0 }
+      : countEarlierRecords(context, topics, within);
   const warn = (effect: string) =>
     context.warn(`queue ${group} is new in ${topics.join(", ")}, so ${effect}`, { group });
   try {
@@ -39,6 +42,16 @@ export async function warnOfEarlierRecords(
   } catch {
     // A failed lookup costs only the warning.
   }
+}
+
+/** Whether a deleted queue object has left the offset at which its successor starts. False if that is unknown. */
+function hasStoredStart({ brokers }: ClientContext, topic: string, signal: AbortSignal): Promise<boolean> {
+  return brokers
+    .lookUp(`describing ${topic}`, ({ admin }, within) => admin.describeConfigs(topic, within), signal)
+    .then(
+      (config) => config.some(({ key }) => key === "queue.start.offset"),
+      () => false,
+    );
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import {
   ClusterError,
+  isOverruled,
   parseQueueConfig,
   type QueueConfigKey,
   toFailure,
@@ -89,8 +90,6 @@ export class GroupSettings {
    * topic. If none differs it writes nothing, so that a worker needs only read permissions.
    */
   async store(signal: AbortSignal, { workerId, isRepeat = false, wait }: StoreOptions = {}): Promise<void> {
-    const { brokers } = this.#context;
-    const groupId = this.#group;
     const stored = await this.read(signal, wait);
     this.isNew ||= stored.size === 0;
     const storedFilter = stored.get("share.filter") ?? "";
@@ -98,18 +97,34 @@ export class GroupSettings {
       const advice = "pass it as the filter option, or remove it with filter: false";
       this.#warn(`it skips the records that fail its stored filter ${storedFilter}; ${advice}`);
     }
-    if (workerId !== undefined && stored.get("share.policy") === "declared") return this.warnOfDifferences(stored);
+    if (workerId !== undefined && !isRepeat) this.warnOfDifferences(stored);
+    if (workerId !== undefined && stored.get("share.policy") === "declared") return this.storeOrder(stored, signal);
     const isKept = (key: QueueConfigKey, text: string) => !this.given.has(key) && stored.get(key) === text;
     this.retriesAtOnce = isKept("share.retry.backoff.ms", "0") && isKept("share.delivery.count.limit", "-1");
     const set = new Map<string, string>(stored.size === 0 ? Object.entries(this.#newGroup) : []);
     for (const [key, text] of stored.size === 0 ? this.given : this.#differences(stored)) {
       if (isRepeat && operatorKeys.includes(key)) continue;
+      if (workerId !== undefined && isOverruled(stored, key, text)) continue;
       // The worker whose jobs the stored filter keeps may only be restarting.
       set.set(key, isRepeat && key === "share.filter" ? unionOfJobFilters(storedFilter, text) : text);
     }
     if (!this.given.has(deadLetterKey) && !stored.has(deadLetterKey) && !set.has(deadLetterKey))
       set.set(deadLetterKey, this.#defaultDeadLetterName());
-    if (set.size === 0) return;
+    if (set.size > 0) await this.#write(set, signal, { workerId, wait });
+  }
+
+  /**
+   * Adds order per key to a declared policy, if these settings ask for it. It writes as no worker, since a broker of
+   * release 0.5 would ignore one.
+   */
+  async storeOrder(stored: ReadonlyMap<string, string>, signal: AbortSignal): Promise<void> {
+    if (this.given.get("share.order") === "key" && stored.get("share.order") !== "key")
+      await this.#write(new Map([["share.order", "key"]]), signal, {});
+  }
+
+  async #write(set: ReadonlyMap<string, string>, signal: AbortSignal, { workerId, wait }: StoreOptions): Promise<void> {
+    const { brokers } = this.#context;
+    const groupId = this.#group;
     try {
       const deadLetter = set.get(deadLetterKey) ?? "";
       if (deadLetter !== "") await this.#deadLetterTopic(deadLetter).createIfMissing(signal);
@@ -142,13 +157,19 @@ export class GroupSettings {
   }
 
   /**
-   * Warns of each option that has no effect, because an earlier `varve.queue` call has stored a
-   * different value for the queue.
+   * Warns of each option that has no effect, because an earlier `varve.queue` call or an operator has
+   * stored a different value for the queue.
    */
   warnOfDifferences(stored: ReadonlyMap<string, string>): void {
-    const differences = this.#differences(stored).map(([key, text]) => describeDifference(key, stored.get(key), text));
-    if (differences.length > 0)
-      this.#warn(`it keeps the policy that was declared first (${differences.join("; ")}); queue.update() replaces it`);
+    const overruled = this.#differences(stored).filter(([key, text]) => isOverruled(stored, key, text));
+    if (overruled.length === 0) return;
+    const differences = overruled.map(([key, text]) => describeDifference(key, stored.get(key), text)).join("; ");
+    const unset = overruled.map(([key]) => `--unset ${key}`).join(" ");
+    this.#warn(
+      stored.get("share.policy") === "declared"
+        ? `it keeps the policy that was declared first (${differences}); queue.update() replaces it`
+        : `it keeps what an operator has set (${differences}); varve queue config ${this.#group} ${unset} undoes that`,
+    );
   }
 
   /** Creates the dead-letter topic again, if this user may. Never rejects. */

@@ -24,11 +24,12 @@ import type {
   NamedPartition,
   Outcome,
   PipelineStatus,
+  QueueReader,
   SyncGroupRequest,
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, type PartitionId } from "@varve/model";
 import { forEachInSlices, type Holder, type LimitUse, resourceHolder } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { AbandonedGroups, type AbandonedGroupsOptions } from "./abandoned-groups.ts";
@@ -39,6 +40,7 @@ import { commitOffsets } from "./decide/commit-offsets.ts";
 import { commitStarts } from "./decide/commit-starts.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { addHistory, historyOf } from "./decide/copied-history.ts";
+import { letterOwnersOf } from "./decide/dead-letter-topic.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
 import { requireMemoryForCommit, requireMemoryToGrow } from "./decide/growth.ts";
 import { withOutputs } from "./decide/output-starts.ts";
@@ -216,6 +218,11 @@ export class GroupShard {
         ...deadLetterFieldOf(group),
       };
     });
+  }
+
+  /** Implements `QueuePeerApi.letterOwners`. */
+  letterOwners(id: PartitionId): Promise<QueueReader[]> {
+    return this.#store.read((groups) => letterOwnersOf(groups, id, this.#options.topics));
   }
 
   deleteGroup(groupId: string): Promise<void> {

@@ -105,6 +105,7 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
     },
     takeQueuePermits: { route: "coordinator", request: ["groupId", "wanted", "unused"], result: "*" },
     listShardQueues: { route: "leader", request: ["partition", "after"], result: "*" },
+    letterOwners: { route: "leader", request: ["shard", "id", "ofGroups"], result: "owners", large: "response" },
     queueReaders: { route: "leader", request: ["shard", "id", "includesStrict"], result: "readers", large: "response" },
     queueStatus: {
       route: "leader",

@@ -428,6 +428,7 @@ export interface CoordinationService {
   readonly takeQueuePermits: Rpc<ValueCodec<TakeQueuePermitsRequestInput, TakeQueuePermitsRequest, never>, ValueCodec<TakeQueuePermitsResponseInput, TakeQueuePermitsResponse, never>>;
   readonly listShardQueues: Rpc<ValueCodec<ListShardQueuesRequestInput, ListShardQueuesRequest, never>, ValueCodec<ListShardQueuesResponseInput, ListShardQueuesResponse, "queues">>;
   readonly queueReaders: Rpc<ValueCodec<QueueReadersRequestInput, QueueReadersRequest, never>, ValueCodec<QueueReadersResponseInput, QueueReadersResponse, "readers">>;
+  readonly letterOwners: Rpc<ValueCodec<LetterOwnersRequestInput, LetterOwnersRequest, never>, ValueCodec<LetterOwnersResponseInput, LetterOwnersResponse, "owners">>;
   readonly queueHeartbeat: Rpc<ValueCodec<QueueHeartbeatRequestInput, QueueHeartbeatRequest, "topicNames">, ValueCodec<QueueHeartbeatResponseInput, QueueHeartbeatResponse, "assignment" | "problems" | "partitions">>;
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
   readonly alterQueueConfig: Rpc<ValueCodec<AlterQueueConfigRequestInput, AlterQueueConfigRequest, "unset">, ValueCodec<AlterQueueConfigResponseInput, AlterQueueConfigResponse, never>>;
@@ -451,6 +452,7 @@ return {
   takeQueuePermits: rpc(proto.coordinationMethods.TakeQueuePermits, toTakeQueuePermitsRequest, fromTakeQueuePermitsRequest, toTakeQueuePermitsResponse, fromTakeQueuePermitsResponse),
   listShardQueues: rpc(proto.coordinationMethods.ListShardQueues, toListShardQueuesRequest, fromListShardQueuesRequest, toListShardQueuesResponse, fromListShardQueuesResponse),
   queueReaders: rpc(proto.coordinationMethods.QueueReaders, toQueueReadersRequest, fromQueueReadersRequest, toQueueReadersResponse, fromQueueReadersResponse),
+  letterOwners: rpc(proto.coordinationMethods.LetterOwners, toLetterOwnersRequest, fromLetterOwnersRequest, toLetterOwnersResponse, fromLetterOwnersResponse),
   queueHeartbeat: rpc(proto.coordinationMethods.QueueHeartbeat, toQueueHeartbeatRequest, fromQueueHeartbeatRequest, toQueueHeartbeatResponse, fromQueueHeartbeatResponse),
   describeQueueConfig: rpc(proto.coordinationMethods.DescribeQueueConfig, toDescribeQueueConfigRequest, fromDescribeQueueConfigRequest, toDescribeQueueConfigResponse, fromDescribeQueueConfigResponse),
   alterQueueConfig: rpc(proto.coordinationMethods.AlterQueueConfig, toAlterQueueConfigRequest, fromAlterQueueConfigRequest, toAlterQueueConfigResponse, fromAlterQueueConfigResponse),
@@ -6087,6 +6089,7 @@ export type AlterQueueConfigRequest = {
   readonly workerId?: string;
   readonly pauseKey: string | undefined;
   readonly pauseMs: number | undefined;
+  readonly pins: boolean | undefined;
 };
 export type AlterQueueConfigRequestInput = {
   readonly groupId?: string | undefined;
@@ -6097,6 +6100,7 @@ export type AlterQueueConfigRequestInput = {
   readonly workerId?: string | undefined;
   readonly pauseKey?: string | undefined;
   readonly pauseMs?: number | undefined;
+  readonly pins?: boolean | undefined;
 };
 export function toAlterQueueConfigRequest(message: contract.AlterQueueConfigRequest, bounds: Bounds): AlterQueueConfigRequest {
 return {
@@ -6108,6 +6112,7 @@ return {
   ...(message.workerId != null && { workerId: message.workerId }),
   pauseKey: message.pauseKey != null ? message.pauseKey : undefined,
   pauseMs: message.pauseMs != null ? toSafeInteger(message.pauseMs, "pause_ms") : undefined,
+  pins: message.pins != null ? message.pins : undefined,
 };
 }
 export function fromAlterQueueConfigRequest(value: AlterQueueConfigRequestInput): contract.AlterQueueConfigRequestInput {
@@ -6120,6 +6125,7 @@ return {
   workerId: value.workerId,
   pauseKey: value.pauseKey,
   pauseMs: value.pauseMs,
+  pins: value.pins,
 };
 }
 
@@ -12364,6 +12370,48 @@ return {
   shard: value.shard,
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   includesStrict: value.includesStrict,
+};
+}
+
+export type LetterOwnersResponse = {
+  readonly owners: readonly QueueReader[];
+};
+export type LetterOwnersResponseInput = {
+  readonly owners?: readonly QueueReaderInput[] | undefined;
+};
+export function toLetterOwnersResponse(message: contract.LetterOwnersResponse, bounds: Bounds): LetterOwnersResponse {
+return {
+  owners: withinBound(message.owners, "owners", bounds.owners).map((item) => toQueueReader(item, bounds)),
+};
+}
+export function fromLetterOwnersResponse(value: LetterOwnersResponseInput): contract.LetterOwnersResponseInput {
+return {
+  owners: value.owners === undefined ? undefined : value.owners.map((item) => fromQueueReader(item)),
+};
+}
+
+export type LetterOwnersRequest = {
+  readonly shard: number;
+  readonly id: PartitionId;
+  readonly ofGroups: boolean;
+};
+export type LetterOwnersRequestInput = {
+  readonly shard?: number | undefined;
+  readonly id: PartitionId;
+  readonly ofGroups?: boolean | undefined;
+};
+export function toLetterOwnersRequest(message: contract.LetterOwnersRequest, _bounds: Bounds): LetterOwnersRequest {
+return {
+  shard: atLeast(0, message.shard, "shard"),
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  ofGroups: message.ofGroups,
+};
+}
+export function fromLetterOwnersRequest(value: LetterOwnersRequestInput): contract.LetterOwnersRequestInput {
+return {
+  shard: value.shard,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  ofGroups: value.ofGroups,
 };
 }
 

@@ -35,6 +35,7 @@ import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queueFills, queuesPerPageMax } from "../limits.ts";
 import type { Spiller, SpillPorts } from "../spill/spiller.ts";
 import { memoryFillOf, memoryOfShard, type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
+import { checkDeadLetterTopic, withPins } from "./config-rules.ts";
 import {
   alterConfig,
   configOf,
@@ -236,6 +237,17 @@ export class QueueShard {
     });
   }
 
+  /** Lists the share groups that write dead letters to a topic. A gateway's queues are left to their own rules. */
+  letterOwners(topicName: string): Promise<QueueReader[]> {
+    return this.#replicated.read(({ groups }) => {
+      const owners: QueueReader[] = [];
+      for (const [groupId, { config }] of groups)
+        if (config?.get("errors.deadletterqueue.topic.name") === topicName && !config.get("share.owner"))
+          owners.push({ groupId, startOffset: 0 as Offset });
+      return owners;
+    });
+  }
+
   heartbeat({
     groupId,
     isLeaving,
@@ -272,7 +284,11 @@ export class QueueShard {
     const { groupId } = change;
     return this.#replicated.execute((state) => {
       const remaining = reconciled(change, configOf(state, groupId), this.#members.optionsOf(groupId));
-      const decision = alterConfig(state, withKeyPause(state, remaining, this.#options.clock.wallMs()));
+      const image = this.#options.image();
+      const topicNames = this.#members.of(groupId).flatMap((member) => member.topicNames);
+      checkDeadLetterTopic(remaining, { topicIds: this.topicIdsOf(groupId), topicNames }, image);
+      const paused = withKeyPause(state, remaining, this.#options.clock.wallMs());
+      const decision = alterConfig(state, withPins(paused, configOf(state, groupId), image));
       this.#requireMemory(groupId);
       return decision;
     });

@@ -2,7 +2,13 @@
 // whichever value loses no job, and every worker is told.
 
 import type { QueueConfig, QueueConfigChange, QueueProblem } from "@varve/api";
-import { parseQueueConfig, type QueueConfigKey, type QueueSettings, unionOfJobFilters } from "@varve/model";
+import {
+  isOverruled,
+  parseQueueConfig,
+  type QueueConfigKey,
+  type QueueSettings,
+  unionOfJobFilters,
+} from "@varve/model";
 
 /** A live worker, with the queue settings that its own options ask for. */
 export interface WorkerOptions {
@@ -35,9 +41,8 @@ const quotedLengthMax = 200;
 
 /**
  * Adjusts the queue settings that a starting worker wants to store. Where live workers disagree on a
- * setting, the value that loses no job wins, such as the higher delivery limit. With
- * `share.policy=declared`, workers may change nothing, so the result is empty. A change without a
- * `workerId` is returned as it is.
+ * setting, the value that loses no job wins, such as the higher delivery limit. The values
+ * that a declared policy or an operator overrules are left out. A change without a `workerId` is returned as it is.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function reconciled(
@@ -45,11 +50,12 @@ export function reconciled(
   config: QueueConfig,
   workers: readonly WorkerOptions[],
 ): QueueConfigChange {
-  const { workerId, set } = change;
+  const { workerId } = change;
   if (workerId === undefined) return change;
-  if (config.get("share.policy") === "declared") return { ...change, set: new Map(), unset: [] };
+  const set = new Map([...change.set].filter(([key, text]) => !isOverruled(config, key, text)));
+  const unset = change.unset.filter((key) => !isOverruled(config, key, ""));
   const self = workers.find(({ memberId }) => memberId === workerId);
-  if (self === undefined) return change;
+  if (self === undefined) return { ...change, set, unset };
   const [stored, wanted] = [parseQueueConfig(config), parseQueueConfig(set)];
   const entries = [...set].map(([name, text]): [string, string] => {
     const key = name as QueueConfigKey;
@@ -61,7 +67,7 @@ export function reconciled(
     const isDisputed = choose !== undefined && self.settings.has(key) && workers.some(objects);
     return [key, isDisputed ? String(choose(stored[key], wanted[key])) : text];
   });
-  return { ...change, set: new Map(entries) };
+  return { ...change, set: new Map(entries), unset };
 }
 
 /** Describes the first difference in settings or topics between this worker and another worker of its queue. */
@@ -95,7 +101,8 @@ function topicsOf({ topicNames }: WorkerOptions): string {
 }
 
 function differingKey(one: QueueConfig, other: QueueConfig, stored: QueueConfig): string | undefined {
-  for (const [key, text] of one) if ((other.get(key) ?? stored.get(key)) !== text) return key;
+  for (const [key, text] of one)
+    if (!isOverruled(stored, key, text) && (other.get(key) ?? stored.get(key)) !== text) return key;
   return undefined;
 }
 

@@ -91,7 +91,7 @@ export async function alterGroup(
     // A bad setting of either kind must change nothing.
     if (forConsumers.length > 0) await api.alterSettings({ ...change, validateOnly: true }, signal);
     const unset = deletedKeys(forQueue, queueConfigTable);
-    await queues.alterQueueConfig({ groupId: resourceName, set, unset, validateOnly }, signal);
+    await queues.alterQueueConfig({ groupId: resourceName, set, unset, validateOnly, pins: true }, signal);
   }
   if (forConsumers.length > 0) await api.alterSettings(change, signal);
 }

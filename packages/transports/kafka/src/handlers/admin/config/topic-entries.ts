@@ -20,6 +20,10 @@ const defaultEntries = Object.entries(topicConfigTable).map(([key, property]) =>
   readOnly: isManagedTopicKey(key),
 }));
 
+function isListedOnlyIfSet(name: string): boolean {
+  return removedFromKafka.has(name) || isManagedTopicKey(name) || name === "queue.start.offset";
+}
+
 export function topicEntries(
   api: Pick<InspectionApi, "inheritedValues">,
   topic: Pick<TopicView, "name" | "configTexts">,
@@ -28,7 +32,7 @@ export function topicEntries(
   const overrides = new Map(topic.configTexts);
   const inherited = api.inheritedValues(topic);
   return defaultEntries
-    .filter(({ name }) => overrides.has(name) || !(removedFromKafka.has(name) || isManagedTopicKey(name)))
+    .filter(({ name }) => overrides.has(name) || !isListedOnlyIfSet(name))
     .map((builtIn) => {
       const { name } = builtIn;
       const entry = layered(builtIn, inherited.get(name as TopicConfigKey) ?? [], brokerSynonyms.get(name));
