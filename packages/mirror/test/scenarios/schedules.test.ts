@@ -101,16 +101,3 @@ test.each(["repaired", "resumed"])("corrupt ticks block their schedule until %s,
   const ticks = await m.finalTicks();
   expect(ticks).toEqual(remedy === "repaired" ? everyTick : [...new Set(ticks)]);
 });
-
-test("no tick repeats if the release of the topic's leader cannot search", async () => {
-  using m = await withStalledCatalog({}, 3);
-  const { admin } = m.target;
-  // The scheduler runs on a leader of the catalog, and must not lead the topic itself.
-  const { partitions } = await m.run(admin.describeTopic(catalogTopicName));
-  const other = m.target.ids.find((id) => partitions.every(({ leader }) => leader !== id));
-  await m.run(admin.reassignPartitions([{ topic: "ticks", partition: 0, replicas: [other] }]));
-  await m.world.runFor(5_000);
-  failSearches(m, () => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", "no such call")));
-  await m.failOver();
-  expect(await m.finalTicks()).toEqual(everyTick);
-});

@@ -13,11 +13,15 @@ function noRightsError({ session }: BusCaller, virtualHost: string): ExchangeErr
 }
 
 export class HostRights {
-  /** Whether a client needs a permission in a virtual host to use it. */
-  readonly isEnforced: boolean;
+  readonly #config: ProtocolContext["config"];
 
   constructor({ config }: ProtocolContext) {
-    this.isEnforced = config["access.control"] === "enforce";
+    this.#config = config;
+  }
+
+  /** Whether a client needs a permission in a virtual host to use it. */
+  get isEnforced(): boolean {
+    return this.#config["access.control"] === "enforce";
   }
 
   /** Whether the caller has a permission in the virtual host, or needs none. The host need not exist. Not audited. */
