@@ -51,7 +51,7 @@ export interface CreateTopicOptions extends ChangeOptions {
 
 export interface RecordsBefore {
   readonly partition: number;
-  /** The new log start offset. Defaults to the high watermark, which deletes every committed record. */
+  /** The new log start offset. Leave it out to delete every committed record; `undefined` is rejected. */
   readonly before?: Offset | undefined;
 }
 

@@ -18,7 +18,15 @@ export async function deleteRecords(
   records: readonly RecordsBefore[],
   options: CallOptions,
 ): Promise<readonly Offset[]> {
-  for (const entry of records) context.unknownOptions.check("deleteRecords", entry);
+  for (const entry of records) {
+    if (entry.before !== undefined) context.unknownOptions.check("deleteRecords", entry);
+    // Only `{ partition }` means all records. A misnamed `before`, or a lookup that found no offset, must not.
+    const other = Object.keys(entry).find((key) => key !== "partition");
+    if (entry.before !== undefined || other === undefined) continue;
+    const problem = "before" in entry ? "before is undefined" : `unknown option "${other}"`;
+    const remedy = "give an offset as before, or only partition to delete all records";
+    throw new ClusterError("INVALID_CONFIG", `deleteRecords: ${problem}; ${remedy}. Nothing was deleted`);
+  }
   // Resolved before the first attempt, so that a delayed attempt cannot delete newer records.
   const unbounded = records
     .filter(({ before }) => before === undefined)
@@ -34,16 +42,5 @@ export async function deleteRecords(
     partition,
     before: before ?? ends.next().value?.offset,
   }));
-  records.forEach((entry, at) => {
-    // Ignoring a misnamed `before` would delete records that the caller means to keep.
-    const misnamed = Object.entries(entry).find(
-      ([key, value]) => /offset|before/i.test(key) && Number(value) >= 0 && Number(value) < items[at]!.before!,
-    );
-    if (entry.before !== undefined || misnamed === undefined) return;
-    throw new ClusterError(
-      "INVALID_CONFIG",
-      `deleteRecords: unknown option "${misnamed[0]}"; use before. Nothing was deleted`,
-    );
-  });
   return callLeaders(context, operation, items, options.signal);
 }
