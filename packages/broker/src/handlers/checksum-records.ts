@@ -110,7 +110,8 @@ class ChecksumChain {
     if (!(yield* reader.tryOpen(batch))) return this.addHeader(sum, batch);
     let { checksum, byteLength } = sum;
     yield* reader.scan(() => {
-      if (reader.isTombstone || reader.offset < from) return;
+      // The replicas that 0.5.0 or an earlier release has compacted lack the records without a key.
+      if (reader.isTombstone || reader.keyLength < 0 || reader.offset < from) return;
       const { encodedFields } = reader;
       this.#view.setUint32(0, checksum);
       this.#view.setUint32(4, crc32c(encodedFields, 0, encodedFields.length, this.#compression));

@@ -105,7 +105,8 @@ export class BatchCleaner {
     const keep = () => {
       if (isMarker) return !hasExpired;
       if (reader.offset >= endOffset) return true;
-      return reader.keyLength >= 0 && !superseded.has(reader) && !(hasExpired && reader.isTombstone);
+      // A record without a key is from before the topic became compacted. Unlike in Kafka it stays, as none replaces it.
+      return (reader.keyLength < 0 || !superseded.has(reader)) && !(hasExpired && reader.isTombstone);
     };
     let kept = 0;
     let keptBytes = 0;

@@ -162,7 +162,7 @@ test("a follower that ends inside a gap continues, with the leader's epochs and 
     expect(follower.appendAsLeader(produced(8), 6, nowMs)).toMatchObject({ kind: "appended" });
   }));
 
-test("turning compaction on drops keyless records and keeps unparsable batches; turning it off stops it", () =>
+test("turning compaction on keeps keyless records and unparsable batches; turning it off stops it", () =>
   withLog({ "cleanup.policy": ["delete"] }, async ({ log, nowMs, clean }) => {
     const broken = batchOf(
       [
@@ -186,7 +186,7 @@ test("turning compaction on drops keyless records and keeps unparsable batches; 
     await log.configure(compacted());
     await clean();
     const [first, second] = await readAll(log, 0, 4);
-    expect(recordsIn([first!])).toMatchObject([{ key: "a", value: "1" }]);
+    expect(recordsIn([first!])).toMatchObject([{ value: "0" }, { key: "a", value: "1" }]);
     expect(second).toEqual(broken);
     await log.configure(compacted({ "cleanup.policy": ["delete"] }));
     await fill(log, 20, 1, nowMs);
