@@ -280,3 +280,11 @@ test("an ACL with a key prefix is created, explained, listed and deleted only on
     acls: [{ keyPrefix: "d/${user}/" }],
   });
 });
+
+test("removing all rules of a user leaves no grant on a key prefix, and a listing in JSON omits no deny rule", async () => {
+  await admin("acl allow gus read --topic fleet --key-prefix d/");
+  await admin("acl deny gus read --topic fleet --key-prefix d/secret/");
+  expect(await adminJson("acl ls gus")).toMatchObject([{ permission: "deny", keyPrefix: "d/secret/" }]);
+  expect((await adminJson("acl rm gus --yes")).acls).toHaveLength(2);
+  expect((await admin("acl test gus read --topic fleet --key d/1")).code).toBe(7);
+});

@@ -66,12 +66,12 @@ function withAcls(acls: readonly Acl[]): MetadataImage {
 
 const withAlice = withUsers(empty, user({ set: [credential(sha256)] })).image;
 
-test("a user keeps its id and other credentials across changes, and gets a new id when recreated", () => {
+test("a user keeps its id across changes, and gets a new id when recreated", () => {
   const { userId } = withAlice.users.get("alice")!;
   const changed = withUsers(
     withAlice,
-    user({ set: [credential(sha512)] }),
     user({ set: [credential(sha256, 2)] }),
+    user({ set: [credential(sha512)] }),
   ).image;
   expect(changed.users.get("alice")).toEqual({
     name: "alice",
@@ -87,6 +87,12 @@ test("a user keeps its id and other credentials across changes, and gets a new i
   );
   expect(recreated.results).toEqual([undefined, undefined]);
   expect(recreated.image.users.get("alice")!.userId).not.toBe(userId);
+});
+
+test("a new password for one mechanism ends the old one for the other", () => {
+  const both = withUsers(withAlice, user({ set: [credential(sha512)] })).image;
+  const changed = withUsers(both, user({ set: [credential(sha512, 2)] })).image;
+  expect(changed.users.get("alice")!.credentials).toEqual([credential(sha512, 2)]);
 });
 
 test("removing the last credential removes the user", () => {

@@ -45,8 +45,10 @@ function alterUser(image: MetadataImage, change: UserChange, freshId: string, no
   if (before === undefined && users.size >= usersMax) {
     throw new ClusterError("POLICY_VIOLATION", `the cluster has ${usersMax} users, which is the limit`);
   }
-  const kept =
-    remove === "all" ? [] : (before?.credentials ?? []).filter(({ mechanism }) => !remove.includes(mechanism));
+  const old = before?.credentials ?? [];
+  // Kafka's tools change one mechanism at a time. The other would keep the former password valid.
+  const isNewPassword = set.some(({ mechanism }) => old.some((credential) => credential.mechanism === mechanism));
+  const kept = remove === "all" || isNewPassword ? [] : old.filter(({ mechanism }) => !remove.includes(mechanism));
   const candidates = [...set.map(copyOf), ...kept];
   const credentials = scramMechanisms.flatMap(
     (mechanism) => candidates.find((credential) => credential.mechanism === mechanism) ?? [],

@@ -11,10 +11,13 @@ export async function run(invocation: Invocation<FilterFlags>): Promise<number> 
   const filters = filtersOf(invocation, "match");
   const acls = await withCluster(invocation, ({ admin }) => findAcls(admin, withKeyPrefixes(filters), signal));
   if (flags.format === "json") {
-    // A script that copies ACLs and does not know the field would grant the whole topic.
-    const shown = acls.filter(({ keyPrefix }) => keyPrefix === undefined || flags["key-prefix"] !== undefined);
+    // A script that copies ACLs and does not know the field would grant the whole topic, or deny it.
+    const shown = acls.filter(
+      ({ keyPrefix, permission }) =>
+        keyPrefix === undefined || permission === "deny" || flags["key-prefix"] !== undefined,
+    );
     output.json(shown);
-    if (shown.length < acls.length) say("varve: ACLs with a key prefix are left out; add --key-prefix '*'");
+    if (shown.length < acls.length) say("varve: allow rules with a key prefix are left out; add --key-prefix '*'");
   } else if (acls.length === 0) say("no ACL matches; `varve acl allow` creates one");
   else output.print(aclTable(acls));
   return 0;

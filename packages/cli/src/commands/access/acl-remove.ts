@@ -18,11 +18,15 @@ export async function run(invocation: Invocation<FilterFlags & typeof removeFlag
   const deleted = flags.yes && !flags["dry-run"];
   const { acls, isKeyPrefixLeft } = await withCluster(invocation, async ({ admin }) => {
     const all = await findAcls(admin, withKeyPrefixes(filters), signal);
-    const selected = all.filter(({ keyPrefix }) => keyPrefix === undefined || flags["key-prefix"] !== undefined);
+    // The removal of a whole topic's rule is how a user is confined to some of its keys.
+    const sparesKeys =
+      flags["key-prefix"] === undefined && filters.some(({ resourceName }) => resourceName !== undefined);
+    const selected = all.filter(({ keyPrefix }) => keyPrefix === undefined || !sparesKeys);
     const isKeyPrefixLeft = selected.length < all.length;
     if (!deleted) return { acls: selected, isKeyPrefixLeft };
     const removed: (readonly Acl[])[] = [];
-    for (const filter of filters) removed.push(await admin.security.deleteAcls(filter, { signal }));
+    for (const filter of filters)
+      removed.push(await admin.security.deleteAcls({ ...filter, includeKeyPrefixes: !sparesKeys }, { signal }));
     return { acls: distinctAcls(removed.flat()), isKeyPrefixLeft };
   });
   if (isKeyPrefixLeft) say("varve: ACLs with a key prefix stay; to delete them, give that prefix or --key-prefix '*'");

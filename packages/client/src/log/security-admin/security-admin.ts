@@ -149,12 +149,14 @@ export class SecurityAdmin {
   }
 
   /**
-   * Deletes the matching ACLs atomically. An empty filter matches all without a key prefix.
+   * Deletes the matching ACLs atomically. An empty filter matches all. One that names a resource spares the ACLs
+   * with a key prefix, unless it has `keyPrefix` or `includeKeyPrefixes`.
    * @returns the deleted ACLs.
    */
   async deleteAcls(filter: AclFilter, options: CallOptions = {}): Promise<readonly Acl[]> {
     checkAclFilter(filter);
-    return this.#changeOne("deleting ACLs", (api, signal) => api.deleteAcls([filter], signal), options);
+    const whole = { ...filter, includeKeyPrefixes: filter.includeKeyPrefixes ?? filter.resourceName === undefined };
+    return this.#changeOne("deleting ACLs", (api, signal) => api.deleteAcls([whole], signal), options);
   }
 
   /**
