@@ -23,8 +23,8 @@ export interface QueueSpec {
   /** Where a new queue starts to read its topic. */
   readonly from: "earliest" | "latest";
   /**
-   * The share group settings of a new queue. By default a queue has no delivery limit, no backoff and no
-   * dead-letter topic.
+   * The share group settings of a new queue. By default a queue has no delivery limit and no backoff, and the
+   * dead-letter topic `dlq.TOPIC`.
    */
   readonly settings?: { readonly [Key in QueueConfigKey]?: string } | undefined;
   /**

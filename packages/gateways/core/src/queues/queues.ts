@@ -1,7 +1,7 @@
 // Consumes share groups for the connections of all protocols. Design: docs/decisions/0025-gateway.md.
 
 import type { Catalog, CatalogService, HostedTable } from "@varve/api";
-import { ClusterError, invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
+import { ClusterError, invariant, parseQueueConfig, temporaryQueueOwner, topicNameLengthMax } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import { type NodeClient, shuttingDown } from "../node-client.ts";
@@ -38,7 +38,6 @@ interface RunningQueue {
 const defaultSettings = {
   "share.delivery.count.limit": "-1",
   "share.retry.backoff.ms": "0",
-  "errors.deadletterqueue.topic.name": "",
 };
 
 /**
@@ -166,7 +165,9 @@ function lostContact(): ClusterError {
  * @throws {ClusterError} INVALID_CONFIG
  */
 function settingsOf(queue: QueueSpec): ReadonlyMap<string, string> {
-  const settings = new Map(Object.entries({ ...defaultSettings, ...queue.settings }));
+  // Without a dead-letter topic, a delivery limit that an operator sets later would drop messages.
+  const deadLetters = { "errors.deadletterqueue.topic.name": `dlq.${queue.topic}`.slice(0, topicNameLengthMax) };
+  const settings = new Map(Object.entries({ ...defaultSettings, ...deadLetters, ...queue.settings }));
   if (queue.filter !== undefined) settings.set("share.filter", groupFilterOf(queue));
   // Any subscriber can create one and leave, so it must not keep a shared topic from expiring.
   if (queue.isTemporary) settings.set("share.retention.strict", "true").set("share.owner", temporaryQueueOwner);

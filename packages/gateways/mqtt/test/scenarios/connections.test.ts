@@ -116,6 +116,25 @@ describe("a connection", () => {
     }),
   );
 
+  test("that uses up a shared message's deliveries does not lose it, although no dead-letter topic was named", () =>
+    onOneNode(async ({ connect, world, varve }, node) => {
+      const worker = await connect(node, "worker", { clean: false, protocolVersion: 4 });
+      await worker.subscribe("$share/workers/jobs", 1);
+      const { groupId } = (await world.run(varve.admin.queues.list()))[0]!;
+      expect((await world.run(varve.admin.describeHealth())).findings ?? []).toEqual([]);
+      await world.run(varve.admin.queues.configure(groupId, { set: { "share.delivery.count.limit": 1 } }));
+      await world.runFor(10_000);
+      (await connect(node, "writer")).send(publishOf("jobs", "poison", 1, 1));
+      await worker.next("publish");
+      await worker.disconnect();
+      await world.runFor(60_000);
+      expect(JSON.stringify((await world.run(varve.admin.describeHealth())).findings)).toContain("dlq.mqtt");
+      await world.run(varve.admin.createTopic({ name: "dlq.mqtt" }));
+      await world.runFor(60_000);
+      const letters = await world.run(Array.fromAsync(varve.consume("dlq.mqtt", { from: "earliest", until: "end" })));
+      expect(letters.map((letter) => letter.text())).toEqual(["poison"]);
+    }));
+
   test.each([1, 2])("that runs shared messages concurrently loses only the one that kills it, in %i groups", (groups) =>
     onOneNode(async ({ connect, world, varve }, node) => {
       const options = { clean: false, protocolVersion: 4 } as const;
