@@ -206,6 +206,6 @@ function clientOf(socket: Socket, security: ConnectionSecurity, source: RequestS
     address: formatAddress(source.ip),
     certificate: undefined,
     isTls: isHopPrivate && source.isTls,
-    isLoopback: isHopPrivate && isLoopback(source.ip),
+    isLoopback: isHopPrivate && source.isLocal,
   };
 }

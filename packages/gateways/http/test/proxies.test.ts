@@ -62,3 +62,13 @@ test("a password needs TLS between a remote client and the proxy", async () => {
   expect((await via("http")).json).toMatchObject({ status: 401, detail: expect.stringContaining("needs TLS") });
   expect((await via("https")).json).toMatchObject({ user: "admin" });
 });
+
+test("a local proxy that is not listed passes on no password that has crossed the network without TLS", async () => {
+  await using unlisted = await startCluster({ brokers: 1, http: true, superUser: admin });
+  const get = httpClient(unlisted.httpUrls[0]!, { headers: basic(admin) });
+  const via = async (client: string, scheme: string) =>
+    (await get("GET /v1/session", undefined, { "x-forwarded-for": client, "x-forwarded-proto": scheme })).json;
+  expect(await via("127.0.0.1", "http")).toMatchObject({ user: "admin" });
+  expect(await via("192.0.2.7", "http")).toMatchObject({ status: 401, detail: expect.stringContaining("needs TLS") });
+  expect(await via("192.0.2.7", "https")).toMatchObject({ user: "admin" });
+});

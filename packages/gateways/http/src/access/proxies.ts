@@ -2,14 +2,17 @@
 
 import type { IncomingMessage } from "node:http";
 import { BlockList, isIP } from "node:net";
+import { isLoopback } from "@varve/model";
 import { type ConnectionSecurity, formatAddress, splitAddress } from "@varve/runtime";
 import { HttpError } from "../problem.ts";
 
 export interface RequestSource {
   /** The client's IP address. */
   readonly ip: string;
-  /** Whether a trusted proxy has named the client. The connection then also carries the requests of other clients. */
+  /** Whether a proxy has named the client. The connection then also carries the requests of other clients. */
   readonly isForwarded: boolean;
+  /** Whether the client is on this machine. */
+  readonly isLocal: boolean;
   /** The host and port that the client asked for, in lower case. */
   readonly host: string;
   /** Whether the client used TLS. */
@@ -39,16 +42,23 @@ export class TrustedProxies {
    */
   sourceOf(request: IncomingMessage, { isTls }: ConnectionSecurity): RequestSource {
     const { headers, socket } = request;
+    const peer = unmapped(socket.remoteAddress ?? "");
     const direct = {
-      ip: unmapped(socket.remoteAddress ?? ""),
+      ip: peer,
+      isLocal: isLoopback(peer),
       isForwarded: false,
       host: headers.host?.toLowerCase() ?? "",
       isTls,
       prefix: "",
     };
-    if (!this.#trusts(direct.ip)) return direct;
     // Each proxy appends its own client. What precedes the first untrusted one could be forged.
     const hops = valuesOf(request, "x-forwarded-for");
+    if (!this.#trusts(peer)) {
+      // A local proxy that is not listed gains nothing by its headers. But they show if a password crosses the network.
+      const isRemote = direct.isLocal && hops.length > 0 && !isLoopback(unmapped(hops.at(-1)!));
+      const isExposed = isRemote && /^(?:http|ws)$/i.test(valuesOf(request, "x-forwarded-proto").at(-1) ?? "http");
+      return isExposed ? { ...direct, isForwarded: true, isLocal: false, isTls: false } : direct;
+    }
     const isForwarded = hops.length > 0;
     let { ip } = direct;
     while (hops.length > 0 && this.#trusts(ip)) ip = ipOf(hops.pop()!);
@@ -59,6 +69,7 @@ export class TrustedProxies {
     return {
       ip,
       isForwarded,
+      isLocal: isLoopback(ip),
       host: host?.toLowerCase() ?? direct.host,
       isTls: scheme === undefined ? isTls : /^(?:https|wss)$/i.test(scheme),
       prefix: prefix.replace(/\/$/, ""),
