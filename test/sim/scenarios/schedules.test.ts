@@ -213,3 +213,13 @@ test("ticks that have begun are rebuilt if they grow too old, and count as misse
     expect(counted("missed")).toBe(names.length);
     expect((await world.run(admin.schedules.describe("a"))).missedTicks).toBe(1);
   }));
+
+test("a service that upserts with `startAt: now` more often than the interval still gets its ticks", () =>
+  inCluster({}, async ({ world, varve, ticksOf }) => {
+    const startMs = varve.now();
+    for (let start = 0; start < 8; start += 1) {
+      await world.run(varve.admin.schedules.upsert("d", { ...definition, everyMs: 3_000, startAt: varve.now() - 1 }));
+      await world.runFor(1_000);
+    }
+    expect((await ticksOf("d")).map((tickMs) => tickMs - startMs)).toEqual([2_999, 5_999]);
+  }));

@@ -47,6 +47,8 @@ const attemptsMax = 20;
  * schedule can fire faster than a call completes.
  */
 const progressAttemptsMax = 3;
+/** A `startAt` that is at most this old counts as now. */
+const recentMs = 60_000;
 const pageBytesTarget = 1_048_576;
 /**
  * How far ahead a preview looks for a schedule's firing times: a hundred years. This bounds the work for a cron
@@ -180,8 +182,8 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
         throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${quoted} does not exist; create it first`);
       }
       const { user, host } = caller;
-      const wanted = { definition, topicId: topic.topicId, user, host, userId: image.users.get(user)?.userId ?? "" };
-      throwIfFailed(new Schedule(context, name, { ...wanted, isPaused: false, sinceMs: 0 }).checkRecord(topic));
+      const requested = { definition, topicId: topic.topicId, user, host, userId: image.users.get(user)?.userId ?? "" };
+      throwIfFailed(new Schedule(context, name, { ...requested, isPaused: false, sinceMs: 0 }).checkRecord(topic));
       const limitKeys = caller.managesAll() ? [fullKey] : [fullKey, ownerFullKey(user)];
       const notFull = limitKeys.map((key): CatalogChange => ({ kind: "check", key, ifVersion: 0 }));
 
@@ -192,16 +194,18 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
           const firedMs = cursorOf({ sinceMs: nowMs }, progressOf(stored));
           const sinceMs = firedMs < nowMs + clockSkewMsMax ? firedMs : nowMs;
           const lastUpsert = { callId, change: "created" } as const;
-          const create = putSpec(name, { ...wanted, isPaused: false, sinceMs, lastUpsert }, 0);
+          const create = putSpec(name, { ...requested, isPaused: false, sinceMs, lastUpsert }, 0);
           return ["created", create, { kind: "delete", key: progressKey(name) }, ...notFull];
         }
         const { schedule, entry, progress } = found;
         const old = schedule.spec;
+        const timing = withKeptStart(definition.timing, old.definition.timing, nowMs);
+        const wanted = { ...requested, definition: { ...definition, timing } };
         const isSame = equalBytes(specCodec.encode({ ...old, ...wanted, host: old.host }), entry.value);
         if (isSame && callId !== 0 && old.lastUpsert?.callId === callId) return [old.lastUpsert.change];
         // Replicas of a service call from different hosts. The stored host matters only if it has lost its permission.
         if (isSame && (old.host === host || context.mayWrite(old, topic.name))) return ["unchanged"];
-        const keepsTicks = hasSameTicks(old.definition.timing, definition.timing) && schedule.nextTickMs(progress);
+        const keepsTicks = hasSameTicks(old.definition.timing, timing) && schedule.nextTickMs(progress);
         const lastUpsert = { callId, change: "updated" } as const;
         const spec = { ...old, ...wanted, sinceMs: keepsTicks ? old.sinceMs : nowMs, lastUpsert };
         const grows = specCodec.encode(spec).length > entry.value.length;
@@ -305,6 +309,16 @@ function countMissed(
   if (attempt > progressAttemptsMax) return [];
   const counted = schedule.withMissed(progress, nowMs + 1, { missed: "skip", graceMs: 0 });
   return counted === progress ? [] : [{ ...putProgress(schedule.name, counted), ifVersion: stored?.version ?? 0 }];
+}
+
+/**
+ * Gives a timing that starts now the start of the running schedule, if they are otherwise equal. With
+ * `startAt: Date.now()`, a service that restarts more often than its interval would never get a tick.
+ */
+function withKeptStart(timing: ScheduleTiming, old: ScheduleTiming, nowMs: number): ScheduleTiming {
+  const kept = { ...timing, startAtMs: old.startAtMs };
+  const startsNow = timing.startAtMs !== undefined && timing.startAtMs <= nowMs && nowMs - timing.startAtMs < recentMs;
+  return startsNow && old.startAtMs !== undefined && old.startAtMs <= nowMs && hasSameTicks(kept, old) ? kept : timing;
 }
 
 function hasSameTicks(one: ScheduleTiming, other: ScheduleTiming): boolean {
