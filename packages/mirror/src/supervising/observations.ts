@@ -168,7 +168,7 @@ export class Observations {
     const problems = Array.from(this.#problems, ([activity, { message }]) => `${activity}: ${message}`);
     if (problems.length === 0 && this.behindMs > slowCutMs && (isPromoting || !isPaused))
       problems.push(isPromoting ? waitsFor : `offsets and queues wait for the records: ${waitsFor}`);
-    const rank = ({ state }: MirroredTopicStatus) => ["paused", "failing", "copying", "ended"].indexOf(state);
+    const rank = ({ state }: MirroredTopicStatus) => ["paused", "failing", "ended", "copying"].indexOf(state);
     return {
       name,
       from,

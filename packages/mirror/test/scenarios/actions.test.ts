@@ -80,16 +80,29 @@ test("a paused mirror copies nothing, also after a restart, until it is resumed"
   expect(await target.read("orders")).toHaveLength(5);
 });
 
-test("a removal deletes the copies and nothing else, also while the source is lost", async () => {
+test("a removal deletes the copies and nothing else, and needs force while the source is lost", async () => {
   using m = await mirrored();
   const { source, target, run } = m;
   await run(target.admin.createTopic({ name: "local" }));
   source.machine(1).kill("power");
-  await run(target.mirrors.remove("m", { validateOnly: true }));
+  await m.eventually(() =>
+    expect(run(target.mirrors.remove("m", { validateOnly: true }))).rejects.toThrow("last copy"),
+  );
+  await expect(run(target.mirrors.remove("m"))).rejects.toThrow("last copy");
+  await run(target.mirrors.remove("m", { validateOnly: true, force: true }));
   expect(await run(target.admin.listTopics())).toHaveLength(3);
-  await run(target.mirrors.remove("m"));
+  await run(target.mirrors.remove("m", { force: true }));
   expect(await run(target.admin.listTopics())).toMatchObject([{ name: "local" }]);
   expect(await run(target.mirrors.list())).toEqual([]);
+});
+
+test("a removal is rejected while the mirror has a topic that its source has deleted", async () => {
+  using m = await mirrored();
+  const { source, target, run } = m;
+  await run(source.admin.deleteTopic("orders"));
+  await m.eventually(() =>
+    expect(run(target.mirrors.remove("m", { validateOnly: true }))).rejects.toThrow("topic orders is ended"),
+  );
 });
 
 test("a standby is neither split nor removed", async () => {

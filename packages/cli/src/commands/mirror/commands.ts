@@ -3,7 +3,7 @@
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { changeFlags } from "../group/flags.ts";
-import { createFlags, promoteFlags } from "./flags.ts";
+import { createFlags, promoteFlags, removeFlags } from "./flags.ts";
 
 const onCluster = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
 const shared = ["format", "bootstrap", "timeout"];
@@ -58,7 +58,7 @@ export const mirrorCommands: readonly Command[] = [
     path: "mirror remove",
     about: "Remove a mirror, and delete its copies of the topics",
     arguments: [{ usage: "<name>", about: "The mirror" }],
-    flags: { ...onCluster, ...changeFlags },
+    flags: { ...onCluster, ...changeFlags, ...removeFlags },
     shared,
     example: "mirror remove legacy --yes",
     load: () => import("./mirror-remove.ts"),

@@ -95,3 +95,8 @@ export const promoteFlags = {
   },
 } as const;
 promoteFlags satisfies FlagTable;
+
+export const removeFlags = {
+  force: { kind: "switch", about: "Delete the copies even if the source is unreachable, or lacks their records" },
+} as const;
+removeFlags satisfies FlagTable;

@@ -6,16 +6,21 @@ import type { connectionFlags, formatFlags, timeoutFlags } from "../../definitio
 import { counted } from "../../terminal/table.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { exitOfPlan, isApproved } from "../plan.ts";
+import type { removeFlags } from "./flags.ts";
 import { credentialsNote, findMirror, problemLines } from "./status.ts";
 
-type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof changeFlags;
+type Flags = typeof formatFlags &
+  typeof connectionFlags &
+  typeof timeoutFlags &
+  typeof changeFlags &
+  typeof removeFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const removed = isApproved(flags);
   const mirror = await withCluster(invocation, async ({ admin: { mirrors } }) => {
     const found = findMirror(await mirrors.list({ signal }), args[0]!);
-    await mirrors.remove(found.name, { validateOnly: !removed, signal });
+    await mirrors.remove(found.name, { validateOnly: !removed, force: flags.force, signal });
     return found;
   });
   const { name, topicCount } = mirror;

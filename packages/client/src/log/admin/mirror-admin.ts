@@ -159,10 +159,16 @@ export class MirrorAdmin {
 
   /**
    * Removes a mirror, and deletes the topics that it has copied. The ACLs and schemas that it has copied stay.
-   * @throws {ClusterError} RESOURCE_NOT_FOUND; POLICY_VIOLATION for a standby (a mirror of a whole Varve cluster).
+   * @throws {ClusterError} RESOURCE_NOT_FOUND; POLICY_VIOLATION for a standby (a mirror of a whole Varve cluster), and
+   * without `force` if a copy may be the last one, because the source is unreachable or lacks its records.
    */
-  async remove(name: string, options: CallOptions & { readonly validateOnly?: boolean } = {}): Promise<void> {
-    const { signal, validateOnly } = options;
+  async remove(
+    name: string,
+    options: CallOptions & { readonly validateOnly?: boolean; readonly force?: boolean } = {},
+  ): Promise<void> {
+    const { signal, validateOnly, force } = options;
+    for (const mirror of force ? [] : await this.list({ signal }))
+      if (!mirror.isStandby && (mirror.name === name || isSplitFrom(name, mirror))) rejectIfLastCopy(mirror);
     await this.#change(name, { kind: "remove" }, options);
     // The mirror ends as a promotion without topics.
     const isEnding = (one: MirrorStatus) => one.isPromoting && (one.name === name || isSplitFrom(name, one));
@@ -245,4 +251,15 @@ function configOf(spec: MirrorSpec): Map<string, string> {
     principals: users.length > 0 ? JSON.stringify(Object.fromEntries(users)) : undefined,
   };
   return new Map(Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [[key, String(value)]])));
+}
+
+function rejectIfLastCopy({ name, topics, problems }: MirrorStatus): void {
+  const topic = topics.find(({ state }) => state === "paused" || state === "ended");
+  const cause = topic === undefined ? problems[0] : `topic ${topic.name} is ${topic.state}: ${topic.problem}`;
+  if (cause === undefined) return;
+  const remedy = "promote it with force to keep the topics, or remove it with force to delete them";
+  throw new ClusterError(
+    "POLICY_VIOLATION",
+    `mirror ${name} may hold the last copy of its records (${cause}); ${remedy}`,
+  );
 }
