@@ -437,6 +437,7 @@ export function createBroker(
     logBounds: localBounds,
     logSizes: (ids) => logSizes(context, ids),
     producerState: (query) => producerState(context, query),
+    checkRemoteSegment: (query, within) => tiering.checkRemoteSegment(query, within),
     readIntactBatches: (query) => readIntactBatches(logs, query),
     verifyLog: (query) => verifyLog(context, query),
     logPositions: (queries) => logPositions(logs, clock, incarnation, queries),

@@ -27,6 +27,7 @@ import type {
   PeerStreamEvents,
   ProducerStateQuery,
   QueuePeerApi,
+  RemoteSegmentQuery,
   ReplicaStart,
   ScheduleStore,
   SecurityStore,
@@ -142,6 +143,8 @@ export interface Broker {
   readIntactBatches(query: IntactBatchesQuery): Promise<IntactCopies>;
   /** Returns the producer state at an offset, for a follower with an empty log. Implements `NodeApi.producerState`. */
   producerState(query: ProducerStateQuery): Promise<ReplicaStart>;
+  /** Implements `NodeApi.checkRemoteSegment`. */
+  checkRemoteSegment(query: RemoteSegmentQuery, signal: AbortSignal): Promise<void>;
   /** Tells the controller how far local logs reach, for an election. Implements `NodeApi.logPositions`. */
   logPositions(queries: readonly LogPositionQuery[]): Promise<readonly LogPosition[]>;
   /** Hands leaderships to other brokers, if there are any, waiting at most `graceMs`. */

@@ -31,6 +31,7 @@ export function peerApi(
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
       logSizes: async (ids) => requireRole(broker, "broker").logSizes(ids),
       producerState: async (query) => requireRole(broker, "broker").producerState(query),
+      checkRemoteSegment: async (...call) => requireRole(broker, "broker").checkRemoteSegment(...call),
       readIntactBatches: async (query) => requireRole(broker, "broker").readIntactBatches(query),
       verifyLog: async (query) => requireRole(broker, "broker").verifyLog(query),
       locateNode: async (nodeId) => addressesOf((controller ?? broker!).image, nodeId),

@@ -1,7 +1,7 @@
 // Tiered topics on a store that lies or loses objects, and on a corrupt or filling disk.
 
 import { nodeCompression } from "@varve/runtime/node";
-import { healthyObjectStore, type SimObject } from "@varve/sim";
+import { healthyObjectStore, type SimObject, SimObjectStore } from "@varve/sim";
 import { decodeManifest } from "@varve/tiered";
 import { expect, test } from "vitest";
 import { filesOf } from "./cold-copy.ts";
@@ -23,6 +23,46 @@ test.each(["droppedPutRate", "corruptPutRate"])("records stay on disk while the 
     expect(await readAll(tiered, "t")).toEqual(written);
   }),
 );
+
+test("records stay on disk while a follower has another store than its leader, as with a local directory", () =>
+  inTieredWorld({}, async (tiered) => {
+    const { world, varve, servers, written, write, awaitTiered, leader, replicaOn } = tiered;
+    const follower = servers.find((server) => server.isBroker && server !== leader())!;
+    const local = new SimObjectStore(world.scheduler, world.random.stream("local"), () => 0);
+    await stop(tiered, follower);
+    const port = world.objectStore.port;
+    world.objectStore.port = (process) =>
+      process.node === follower.name ? local.port(process) : port.call(world.objectStore, process);
+    await start(tiered, follower);
+    await tiered.awaitHealthy();
+    await write(8);
+    await world.runFor(20_000);
+    expect(replicaOn(leader())!.log.logStart).toBe(0);
+    expect((await world.run(varve.admin.describeHealth())).findings).toMatchObject([
+      { kind: "remote-storage-failing", what: expect.stringContaining("the same store on every broker") },
+    ]);
+    world.objectStore.port = port;
+    await stop(tiered, follower);
+    await start(tiered, follower);
+    await awaitTiered();
+    expect(await readAll(tiered, "t")).toEqual(written);
+  }));
+
+test("a restored topic has the retention that its original inherited", () =>
+  inTieredWorld({}, async ({ world, varve: { admin }, write, awaitTiered }) => {
+    const setDefault = (days: number) =>
+      world.run(admin.settings.alter({ set: { "log.retention.ms": days * 86_400_000 } }));
+    await setDefault(400);
+    await write(8);
+    await awaitTiered();
+    await world.runFor(3_000);
+    const [source] = await world.run(admin.archive.list());
+    await world.run(admin.archive.restore(source!, { name: "copy" }), 60_000);
+    await setDefault(1);
+    expect(await world.run(admin.describeConfigs("copy"))).toContainEqual(
+      expect.objectContaining({ key: "retention.ms", value: String(400 * 86_400_000) }),
+    );
+  }));
 
 test("a missing object is reported before any consumer reads it, until it is back", () =>
   inTieredWorld({}, async ({ world, write, awaitTiered, segmentKeys, findings }) => {

@@ -135,6 +135,13 @@ export interface ProducerStateQuery {
   readonly offset: Offset;
 }
 
+/** Names a segment of a tiered partition in the object store. */
+export interface RemoteSegmentQuery {
+  readonly id: PartitionId;
+  readonly baseOffset: Offset;
+  readonly uploadId: string;
+}
+
 export interface ReplicaStart {
   /** The queried offset or, if the leader's local log lacks it, the start of that log. */
   readonly offset: Offset;
@@ -223,6 +230,8 @@ export interface NodeApi extends MirrorPeerApi {
    * Returns the producer state at an offset, for a follower with an empty log. A partition's leader serves it.
    */
   producerState(query: ProducerStateQuery, signal: AbortSignal): Promise<ReplicaStart>;
+  /** Rejects unless the broker can read this segment from its object store. It needs feature level 9. */
+  checkRemoteSegment(query: RemoteSegmentQuery, signal: AbortSignal): Promise<void>;
   /**
    * Reads intact batches, committed or not, with which another replica repairs its log. A replica in any role
    * serves it.

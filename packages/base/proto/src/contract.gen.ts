@@ -3236,6 +3236,32 @@ export interface CallerMessage {
   content: Uint8Array;
 }
 
+/**
+ * From the leader of a tiered partition to a follower, which fails the call unless its object store has the segment.
+ */
+export interface CheckRemoteSegmentRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  baseOffset?: number | undefined;
+  uploadId?: string | undefined;
+}
+
+/**
+ * From the leader of a tiered partition to a follower, which fails the call unless its object store has the segment.
+ */
+export interface CheckRemoteSegmentRequest {
+  topicId: Uint8Array;
+  partition: number;
+  baseOffset: number;
+  uploadId: string;
+}
+
+export interface CheckRemoteSegmentResponseInput {
+}
+
+export interface CheckRemoteSegmentResponse {
+}
+
 export interface CommittedIndexRequestInput {
 }
 

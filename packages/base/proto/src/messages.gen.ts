@@ -19077,6 +19077,156 @@ return d;
 };
 return ProducerStateResponse;
 })();
+v1.CheckRemoteSegmentRequest = (function() {
+function CheckRemoteSegmentRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CheckRemoteSegmentRequest.prototype.topicId = $util.newBuffer([]);
+CheckRemoteSegmentRequest.prototype.partition = 0;
+CheckRemoteSegmentRequest.prototype.baseOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CheckRemoteSegmentRequest.prototype.uploadId = "";
+CheckRemoteSegmentRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.baseOffset != null && Object.hasOwnProperty.call(m, "baseOffset"))
+w.uint32(24).int64(m.baseOffset);
+if (m.uploadId != null && Object.hasOwnProperty.call(m, "uploadId"))
+w.uint32(34).string(m.uploadId);
+return w;
+};
+CheckRemoteSegmentRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckRemoteSegmentRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.baseOffset = r.int64();
+break;
+}
+case 4: {
+m.uploadId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CheckRemoteSegmentRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.baseOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.baseOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.uploadId = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.baseOffset != null && Object.hasOwnProperty.call(m, "baseOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.baseOffset = typeof m.baseOffset === "number" ? BigInt(m.baseOffset) : $util.Long.fromBits(m.baseOffset.low >>> 0, m.baseOffset.high >>> 0, false).toBigInt();
+else if (typeof m.baseOffset === "number")
+d.baseOffset = o.longs === String ? String(m.baseOffset) : m.baseOffset;
+else
+d.baseOffset = o.longs === String ? $util.Long.prototype.toString.call(m.baseOffset) : o.longs === Number ? new $util.LongBits(m.baseOffset.low >>> 0, m.baseOffset.high >>> 0).toNumber() : m.baseOffset;
+}
+if (m.uploadId != null && Object.hasOwnProperty.call(m, "uploadId")) {
+d.uploadId = m.uploadId;
+}
+return d;
+};
+return CheckRemoteSegmentRequest;
+})();
+v1.CheckRemoteSegmentResponse = (function() {
+function CheckRemoteSegmentResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CheckRemoteSegmentResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+CheckRemoteSegmentResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckRemoteSegmentResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CheckRemoteSegmentResponse.toObject = function toObject() {
+return {};
+};
+return CheckRemoteSegmentResponse;
+})();
 v1.ReadIntactBatchesRequest = (function() {
 function ReadIntactBatchesRequest(p) {
 if (p)

@@ -319,6 +319,7 @@ export const clusterMethods: {
   readonly LogPositions: MethodCodec<contract.LogPositionsRequestInput, contract.LogPositionsRequest, contract.LogPositionsResponseInput, contract.LogPositionsResponse>;
   readonly LogSizes: MethodCodec<contract.LogSizesRequestInput, contract.LogSizesRequest, contract.LogSizesResponseInput, contract.LogSizesResponse>;
   readonly ProducerState: MethodCodec<contract.ProducerStateRequestInput, contract.ProducerStateRequest, contract.ProducerStateResponseInput, contract.ProducerStateResponse>;
+  readonly CheckRemoteSegment: MethodCodec<contract.CheckRemoteSegmentRequestInput, contract.CheckRemoteSegmentRequest, contract.CheckRemoteSegmentResponseInput, contract.CheckRemoteSegmentResponse>;
   readonly ReadIntactBatches: MethodCodec<contract.ReadIntactBatchesRequestInput, contract.ReadIntactBatchesRequest, contract.ReadIntactBatchesResponseInput, contract.ReadIntactBatchesResponse>;
   readonly VerifyLog: MethodCodec<contract.VerifyLogRequestInput, contract.VerifyLogRequest, contract.VerifyLogResponseInput, contract.VerifyLogResponse>;
   readonly LocateNode: MethodCodec<contract.LocateNodeRequestInput, contract.LocateNodeRequest, contract.LocateNodeResponseInput, contract.LocateNodeResponse>;
@@ -371,6 +372,7 @@ export const clusterMethods: {
   LogPositions: ["LogPositionsRequest", "LogPositionsResponse"],
   LogSizes: ["LogSizesRequest", "LogSizesResponse"],
   ProducerState: ["ProducerStateRequest", "ProducerStateResponse"],
+  CheckRemoteSegment: ["CheckRemoteSegmentRequest", "CheckRemoteSegmentResponse"],
   ReadIntactBatches: ["ReadIntactBatchesRequest", "ReadIntactBatchesResponse"],
   VerifyLog: ["VerifyLogRequest", "VerifyLogResponse"],
   LocateNode: ["LocateNodeRequest", "LocateNodeResponse"],

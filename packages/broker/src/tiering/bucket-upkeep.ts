@@ -114,13 +114,13 @@ export class BucketUpkeep {
     return clock.monotonicMs() >= this.#listingDueMs ? () => this.#collect() : undefined;
   }
 
-  #isCopyDue({ configTexts, partitions }: TopicImage): boolean {
+  #isCopyDue({ config, partitions }: TopicImage): boolean {
     const { manifest, topic, atMs } = this.#copied!;
     const { startOffset, endOffset, segments } = this.#tier.manifest.current;
     const isSame =
       startOffset === manifest.startOffset &&
       endOffset === manifest.endOffset &&
-      configTexts === topic.configTexts &&
+      config === topic.config &&
       partitions.size === topic.partitions.size;
     // The second keeps a busy partition's copies from crowding out its deletions.
     return (
@@ -159,7 +159,9 @@ export class BucketUpkeep {
   }
 }
 
-export function topicFactsOf({ name, partitions, configTexts }: TopicImage): TopicFacts {
+export function topicFactsOf({ name, partitions, configTexts, config: effective }: TopicImage): TopicFacts {
   const config = Object.fromEntries([...configTexts].filter(([key]) => key !== "remote.storage.restore"));
+  // The cluster that restores the topic may have other defaults, which would delete its history.
+  for (const key of ["retention.ms", "retention.bytes"] as const) config[key] ??= String(effective[key]);
   return { topicName: name, partitionCount: partitions.size, config };
 }

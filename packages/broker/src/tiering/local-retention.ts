@@ -1,7 +1,7 @@
 // Deletes a tiered leader's local segments under `local.retention.*`, each only once its objects are known to be
 // intact, and uploads those again that are not. Followers delete what their leader has deleted.
 
-import type { Offset } from "@varve/model";
+import { ClusterError, failureOf, featureLevels, type NodeId, type Offset } from "@varve/model";
 import type { Leadership } from "@varve/partition";
 import {
   indexAfter,
@@ -11,6 +11,7 @@ import {
   type Tier,
   uploadAgain,
 } from "@varve/tiered";
+import { attempt } from "../calls/attempt.ts";
 import type { BucketUpkeep } from "./bucket-upkeep.ts";
 import type { TieringContext } from "./context.ts";
 import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
@@ -20,6 +21,7 @@ import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
  * may be deleted.
  */
 const trustMs = 60_000;
+const followerCheckMsMax = 30_000;
 
 export interface LocalRetentionSource {
   /**
@@ -40,6 +42,8 @@ export class LocalRetention {
   readonly #source: LocalRetentionSource;
   readonly #deletion: RetriedTask;
   readonly #verification: RetriedTask;
+  /** The followers that have read one of this partition's segments from their object store. */
+  readonly #sharingFollowers = new Set<NodeId>();
   #verified: { readonly baseOffset: Offset; readonly atMs: number } | undefined;
 
   constructor(
@@ -79,9 +83,35 @@ export class LocalRetention {
     const start = localRetentionStart(this.#source.retentionInput(), log.logStart, limit as Offset);
     const from = Math.max(log.logStart, current.startOffset) as Offset;
     const leaving = current.segments.slice(indexAfter(current, from), indexAfter(current, start));
-    const unverified = leaving.find((segment) => !this.#isTrusted(segment));
+    const unverified =
+      this.#uncheckedFollowers().length > 0 ? leaving[0] : leaving.find((one) => !this.#isTrusted(one));
     if (unverified === undefined) return { start };
     return { start: leaving[leaving.indexOf(unverified) - 1]?.endOffset ?? from, unverified };
+  }
+
+  /**
+   * The ISR members that are not known to share this broker's store. With a local or unmounted directory as the store,
+   * a deletion would leave one copy, which no other leader can read.
+   */
+  #uncheckedFollowers(): readonly NodeId[] {
+    const { nodeId, metadata } = this.#context.broker;
+    if (metadata.image.featureLevel < featureLevels.safeDefaults) return [];
+    return this.#source.leadership().inSyncReplicas.filter((id) => id !== nodeId && !this.#sharingFollowers.has(id));
+  }
+
+  async #checkFollowers({ baseOffset, uploadId }: RemoteSegment): Promise<void> {
+    const { broker, clock } = this.#context;
+    const { name, log, signal } = this.#tier;
+    for (const follower of this.#uncheckedFollowers()) {
+      await attempt(clock, followerCheckMsMax, signal, async (within) =>
+        broker.peers.node(follower).checkRemoteSegment({ id: log.id, baseOffset, uploadId }, within),
+      ).catch((error: unknown) => {
+        const problem = `broker ${follower} cannot read its remote segments (${failureOf(error).message})`;
+        const hint = "does remote.storage.url name the same store on every broker?";
+        throw new ClusterError("KAFKA_STORAGE_ERROR", `${name}: ${problem}; ${hint}`);
+      });
+      this.#sharingFollowers.add(follower);
+    }
   }
 
   #isTrusted({ baseOffset, uploadedAtMs }: RemoteSegment): boolean {
@@ -110,8 +140,10 @@ export class LocalRetention {
     if (segment === undefined || start > log.logStart) return;
     const { baseOffset } = segment;
     await this.#source.checkStore();
-    if (await uploads.run(() => archive.isIntact(log.id, segment, signal), signal)) {
-      this.#verified = { baseOffset, atMs: clock.monotonicMs() };
+    const isTrusted = this.#isTrusted(segment);
+    if (isTrusted || (await uploads.run(() => archive.isIntact(log.id, segment, signal), signal))) {
+      if (!isTrusted) this.#verified = { baseOffset, atMs: clock.monotonicMs() };
+      await this.#checkFollowers(segment);
       return this.#deletion.request();
     }
     // Retention, also that of a later leader, may have deleted the objects.

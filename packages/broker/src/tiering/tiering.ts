@@ -1,7 +1,7 @@
 // A broker's part in tiered storage (KIP-405): it tracks the local replicas of tiered topics, and drives
 // their background work. Without such a topic it does nothing. See docs/decisions/0050-tiered-storage.md.
 
-import type { Catalog } from "@varve/api";
+import type { Catalog, RemoteSegmentQuery } from "@varve/api";
 import type { PartitionImage } from "@varve/metadata";
 import { type Failure, type PartitionId, parseTopicConfig, type TopicId } from "@varve/model";
 import { type Partition, PartitionMap } from "@varve/partition";
@@ -85,6 +85,11 @@ export class Tiering {
    */
   leaderOf(id: PartitionId): TierLeader | undefined {
     return this.#replicas.get(id)?.leader;
+  }
+
+  /** @throws {ClusterError} unless this broker can read the segment from its object store. */
+  async checkRemoteSegment({ id, ...name }: RemoteSegmentQuery, signal: AbortSignal): Promise<void> {
+    await this.#context.archive.describe(id, name, signal);
   }
 
   /** Returns the error for a topic config that enables tiered storage, if this broker has no object store. */

@@ -160,7 +160,9 @@ export class ArchiveAdmin {
     const { replicationFactor, signal } = options;
     // Throttle lists name the other cluster's brokers.
     const own = [...archived.config].filter(([key]) => !(key in throttledReplicasTable));
-    const config = { ...Object.fromEntries(own), ...options.config, "remote.storage.enable": true, [restoreKey]: true };
+    // The manifests of 0.5.0 and earlier lack a retention that the topic inherited, which may have been unlimited.
+    const kept = { "retention.ms": -1, "retention.bytes": -1, ...Object.fromEntries(own) };
+    const config = { ...kept, ...options.config, "remote.storage.enable": true, [restoreKey]: true };
     const { partitionCount: partitions } = archived;
     try {
       return (await this.#admin.createTopic({ name, partitions, replicationFactor, config }, { signal })).topicId;

@@ -145,6 +145,7 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
     },
   },
   producerState: { route: "leader", request: ["*"], result: "*", large: "response" },
+  checkRemoteSegment: { route: "any", request: ["*"], result: "nothing" },
   readIntactBatches: {
     route: "any",
     request: ["*"],

@@ -349,6 +349,7 @@ export interface ClusterService {
   readonly logPositions: Rpc<ValueCodec<LogPositionsRequestInput, LogPositionsRequest, "queries">, ValueCodec<LogPositionsResponseInput, LogPositionsResponse, "positions">>;
   readonly logSizes: Rpc<ValueCodec<LogSizesRequestInput, LogSizesRequest, "partitions">, ValueCodec<LogSizesResponseInput, LogSizesResponse, "sizes">>;
   readonly producerState: Rpc<ValueCodec<ProducerStateRequestInput, ProducerStateRequest, never>, ValueCodec<ProducerStateResponseInput, ProducerStateResponse, never>>;
+  readonly checkRemoteSegment: Rpc<ValueCodec<CheckRemoteSegmentRequestInput, CheckRemoteSegmentRequest, never>, ValueCodec<CheckRemoteSegmentResponseInput, CheckRemoteSegmentResponse, never>>;
   readonly readIntactBatches: Rpc<ValueCodec<ReadIntactBatchesRequestInput, ReadIntactBatchesRequest, never>, ValueCodec<ReadIntactBatchesResponseInput, ReadIntactBatchesResponse, "copies">>;
   readonly verifyLog: Rpc<ValueCodec<VerifyLogRequestInput, VerifyLogRequest, never>, ValueCodec<VerifyLogResponseInput, VerifyLogResponse, never>>;
   readonly locateNode: Rpc<ValueCodec<LocateNodeRequestInput, LocateNodeRequest, never>, ValueCodec<LocateNodeResponseInput, LocateNodeResponse, "addresses">>;
@@ -403,6 +404,7 @@ return {
   logPositions: rpc(proto.clusterMethods.LogPositions, toLogPositionsRequest, fromLogPositionsRequest, toLogPositionsResponse, fromLogPositionsResponse),
   logSizes: rpc(proto.clusterMethods.LogSizes, toLogSizesRequest, fromLogSizesRequest, toLogSizesResponse, fromLogSizesResponse),
   producerState: rpc(proto.clusterMethods.ProducerState, toProducerStateRequest, fromProducerStateRequest, toProducerStateResponse, fromProducerStateResponse),
+  checkRemoteSegment: rpc(proto.clusterMethods.CheckRemoteSegment, toCheckRemoteSegmentRequest, fromCheckRemoteSegmentRequest, toCheckRemoteSegmentResponse, fromCheckRemoteSegmentResponse),
   readIntactBatches: rpc(proto.clusterMethods.ReadIntactBatches, toReadIntactBatchesRequest, fromReadIntactBatchesRequest, toReadIntactBatchesResponse, fromReadIntactBatchesResponse),
   verifyLog: rpc(proto.clusterMethods.VerifyLog, toVerifyLogRequest, fromVerifyLogRequest, toVerifyLogResponse, fromVerifyLogResponse),
   locateNode: rpc(proto.clusterMethods.LocateNode, toLocateNodeRequest, fromLocateNodeRequest, toLocateNodeResponse, fromLocateNodeResponse),
@@ -10819,6 +10821,44 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   leaderEpoch: value.leaderEpoch,
   offset: value.offset,
+};
+}
+
+export type CheckRemoteSegmentResponse = {
+};
+export type CheckRemoteSegmentResponseInput = {
+};
+export function toCheckRemoteSegmentResponse(_message: contract.CheckRemoteSegmentResponse, _bounds: Bounds): CheckRemoteSegmentResponse {
+return {
+};
+}
+export function fromCheckRemoteSegmentResponse(_value: CheckRemoteSegmentResponseInput): contract.CheckRemoteSegmentResponseInput {
+return {
+};
+}
+
+export type CheckRemoteSegmentRequest = {
+  readonly id: PartitionId;
+  readonly baseOffset: Offset;
+  readonly uploadId: string;
+};
+export type CheckRemoteSegmentRequestInput = {
+  readonly id: PartitionId;
+  readonly baseOffset?: number | undefined;
+  readonly uploadId?: string | undefined;
+};
+export function toCheckRemoteSegmentRequest(message: contract.CheckRemoteSegmentRequest, _bounds: Bounds): CheckRemoteSegmentRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  baseOffset: toOffset(message.baseOffset, "base_offset"),
+  uploadId: message.uploadId,
+};
+}
+export function fromCheckRemoteSegmentRequest(value: CheckRemoteSegmentRequestInput): contract.CheckRemoteSegmentRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  baseOffset: value.baseOffset,
+  uploadId: value.uploadId,
 };
 }
 
