@@ -1,11 +1,11 @@
 // Decides which topics a restore creates, with which names, settings and epochs.
 
 import type { ExportedTopic, MetadataExport, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, isHistoryKey, isManagedTopicKey, parseTopicConfig, throttledReplicasTable } from "@varve/model";
+import { ClusterError, isHistoryKey, isManagedTopicKey, throttledReplicasTable } from "@varve/model";
 import { murmur2 } from "@varve/record";
 import { type Gap, gapsOf, lossWarnings, type PartitionLoss, stateConsequences } from "./losses.ts";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
-import { isInternalTopic, listedNames, settingOf } from "./topic-kinds.ts";
+import { isInternalTopic, listedNames } from "./topic-kinds.ts";
 
 /**
  * A restore raises each leader epoch by the backup's age divided by this many milliseconds. Elections
@@ -114,11 +114,7 @@ export function planRestore(
   const isFinished = ({ topicId }: RestoredTopicSpec, found: ExportedTopic | undefined) =>
     begun.length > 0 && found?.topicId === topicId && !found.config.has("restore.id");
   const topics = planned.filter(({ spec }) => !isFinished(spec, existing.get(spec.name)));
-  const warnings = [
-    ...(isWhole ? partialWarnings(manifest) : readerWarnings(planned)),
-    ...lossWarnings(losses),
-    ...expiryWarnings(topics, ageMs),
-  ];
+  const warnings = [...(isWhole ? partialWarnings(manifest) : readerWarnings(planned)), ...lossWarnings(losses)];
   return { topics, isResumed: begun.length > 0, gaps, warnings };
 }
 
@@ -184,26 +180,4 @@ function partialWarnings({ id, partial }: Manifest): string[] {
     .filter(([name]) => omittedTopics.includes(name))
     .map(([name, consequence]) => `topic ${name} is left out: ${consequence}`);
   return [`backup ${id} is partial: it has the topics ${pattern}, ${lacks}`, ...lostState];
-}
-
-/**
- * Warns of topics that retention will soon empty, since it counts from the records' timestamps and
- * not from the restore.
- */
-function expiryWarnings(topics: readonly PlannedTopic[], ageMs: number): string[] {
-  const expiring = topics.filter(({ source, spec }) => {
-    const retentionMs = durationOf(settingOf(spec, "retention.ms"));
-    const deletes = settingOf(spec, "cleanup.policy").includes("delete") && retentionMs >= 0;
-    return deletes && ageMs > retentionMs / 2 && source.partitions.some(({ chunks }) => chunks.length > 0);
-  });
-  if (expiring.length === 0) return [];
-  const names = listedNames(expiring.map(({ spec }) => spec.name));
-  return [
-    `retention.ms will soon delete most or all of ${names}, since the backup is old; --config retention.ms=-1 keeps the records`,
-  ];
-}
-
-function durationOf(text: string): number {
-  const parsed = parseTopicConfig(new Map([["retention.ms", text]]));
-  return ("values" in parsed ? parsed.values["retention.ms"] : undefined) ?? -1;
 }

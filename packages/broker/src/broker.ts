@@ -1,7 +1,7 @@
 // Wires a broker's components together and manages their start and shutdown.
 
 import type { LogStore } from "@varve/log";
-import { ClusterError, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
+import { ClusterError, featureLevels, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
 import { anySignal, type ObjectStore, type Ports } from "@varve/runtime";
 import { BucketArchive } from "@varve/tiered";
 import { stateOf } from "./appliers/affected-partitions.ts";
@@ -393,6 +393,7 @@ export function createBroker(
         latestIndex = Math.max(latestIndex, index);
         controllers.follow(image, index);
         if (image.clusterId !== undefined) membership.setFeatureLevel(image.featureLevel);
+        if (image.featureLevel >= featureLevels.safeDefaults) logs.storeWriteTimes();
         // Skip images from before this incarnation registered. The first one after that may have retired it already.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
         isKnown ||= image.retiredBrokers.get(nodeId)?.incarnation === incarnation;

@@ -245,7 +245,7 @@ test("an envelope's delayMs makes a delayed job, and overrides --delay", async (
 test("a timestamp in seconds gets a warning, also with --quiet", async () => {
   await cli("topic create seconds");
   const ended = await produce("seconds -i json -q", [{ value: "a", timestamp: 1_700_000_000 }]);
-  expect(ended).toMatchObject({ code: 0, err: expect.stringMatching(/line 1.*retention.*milliseconds/) });
+  expect(ended).toMatchObject({ code: 0, err: expect.stringMatching(/line 1.*1970.*milliseconds/) });
 });
 
 test("the JSON of consume and of replay copies a topic, with --repartition into a smaller one", async () => {

@@ -203,21 +203,6 @@ test("a replay at a rate merges the partitions by time", () =>
     expect(timestamps).toEqual(records.map(({ timestamp }) => timestamp));
   }));
 
-test("the plan warns of records that are older than the target's retention", () =>
-  onStage(async ({ cluster, varve, ports, create }) => {
-    const records = orders(10).map((record, at) => ({
-      ...record,
-      timestamp: cluster.now() - (at < 7 ? 7_200_000 : 0),
-    }));
-    await create("orders", records, { partitions: 1, config: { "retention.ms": 3_600_000 } });
-    const warningsOf = async (from?: { offset: number }) =>
-      (await planReplay(varve, { ...defaultSpec, from }, { ports })).warnings;
-    expect(await warningsOf()).toEqual([expect.stringMatching(/^7 offsets .* retention of copy \(60 minutes\)/)]);
-    expect(await warningsOf({ offset: 7 })).toEqual([]);
-    await varve.admin.createTopic({ name: "copy", partitions: 1, config: { "retention.ms": 86_400_000 } });
-    expect(await warningsOf()).toEqual([]);
-  }));
-
 test("the plan warns that old values replace newer ones in a compacted target", () =>
   onStage(async ({ cluster, varve, ports, create }) => {
     await create("copy", orders(1), compacted);

@@ -143,11 +143,11 @@ test("a resume succeeds after retention has deleted the start of a step that was
       const timestamp = Math.floor(stage.varve.raw.ports.clock.wallMs()) - 5 * dayMs;
       const records = orders(100).map((record, at) => (at < 20 ? { ...record, timestamp } : record));
       await createTopics(stage, { config: { "retention.ms": 7 * dayMs, "segment.ms": 1_000 } }, records.slice(0, 20));
-      await stage.cluster.pass(2_000);
+      await stage.cluster.pass(60_000);
       await stage.varve.send("orders", records.slice(20));
       await kill(stage, 0);
-      // Retention that is three days shorter deletes what a pause of three days would.
-      await stage.varve.admin.alterConfigs("orders", { set: { "retention.ms": 4 * dayMs } });
+      // This retention deletes the first segment alone, as a pause of three days would after a real write.
+      await stage.varve.admin.alterConfigs("orders", { set: { "retention.ms": 50_000 } });
       await stage.cluster.pass(3_000);
       expect((await totalsOf(stage, "orders"))[0]).toBe(20);
       await stage.replay();

@@ -291,14 +291,11 @@ test("a cluster whose producer ids are in use is not empty", async () => {
   await expect(target.restore()).rejects.toThrow("producers have used it");
 });
 
-test("an old backup warns of retention, and an override keeps its records", async () => {
+test("a restore of an old backup restarts the retention of its records", async () => {
   const store = new MemoryStore();
-  const records = await backedUpOrders(store, { "retention.ms": "1d" });
+  const records = await backedUpOrders(store, { "retention.ms": "1d", "segment.bytes": 8_192 });
   await using target = await site(store, { seed: 2, startTime: Date.UTC(2026, 5) });
-  expect((await target.run(target.prepare())).plan.warnings).toEqual([
-    expect.stringContaining("most or all of orders"),
-  ]);
-  await target.restore({ config: { "retention.ms": "-1" } });
+  await target.restore();
   await target.cluster.pass(400_000);
   expect(await target.read("orders")).toEqual(records);
 });

@@ -59,6 +59,8 @@ export type LeaderEntry =
       readonly logStart: Offset;
       /** The highest and lowest compaction progress among all replicas; absent if none has begun. */
       readonly cleaning?: { readonly targetOffset: Offset; readonly cleanedByAll: Offset };
+      /** The result of `PartitionLog.exportWriteTimes`. Sent at most once for a position, before its batches. */
+      readonly writeTimes?: Uint8Array;
       /** Concatenated whole batches. Shared memory on the leader: do not modify. */
       readonly chunks: readonly Uint8Array[];
       readonly byteLength: number;

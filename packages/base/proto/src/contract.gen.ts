@@ -4896,6 +4896,11 @@ export interface ReplicaBatchesInput {
    * The lowest cleaned offset of all replicas. Tombstones may expire below it.
    */
   cleanedByAll?: number | undefined;
+  /**
+   * When the leader's records were first written, as in a log's write-times file. Sent once, before the batches, to
+   * a follower that lacks old records.
+   */
+  writeTimes?: Uint8Array | undefined;
   _cleanTarget?: "cleanTarget" | undefined;
   _cleanedByAll?: "cleanedByAll" | undefined;
 }
@@ -4915,6 +4920,11 @@ export interface ReplicaBatches {
    * The lowest cleaned offset of all replicas. Tombstones may expire below it.
    */
   cleanedByAll?: number | undefined;
+  /**
+   * When the leader's records were first written, as in a log's write-times file. Sent once, before the batches, to
+   * a follower that lacks old records.
+   */
+  writeTimes: Uint8Array;
   _cleanTarget?: "cleanTarget" | undefined;
   _cleanedByAll?: "cleanedByAll" | undefined;
 }

@@ -23061,6 +23061,7 @@ ReplicaBatches.prototype.logStartOffset = $util.Long ? $util.Long.fromBits(0,0,f
 ReplicaBatches.prototype.batches = $util.newBuffer([]);
 ReplicaBatches.prototype.cleanTarget = null;
 ReplicaBatches.prototype.cleanedByAll = null;
+ReplicaBatches.prototype.writeTimes = $util.newBuffer([]);
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ReplicaBatches.prototype, "_cleanTarget", {
@@ -23089,6 +23090,8 @@ if (m.cleanTarget != null && Object.hasOwnProperty.call(m, "cleanTarget"))
 w.uint32(32).int64(m.cleanTarget);
 if (m.cleanedByAll != null && Object.hasOwnProperty.call(m, "cleanedByAll"))
 w.uint32(40).int64(m.cleanedByAll);
+if (m.writeTimes != null && Object.hasOwnProperty.call(m, "writeTimes"))
+w.uint32(50).bytes(m.writeTimes);
 return w;
 };
 ReplicaBatches.decode = function decode(r, l, e, n) {
@@ -23124,6 +23127,10 @@ case 5: {
 m.cleanedByAll = r.int64();
 break;
 }
+case 6: {
+m.writeTimes = r.bytes();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -23156,6 +23163,13 @@ else {
 d.batches = [];
 if (o.bytes !== Array)
 d.batches = $util.newBuffer(d.batches);
+}
+if (o.bytes === String)
+d.writeTimes = "";
+else {
+d.writeTimes = [];
+if (o.bytes !== Array)
+d.writeTimes = $util.newBuffer(d.writeTimes);
 }
 }
 if (m.highWatermark != null && Object.hasOwnProperty.call(m, "highWatermark")) {
@@ -23196,6 +23210,9 @@ else
 d.cleanedByAll = o.longs === String ? $util.Long.prototype.toString.call(m.cleanedByAll) : o.longs === Number ? new $util.LongBits(m.cleanedByAll.low >>> 0, m.cleanedByAll.high >>> 0).toNumber() : m.cleanedByAll;
 if (o.oneofs)
 d._cleanedByAll = "cleanedByAll";
+}
+if (m.writeTimes != null && Object.hasOwnProperty.call(m, "writeTimes")) {
+d.writeTimes = o.bytes === String ? $util.base64.encode(m.writeTimes, 0, m.writeTimes.length) : o.bytes === Array ? Array.prototype.slice.call(m.writeTimes) : m.writeTimes;
 }
 return d;
 };

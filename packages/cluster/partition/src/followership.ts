@@ -20,6 +20,8 @@ export class Followership {
   readonly #replica: Replica;
   readonly #isInternal: boolean;
   #config: TopicConfig;
+  /** The ends of the segments whose write times the leader has sent. */
+  #segmentEnds: readonly number[] = [];
   #onSecured: (() => void) | undefined;
   #isEnded = false;
   #readableEnd: Offset | undefined;
@@ -120,6 +122,24 @@ export class Followership {
     invariant(!this.#isEnded, () => `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
     this.#replica.log.appendAsFollower(batches, this.#isInternal || areMarkers(batches) ? "state" : "overflow");
     if (this.#config.durability === "replicated") this.#onSecured?.();
+  }
+
+  /** Adopts the times at which the leader's records were first written. See `PartitionLog.importWriteTimes`. */
+  importWriteTimes(bytes: Uint8Array): void {
+    this.#segmentEnds = this.#replica.log.importWriteTimes(bytes);
+  }
+
+  /** Splits received batches where the leader's older segments end, so that the local log can roll there too. */
+  splitAtSegmentEnds(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
+    const ends = this.#segmentEnds;
+    if (this.#replica.log.logEnd >= (ends.at(-1) ?? 0)) return chunks;
+    return chunks.flatMap((chunk) => {
+      const starts = [0];
+      // The append checks the batches, so a malformed size must only not stall this loop.
+      for (let at = 0; at + batchHeaderBytes <= chunk.length; at += Math.max(batchHeaderBytes, batchSize(chunk, at)))
+        if (at > 0 && ends.includes(baseOffsetOf(chunk, at))) starts.push(at);
+      return starts.map((start, at) => chunk.subarray(start, starts[at + 1]));
+    });
   }
 
   /** Tells the local log how far all replicas are compacted. See `PartitionLog.noteReplicaCleaning`. */

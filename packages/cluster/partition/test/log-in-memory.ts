@@ -156,6 +156,12 @@ export class LogInMemory implements PartitionLog {
 
   noteReplicaCleaning(): void {}
 
+  async exportWriteTimes(): Promise<undefined> {}
+
+  importWriteTimes(): readonly Offset[] {
+    return [];
+  }
+
   adviseCompaction(): void {}
 
   noteHighWatermark(highWatermark: Offset): void {

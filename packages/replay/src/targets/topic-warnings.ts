@@ -1,6 +1,6 @@
-// Warns of what a target topic's retention, compaction and queues will do to the records of a replay.
+// Warns of what a target topic's compaction and queues will do to the records of a replay.
 
-import { ClusterError, roundedDuration } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import type { Context } from "../context.ts";
 import type { TopicRange } from "../range.ts";
 import { timeSpanOf } from "../time-span.ts";
@@ -49,29 +49,6 @@ export async function workerWarnings({ varve, signal }: Context, target: string)
     signal.throwIfAborted();
   }
   return warning(`it could not check whether ${target} has workers`);
-}
-
-/** Warns if part of the range is already older than the target's retention, which counts from the copied timestamps. */
-export async function retentionWarnings(
-  { varve, signal }: Context,
-  source: TopicRange,
-  target: string,
-  retentionMs: number,
-): Promise<string[]> {
-  const timestamp = Math.floor(varve.raw.ports.clock.wallMs() - retentionMs);
-  const ranges = source.partitions.filter(({ from, until }) => from < until);
-  if (timestamp <= 0 || ranges.length === 0) return [];
-  const partitions = ranges.map(({ partition }) => partition);
-  const kept = await varve.admin.listOffsets(source.topic, { timestamp }, { partitions, signal });
-  const count = ranges.reduce(
-    (sum, { from, until }, at) => sum + Math.max(0, Math.min(kept[at]!.offset ?? until, until) - from),
-    0,
-  );
-  if (count === 0) return [];
-  return [
-    `${count} offsets of the range are older than the retention of ${target} (${roundedDuration(retentionMs)}), which may ` +
-      `delete their copies at once. To keep them, give ${target} a longer retention.ms before the replay.`,
-  ];
 }
 
 /** Warns if a compacted target is the source, or has records that are newer than the start of the range. */

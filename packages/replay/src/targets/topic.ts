@@ -11,7 +11,7 @@ import type { Target } from "./target.ts";
 import { checkOutput, historyOf } from "./topic-loss.ts";
 import { TopicSink } from "./topic-sink.ts";
 import type { TopicState } from "./topic-state.ts";
-import { overwriteWarnings, retentionWarnings } from "./topic-warnings.ts";
+import { overwriteWarnings } from "./topic-warnings.ts";
 
 type Config = Readonly<Record<string, string>>;
 
@@ -182,7 +182,9 @@ async function describeExisting(
   if (config["message.timestamp.type"] === "LogAppendTime")
     notes.push(`${name} uses LogAppendTime and replaces the timestamps.`);
   else if (retentionMs(config) < retentionMs(await readConfig(context, source.topic))) {
-    notes.push(`${name} has a shorter retention.ms than the source and may delete old records as soon as they arrive.`);
+    notes.push(
+      `${name} has a shorter retention.ms than the source, so it may delete the copies before their originals.`,
+    );
   }
   return notes;
 }
@@ -198,10 +200,7 @@ async function warningsOf(
   existing: TopicDescription | undefined,
   config: Config,
 ): Promise<string[]> {
-  const keepsTimestamps = existing === undefined || config["message.timestamp.type"] === "CreateTime";
-  const warnings = keepsTimestamps ? await retentionWarnings(context, source, topic, retentionMs(config)) : [];
-  if (existing === undefined || !isCompacted(config)) return warnings;
-  return [...warnings, ...(await overwriteWarnings(context, source, topic))];
+  return existing !== undefined && isCompacted(config) ? overwriteWarnings(context, source, topic) : [];
 }
 
 function retentionMs(config: Config): number {

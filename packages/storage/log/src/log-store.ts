@@ -64,6 +64,8 @@ export interface LogStore {
    * ExpiryGate}). Retention is unrestricted in a log for which it returns none.
    */
   gateExpiry(gateOf: (id: PartitionId) => ExpiryGate | undefined): void;
+  /** Lets logs store when their records were first written. Call once the cluster's feature level allows it. */
+  storeWriteTimes(): void;
   /** Sets the one function that limits how far logs may be compacted. */
   gateCompaction(gate: CompactionGate): void;
   /** All logs, or those of one topic. */

@@ -19,6 +19,8 @@ export interface ExportedSegment {
   readonly producerSnapshot: Uint8Array;
   /** The aborted transactions that overlap the exported batches, in marker order. */
   readonly aborted: readonly AbortedRange[];
+  /** The Unix time of the segment's last write. Undefined while the feature level does not allow storing it. */
+  readonly writtenMs?: number | undefined;
 }
 
 /**

@@ -230,6 +230,18 @@ export interface PartitionLog {
    */
   repair(sources: readonly RepairSource[]): Promise<void>;
 
+  /**
+   * Encodes when the records were first written, so that a follower's copy does not restart their retention.
+   * @param from the follower's log end.
+   * @returns undefined if the records from there on are recent, or their times cannot be read.
+   */
+  exportWriteTimes(from: Offset): Promise<Uint8Array | undefined>;
+  /**
+   * Adopts the result of the leader's `exportWriteTimes`, and stores it in the background.
+   * @returns the ends of the leader's segments. This log rolls after an append that ends at one.
+   */
+  importWriteTimes(bytes: Uint8Array): readonly Offset[];
+
   readonly tiering: LogTiering;
 
   readonly cleaning: CleaningProgress;

@@ -31,6 +31,8 @@ export interface RemoteSegment extends SegmentName {
   /** The segment's max timestamp; -1 if no batch has one. */
   readonly maxTimestampMs: number;
   readonly uploadedAtMs: number;
+  /** When the segment was last written to the local log. Where it is omitted, retention counts from the upload. */
+  readonly writtenMs?: number;
 }
 
 /**

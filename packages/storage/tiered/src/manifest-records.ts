@@ -26,7 +26,15 @@ export const changedSegmentsMax = 4_096;
 const changedPagesMax = changedSegmentsMax / pageSegments;
 
 export type ManifestHead = Omit<Manifest, "segments">;
-type SegmentRow = [base: Offset, end: Offset, uploadId: string, bytes: number, maxTimeMs: number, uploadedMs: number];
+type SegmentRow = [
+  base: Offset,
+  end: Offset,
+  uploadId: string,
+  bytes: number,
+  maxTimeMs: number,
+  uploadedMs: number,
+  writtenMs?: number,
+];
 
 export function topicPrefix(topicId: TopicId): string {
   return `${topicId}${catalogKeySeparator}`;
@@ -119,12 +127,16 @@ function* pagesOf(fromIndex: number, belowIndex: number): Iterable<number> {
   for (let page = Math.floor(fromIndex / pageSegments); page * pageSegments < belowIndex; page++) yield page;
 }
 
-function rowOf({ baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs }: RemoteSegment): SegmentRow {
-  return [baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs];
+function rowOf(segment: RemoteSegment): SegmentRow {
+  const { baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs, writtenMs } = segment;
+  const row = [baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs] as const;
+  return writtenMs === undefined ? [...row] : [...row, writtenMs];
 }
 
-function segmentOf([baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs]: SegmentRow): RemoteSegment {
-  return { baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs };
+function segmentOf(row: SegmentRow): RemoteSegment {
+  const [baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs, writtenMs] = row;
+  const segment = { baseOffset, endOffset, uploadId, bytes, maxTimestampMs, uploadedAtMs };
+  return writtenMs === undefined ? segment : { ...segment, writtenMs };
 }
 
 function encode(value: unknown): Uint8Array {

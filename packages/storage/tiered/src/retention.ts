@@ -26,10 +26,9 @@ export function retentionStart(
   const segments = liveSegments(manifest);
   let leftBytes = bytesOf(segments) + tailBytes;
   for (const segment of segments) {
-    const { endOffset, maxTimestampMs, uploadedAtMs } = segment;
+    const { endOffset, maxTimestampMs, writtenMs = segment.uploadedAtMs } = segment;
     leftBytes -= segment.bytes;
-    // As in a local log, the newest records of a backfill do not vanish at the next check.
-    const timeMs = maxTimestampMs < 0 || leftBytes === 0 ? Math.max(maxTimestampMs, uploadedAtMs) : maxTimestampMs;
+    const timeMs = Math.max(maxTimestampMs, writtenMs);
     const isTooOld = msMax >= 0 && nowMs - timeMs > msMax && endOffset <= keep.byAge;
     const isTooLarge = bytesMax >= 0 && leftBytes >= bytesMax && endOffset <= keep.bySize;
     if (!isTooOld && !isTooLarge) break;

@@ -61,11 +61,16 @@ export async function uploadAround(tier: Tier, stableEnd: Offset, corruption: Lo
 async function uploadRange(tier: Tier, baseOffset: Offset, exported: ExportedSegment): Promise<void> {
   const { log, manifest, archive, clock, entropy, signal } = tier;
   const { leaderEpoch } = manifest.current;
-  const { endOffset, bytes, epochs } = exported;
+  const { endOffset, bytes, epochs, writtenMs } = exported;
   const name = { baseOffset, uploadId: `${leaderEpoch}-${entropy.u32().toString(36)}${entropy.u32().toString(36)}` };
   const chunks = readChunks(log, baseOffset, endOffset, bytes);
   const { maxTimestampMs } = await archive.upload(log.id, { ...name, ...exported, chunks }, signal);
-  const segment = { ...name, endOffset, bytes, maxTimestampMs, uploadedAtMs: Math.floor(clock.wallMs()) };
+  const times = {
+    maxTimestampMs,
+    uploadedAtMs: Math.floor(clock.wallMs()),
+    ...(writtenMs !== undefined && { writtenMs }),
+  };
+  const segment = { ...name, endOffset, bytes, ...times };
   await manifest.change((current) => {
     if (current.endOffset === baseOffset) return withSegments(current, [segment], epochs);
     throw new ClusterError("OFFSET_NOT_AVAILABLE", `${tier.name}: records were deleted during their upload`);

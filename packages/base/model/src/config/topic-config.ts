@@ -103,7 +103,8 @@ const coreTable = {
     min: -1,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "A segment is deleted when its newest record is older than this. -1 is unlimited.",
+    about:
+      "A segment is deleted when both its newest record's timestamp and its last write are older than this. -1 is unlimited.",
   },
   "retention.strict": {
     type: "boolean",

@@ -16,7 +16,6 @@ export class TopicRules {
   readonly pipeline: PipelineTopic | undefined;
   readonly #rules: RecordRules;
   readonly #usesCreateTime: boolean;
-  readonly #retentionMs: number;
 
   /**
    * Reads a topic's partition count and settings.
@@ -24,8 +23,8 @@ export class TopicRules {
    */
   static async load({ admin }: Varve, topic: string, signal: AbortSignal): Promise<TopicRules> {
     const { partitions, pipeline } = await admin.describeTopic(topic, { signal });
-    // Defaults stand in for settings that the user may not see. Their retention would cause false warnings.
-    const config: TopicConfig = { ...defaults(topicConfigTable), "retention.ms": -1 };
+    // Defaults stand in for settings that the user may not see.
+    const config: TopicConfig = defaults(topicConfigTable);
     for (const { key, value } of (await visibleConfig(admin, topic, signal)) ?? []) {
       // One at a time, since a newer broker may have keys or values that do not parse.
       const parsed = parseTopicConfig(new Map([[key, value]]));
@@ -39,8 +38,6 @@ export class TopicRules {
     this.partitionCount = partitionCount;
     this.#rules = new RecordRules(config, Date.now);
     this.#usesCreateTime = config["message.timestamp.type"] === "CreateTime";
-    this.#retentionMs =
-      config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 ? config["retention.ms"] : Infinity;
   }
 
   /**
@@ -65,6 +62,5 @@ export class TopicRules {
   warnOfAge({ timestamp, line }: InputRecord, warnings: Warnings): void {
     if (timestamp === undefined || timestamp < 0 || !this.#usesCreateTime) return;
     if (timestamp < endOf1970Ms) warnings.add("seconds", line);
-    else if (Date.now() - timestamp > this.#retentionMs) warnings.add("expired", line);
   }
 }

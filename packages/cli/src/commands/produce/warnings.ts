@@ -37,14 +37,13 @@ const messages = {
   droppedField:
     'the envelope\'s "topic" or "offset" is not stored, and it does not look like an export; -i json-value stores whole objects',
   noValue: 'the envelope has no "value", so null is stored; -i json-value stores whole objects',
-  seconds: "the timestamp is in 1970, older than any usual retention; timestamps are milliseconds, not seconds",
-  expired: "the timestamp is older than the topic's retention.ms, so the record may be deleted at the next check",
+  seconds: "the timestamp is in 1970; timestamps are milliseconds, not seconds",
 } as const;
 
 type Kind = keyof typeof messages;
 
 /** The warnings that --quiet hides, since they are common in correct input. */
-const hiddenByQuiet: readonly Kind[] = ["emptyLine", "expired"];
+const hiddenByQuiet: readonly Kind[] = ["emptyLine"];
 
 export class Warnings {
   readonly #seen = new Map<Kind, { readonly firstLine: number; count: number }>();

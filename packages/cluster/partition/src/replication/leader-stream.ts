@@ -212,7 +212,16 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     if (isRetry && led.leadership.followerFailedToAppend(this.#options.follower.nodeId))
       this.#options.evaluateIsr(partition);
     this.#addToMessage(sender);
-    if (sender.next < partition.log.logEnd) this.enqueue(sender);
+    if (sender.next < led.leadership.highWatermark) void this.#readWriteTimes(sender);
+    else if (sender.next < partition.log.logEnd) this.enqueue(sender);
+  }
+
+  /** Reads when the records that a follower lacks were first written, and then starts sending them. */
+  async #readWriteTimes(sender: ReplicaSender): Promise<void> {
+    sender.isReading = true;
+    sender.writeTimes = await sender.partition.log.exportWriteTimes(sender.next);
+    sender.isReading = false;
+    if (!sender.isEnded) this.enqueue(sender);
   }
 
   #handleProgress(sender: ReplicaSender, ends: FollowerEnds): void {

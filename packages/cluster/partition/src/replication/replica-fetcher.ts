@@ -123,9 +123,11 @@ export class ReplicaFetcher {
   }
 
   #handleBatches(entry: Batches): void {
+    const { followership } = this;
+    if (entry.writeTimes !== undefined) followership.importWriteTimes(entry.writeTimes);
     const last = this.#buffered.at(-1);
     if (last === undefined || entry.byteLength > 0) {
-      this.#buffered.push({ ...entry, chunks: entry.chunks.map(keep) });
+      this.#buffered.push({ ...entry, chunks: followership.splitAtSegmentEnds(entry.chunks).map(keep) });
       if (last === undefined) this.#append();
     } else {
       // Watermark updates cost no credit, so keep only the latest to bound memory.

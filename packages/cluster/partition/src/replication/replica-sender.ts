@@ -47,6 +47,8 @@ export class ReplicaSender implements LeadershipListener, Copy {
   isHeld = false;
   appendedBytes = 0;
   fetched: Fetched | undefined;
+  /** The write times that the next entry carries. */
+  writeTimes: Uint8Array | undefined;
   /** Whether a check has found the follower without the current high watermark, and no entry was sent since. */
   isStale = false;
   isEnded = false;
@@ -127,11 +129,12 @@ export class ReplicaSender implements LeadershipListener, Copy {
    * its current watermarks.
    */
   takeEntry(): LeaderEntry & { readonly kind: "batches" } {
-    const { chunks, byteLength } = this;
+    const { chunks, byteLength, writeTimes } = this;
     const { highWatermark, cleaning } = this.leadership;
     const { logStart } = this.partition.log;
     this.chunks = [];
     this.byteLength = 0;
+    this.writeTimes = undefined;
     this.isInMessage = false;
     this.isStale = false;
     this.#sentHighWatermark = highWatermark;
@@ -148,7 +151,8 @@ export class ReplicaSender implements LeadershipListener, Copy {
       chunks,
       byteLength,
     } as const;
-    return cleaning === undefined ? entry : { ...entry, cleaning };
+    const whole = cleaning === undefined ? entry : { ...entry, cleaning };
+    return writeTimes === undefined ? whole : { ...whole, writeTimes };
   }
 
   end(): void {

@@ -7,6 +7,7 @@ import { readLog } from "../segments/reading/read.ts";
 import { maxTimestampOfClosed } from "../segments/reading/time-bounds.ts";
 import type { ClosedSegment } from "../segments/state/segment.ts";
 import type { LogState } from "../segments/state/state.ts";
+import { lastWriteMs } from "../segments/syncing/write-times.ts";
 
 /**
  * A segment below this size is merged with its neighbours even if unchanged. Rewriting it costs less than keeping
@@ -78,12 +79,15 @@ export async function dueOffset(
 /** Splits the segments that begin below `end` into runs that each fit into one segment. */
 export async function groupSegments(state: LogState, end: number): Promise<readonly ClosedSegment[][]> {
   const { config } = state;
-  // Retention goes by a segment's newest record, so repeated merges must not keep old ones alive.
+  // Retention goes by a segment's newest record and last write, so repeated merges must not keep old ones alive.
   const expires = config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0;
   const periodMs = Math.max(1, Math.min(config["retention.ms"], config["segment.ms"]));
   const groups: { segments: ClosedSegment[]; bytes: number; period: number }[] = [];
   for (const segment of state.closed.filter((closed) => closed.base < end && closed.end > state.logStart)) {
-    const period = expires ? Math.floor((await maxTimestampOfClosed(state, segment)) / periodMs) : 0;
+    const newestMs = expires
+      ? Math.max(await maxTimestampOfClosed(state, segment), (await lastWriteMs(state, segment)) ?? 0)
+      : 0;
+    const period = Math.floor(newestMs / periodMs);
     const last = groups.at(-1);
     const fits = last?.period === period && last.bytes + segment.bytes <= config["segment.bytes"];
     if (fits && segment.end - last.segments[0]!.base <= relativeOffsetMax) {

@@ -6,6 +6,7 @@ import { dropCachedAborts } from "../segments/snapshots/abort-index.ts";
 import type { ActiveSegment, ClosedSegment } from "../segments/state/segment.ts";
 import type { LogState } from "../segments/state/state.ts";
 import { dropSnapshots } from "../segments/syncing/side-files.ts";
+import { saveWriteTimes } from "../segments/syncing/write-times.ts";
 import { deleteSegment } from "../segments/writing/truncate.ts";
 
 /**
@@ -31,7 +32,7 @@ export async function swapSegments(
  * Renames the synced file `temporary` to the segment that `copy` describes, and writes its indexes.
  * @param onRenamed updates the list of segments, while no read is running.
  */
-export function replaceSegmentFile(
+export async function replaceSegmentFile(
   state: LogState,
   copy: ActiveSegment,
   temporary: string,
@@ -39,6 +40,8 @@ export function replaceSegmentFile(
 ): Promise<void> {
   const { files, indexes, ports } = state.context;
   const { disk } = ports;
+  // The copy must not restart the retention of its records.
+  await saveWriteTimes(state);
   return state.swapLock.swap(async () => {
     // A missing index is rebuilt on demand; a stale one must not survive the rename.
     for (const { path } of [copy.offsets, copy.times]) {

@@ -9,6 +9,7 @@ import type { Offset } from "@varve/model";
 export type SegmentSuffix = "log" | "index" | "timeindex" | "txnindex" | "snapshot";
 
 export const epochCheckpointName = "leader-epoch-checkpoint";
+export const writeTimesName = "write-times";
 export const cleanerCheckpointName = "cleaner-checkpoint";
 /** The temporary files to which a compaction pass spills keys and superseded offsets. */
 export const cleanerKeysName = "cleaner-keys";

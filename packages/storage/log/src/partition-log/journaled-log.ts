@@ -9,6 +9,7 @@ import {
   type ReadMemory,
   type TopicConfig,
 } from "@varve/model";
+import { DiskError } from "@varve/runtime";
 import type { PassResources, PassResult } from "../compaction/pass.ts";
 import { isCompacted } from "../compaction/plan.ts";
 import { Pins } from "../io/pins.ts";
@@ -248,6 +249,22 @@ export class JournaledLog implements PartitionLog {
     if (highWatermark > this.#highWatermark) this.#highWatermark = highWatermark;
     this.segments.noteHighWatermark(highWatermark);
     this.segments.cleaner.followReplicas(this.#highWatermark);
+  }
+
+  async exportWriteTimes(from: Offset): Promise<Uint8Array | undefined> {
+    if (this.offline !== undefined) return undefined;
+    try {
+      return await this.#pins.hold(() => this.segments.exportWriteTimes(from));
+    } catch (error) {
+      if (error instanceof DiskError) return undefined;
+      throw error;
+    }
+  }
+
+  importWriteTimes(bytes: Uint8Array): readonly Offset[] {
+    const ends = this.segments.importWriteTimes(bytes);
+    void ignoreClusterError(this.#changes.atStart(() => this.segments.saveWriteTimes()));
+    return ends;
   }
 
   get tiering(): LogTiering {

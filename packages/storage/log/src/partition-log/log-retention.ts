@@ -53,7 +53,9 @@ export class LogRetention {
       const start = await segments.retentionStart(nowMs, limit, keepFrom);
       if (start !== undefined) await this.#raiseStart(start);
       // Also retries deletions that failed earlier.
-      return this.#deleteBelowStart();
+      const count = await this.#deleteBelowStart();
+      await segments.saveWriteTimes();
+      return count;
     });
     return deleted + (await this.#releaseActive());
   }

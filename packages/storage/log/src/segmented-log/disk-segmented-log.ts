@@ -22,6 +22,7 @@ import type { SegmentContext } from "../segments/state/context.ts";
 import type { CorruptRange } from "../segments/state/corrupt-ranges.ts";
 import type { LogSide, LogState } from "../segments/state/state.ts";
 import { syncLog } from "../segments/syncing/sync.ts";
+import { exportWriteTimes, importWriteTimes, saveWriteTimes } from "../segments/syncing/write-times.ts";
 import { producersAt } from "../segments/tiering/producers-at.ts";
 import {
   closedBytesFrom,
@@ -219,6 +220,18 @@ class DiskSegmentedLog implements SegmentedLog {
 
   retentionStart(nowMs: number, highWatermark: Offset, keepFrom?: Offset): Promise<Offset | undefined> {
     return retentionStart(this.#state, nowMs, highWatermark, keepFrom);
+  }
+
+  saveWriteTimes(): Promise<void> {
+    return saveWriteTimes(this.#state);
+  }
+
+  exportWriteTimes(from: Offset): Promise<Uint8Array | undefined> {
+    return exportWriteTimes(this.#state, from);
+  }
+
+  importWriteTimes(bytes: Uint8Array): readonly Offset[] {
+    return importWriteTimes(this.#state, bytes);
   }
 
   scrubStep(bytesMax: number): Promise<ScrubStep> {

@@ -173,6 +173,12 @@ export interface SegmentedLog {
    * @param keepFrom age does not delete the records at and above it.
    */
   retentionStart(nowMs: number, highWatermark: Offset, keepFrom?: Offset): Promise<Offset | undefined>;
+  /** Notes and stores when the closed segments were last written. A change to the log start. */
+  saveWriteTimes(): Promise<void>;
+  /** See `PartitionLog.exportWriteTimes`. */
+  exportWriteTimes(from: Offset): Promise<Uint8Array | undefined>;
+  /** See `PartitionLog.importWriteTimes`. `saveWriteTimes` stores them. */
+  importWriteTimes(bytes: Uint8Array): readonly Offset[];
   /**
    * Runs one compaction pass if one is due. It may overlap with other calls; `host` does the locking.
    * @returns undefined if none was due or it was aborted.

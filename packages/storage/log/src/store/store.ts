@@ -193,6 +193,10 @@ export class JournaledLogStore implements LogStore {
     this.#maintenance.gateOf = gateOf;
   }
 
+  storeWriteTimes(): void {
+    this.#opened.context.storesWriteTimes = true;
+  }
+
   gateCompaction(gate: CompactionGate): void {
     this.#maintenance.compactionGate = gate;
   }

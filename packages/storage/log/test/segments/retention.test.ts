@@ -1,7 +1,7 @@
 // Retention by age and size, reset, and the scrub.
 
 import { toOffset } from "@varve/model";
-import type { DiskOnly } from "@varve/sim";
+import { type DiskOnly, simulationStartMs } from "@varve/sim";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
@@ -20,7 +20,8 @@ import {
 } from "./harness.ts";
 
 const zero = toOffset(0);
-const startMs = 1_700_000_000_000;
+/** Later than the simulated clock, so that the timestamps decide and not the writes. */
+const startMs = simulationStartMs + 600_000;
 
 test("retention by age deletes the oldest segments below the high watermark, the active one last", async () => {
   const config = topicConfig({ "retention.ms": 1_000, "segment.bytes": 4_096 });
@@ -36,7 +37,7 @@ test("retention by age deletes the oldest segments below the high watermark, the
     expect(await log.retentionStart(startMs + 1_400, toOffset(8))).toBe(2);
     expect(await log.retentionStart(startMs + 1_501, toOffset(8))).toBe(6);
     expect(await log.retentionStart(Number.MAX_SAFE_INTEGER, toOffset(7))).toBe(6);
-    expect(await log.retentionStart(startMs + 9_000_000, toOffset(8))).toBe(6);
+    expect(await log.retentionStart(startMs + 9_000_000, toOffset(8))).toBe(8);
     expect(await log.retentionStart(Number.MAX_SAFE_INTEGER, toOffset(8))).toBe(8);
     expect(await log.retentionStart(startMs + 9_000_000, toOffset(3))).toBe(2);
     log.raiseStart(toOffset(5));
@@ -64,7 +65,7 @@ test("a segment whose file is missing counts as expired", async () => {
     await context.files.close();
     for (const suffix of ["log", "timeindex"])
       await ports.disk.unlink(`${logDirectory}/00000000000000000000.${suffix}`);
-    expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(2);
+    expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(3);
   });
 });
 
@@ -108,7 +109,7 @@ test("a time index that claims a segment to be older than it is deletes nothing"
   await world.run(async (ports) => {
     const log = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "all" }, zero);
     expect(await log.retentionStart(startMs + 500, toOffset(2))).toBeUndefined();
-    expect(await log.retentionStart(startMs + 1_001, toOffset(2))).toBe(1);
+    expect(await log.retentionStart(startMs + 1_001, toOffset(2))).toBe(2);
   });
 });
 

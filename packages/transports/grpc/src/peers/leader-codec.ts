@@ -12,7 +12,14 @@ import { malformed, readOffset, SubjectReader, writeSubject } from "./subject-co
 /** Protobuf tags: field number * 8 + wire type. */
 const messageTag = { entries: 10 } as const;
 const entryTag = { batches: 42, diverging: 50, outOfRange: 58, refused: 66 } as const;
-const batchesTag = { highWatermark: 8, logStart: 16, batches: 26, cleanTarget: 32, cleanedByAll: 40 } as const;
+const batchesTag = {
+  highWatermark: 8,
+  logStart: 16,
+  batches: 26,
+  cleanTarget: 32,
+  cleanedByAll: 40,
+  writeTimes: 50,
+} as const;
 const divergingTag = { epoch: 8, endOffset: 16 } as const;
 const outOfRangeTag = { logStart: 8 } as const;
 
@@ -37,7 +44,7 @@ export function splitLeaderMessage({ entries }: LeaderMessage): readonly (readon
       begin = at;
       bytes = 0;
     }
-    bytes += entryBytes;
+    bytes += entryBytes + (entry.kind === "batches" ? (entry.writeTimes?.length ?? 0) : 0);
   }
   return appended(parts, begin === 0 ? entries : entries.slice(begin));
 }
@@ -65,6 +72,7 @@ function writeBody(writer: WireWriter, entry: LeaderEntry): void {
         writer.int64(batchesTag.cleanTarget, entry.cleaning.targetOffset);
         writer.int64(batchesTag.cleanedByAll, entry.cleaning.cleanedByAll);
       }
+      if (entry.writeTimes !== undefined) writer.bytes(batchesTag.writeTimes, entry.writeTimes);
       if (entry.byteLength > 0) writer.attach(batchesTag.batches, entry.chunks);
       return;
     case "diverging":
@@ -112,6 +120,7 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
   let targetOffset = 0 as Offset;
   let cleanedByAll = 0 as Offset;
   let batches: Uint8Array | undefined;
+  let writeTimes: Uint8Array | undefined;
   while (reader.more) {
     const tag = reader.tag();
     if (subject.readField(reader, tag)) continue;
@@ -129,6 +138,7 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
       else if (field === batchesTag.batches) batches = reader.bytes();
       else if (field === batchesTag.cleanTarget) targetOffset = readOffset(reader, "clean_target");
       else if (field === batchesTag.cleanedByAll) cleanedByAll = readOffset(reader, "cleaned_by_all");
+      else if (field === batchesTag.writeTimes) writeTimes = reader.bytes();
       else reader.skip(field);
     }
     reader.leave(outer);
@@ -139,7 +149,7 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
   if (!hasBatches) throw malformed("unknown kind");
   const chunks = batches === undefined || batches.length === 0 ? [] : [batches];
   const byteLength = batches?.length ?? 0;
-  const entry: LeaderEntry = {
+  let entry: LeaderEntry = {
     id,
     leaderEpoch,
     generation,
@@ -149,6 +159,7 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
     chunks,
     byteLength,
   };
+  if (writeTimes !== undefined) entry = { ...entry, writeTimes };
   return targetOffset === 0 ? entry : { ...entry, cleaning: { targetOffset, cleanedByAll } };
 }
 

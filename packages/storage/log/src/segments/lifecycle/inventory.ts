@@ -11,13 +11,15 @@ import {
   repairCopySuffix,
   segmentPath,
   truncationCopySuffix,
+  writeTimesName,
 } from "../../layout/names.ts";
+import { decodeWriteTimes, type WriteTime, writeTimesBytesMax } from "../../layout/write-times.ts";
 import { CleanerState } from "../state/cleaner-state.ts";
 import type { SegmentContext } from "../state/context.ts";
 import type { FoundSegment } from "../state/segment.ts";
 import { finishMerge } from "./recover-compaction.ts";
 
-const fixedNames = [epochCheckpointName, cleanerCheckpointName, cleanerKeysName, cleanerSupersededName];
+const fixedNames = [epochCheckpointName, cleanerCheckpointName, cleanerKeysName, cleanerSupersededName, writeTimesName];
 
 export interface Inventory {
   /** The segment files in the log's directory, in offset order. */
@@ -27,6 +29,7 @@ export interface Inventory {
   /** The leader epochs in the log's checkpoint. Undefined if that is missing or corrupt. */
   readonly epochs: readonly EpochStart[] | undefined;
   readonly cleaner: CleanerState;
+  readonly writeTimes: readonly WriteTime[];
 }
 
 /**
@@ -39,6 +42,7 @@ export async function takeInventory(context: SegmentContext, directory: string):
   const cleaner = new CleanerState(context, directory);
   const segments: FoundSegment[] = [];
   const snapshots: number[] = [];
+  let writeTimes: Uint8Array | undefined;
   for (const name of await disk.list(directory)) {
     const suffix = [temporarySuffix, truncationCopySuffix, repairCopySuffix].find((one) => name.endsWith(one));
     const finalName = suffix === undefined ? name : name.slice(0, -suffix.length);
@@ -51,11 +55,14 @@ export async function takeInventory(context: SegmentContext, directory: string):
       snapshots.push(parsed.offset);
     } else if (name === cleanerCheckpointName) {
       await cleaner.load();
+    } else if (name === writeTimesName) {
+      writeTimes = await readSideFile(disk, `${directory}/${name}`, writeTimesBytesMax);
     }
   }
   const checkpoint = await readSideFile(disk, `${directory}/${epochCheckpointName}`, epochCheckpointBytesMax);
   return {
     cleaner,
+    writeTimes: decodeWriteTimes(writeTimes, ports.compression),
     segments: await finishMerge(context, directory, segments, cleaner.checkpoint),
     snapshots,
     epochs: checkpoint === undefined ? undefined : decodeEpochs(checkpoint),

@@ -77,6 +77,8 @@ export async function openLog(
     file,
   );
   state.cleaner = inventory.cleaner;
+  state.writeTimes = inventory.writeTimes;
+  state.storedWriteTimes = inventory.writeTimes;
   state.snapshots = [...inventory.snapshots];
   // After a crash, the file's end and the directory entries may exist only in the page cache.
   state.unsynced.active = trusted.kind !== "all";

@@ -36,6 +36,8 @@ export interface SegmentContext {
   readonly checkpointIntervalBytes: number;
   /** Called with the directory of a log found to be corrupt. Set by the store. */
   onCorruption: (directory: string) => void;
+  /** Whether the cluster's feature level allows storing write times. Set by the store. */
+  storesWriteTimes: boolean;
 }
 
 /**
@@ -76,6 +78,7 @@ export function createSegmentContext(
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,
     onCorruption: () => {},
+    storesWriteTimes: false,
   };
 }
 

@@ -5,6 +5,7 @@ import type { WriteFile } from "../../descriptors/write-file.ts";
 import { parseDirectoryName } from "../../directory/partition-directory.ts";
 import { EpochCache, type EpochStart } from "../../layout/epochs.ts";
 import type { LogPosition } from "../../layout/position.ts";
+import type { WriteTime } from "../../layout/write-times.ts";
 import type { ProducerSnapshot } from "../../producers/producer-snapshot.ts";
 import { ProducerTable } from "../../producers/producers.ts";
 import { LogTail } from "../../tail-cache/tail.ts";
@@ -50,6 +51,8 @@ export type SegmentView = Pick<ClosedSegment, "base" | "path" | "bytes" | "end">
 
 /** The end of a log that a change affects. Retention changes the start while appends change the end. */
 export type LogSide = "start" | "end";
+
+const noWriteTimes: readonly WriteTime[] = [];
 
 export class LogState {
   readonly context: SegmentContext;
@@ -125,6 +128,10 @@ export class LogState {
   unverifiedEpochs: { readonly from: Offset; readonly to: Offset } | undefined;
   /** The entries of the epoch checkpoint on disk; undefined if it is missing or its content is uncertain. */
   storedEpochs: readonly EpochStart[] | undefined;
+  /** When the log's records were first written, by ascending offset. See write-times.ts. */
+  writeTimes: readonly WriteTime[] = noWriteTimes;
+  /** The value of `writeTimes` that is on disk. */
+  storedWriteTimes: readonly WriteTime[] = noWriteTimes;
   scrubFrom: Offset;
   cleaner: CleanerState;
   readonly swapLock: SwapLock = new SwapLock();

@@ -14,6 +14,7 @@ import { readSnapshot } from "../snapshots/restore-producers.ts";
 import type { LogState } from "../state/state.ts";
 import { writeBaseSnapshot } from "../syncing/side-files.ts";
 import { syncLog } from "../syncing/sync.ts";
+import { lastWriteMs } from "../syncing/write-times.ts";
 import { findTruncationPoint } from "../writing/truncate.ts";
 
 /** A segment below this size is not rolled to meet `local.retention.bytes`. */
@@ -32,6 +33,7 @@ export async function exportSegment(
   const { producers, evicted, ended } =
     (await readSnapshot(state, segment.end)) ?? (await rebuildSnapshot(state, segment));
   const aborted = await findAborted(state, from, segment.end);
+  const writtenMs = state.context.storesWriteTimes ? await lastWriteMs(state, segment) : undefined;
   if (state.generation !== generation) return exportSegment(state, from, below);
   return {
     endOffset: segment.end,
@@ -39,6 +41,7 @@ export async function exportSegment(
     epochs: epochsBetween(state, from, segment.end),
     producerSnapshot: encodeExported(state, producers, evicted, ended),
     aborted,
+    writtenMs,
   };
 }
 

@@ -3,13 +3,13 @@
 
 import type { Offset } from "@varve/model";
 import { batchHeaderBytes } from "@varve/record";
-import { DiskError, machineTimeMs } from "@varve/runtime";
 import { maxTimestampOfClosed } from "../reading/time-bounds.ts";
 import { rebuildsDone } from "../scanning/rebuild-indexes.ts";
 import type { ClosedSegment } from "../state/segment.ts";
 import type { LogState } from "../state/state.ts";
 import { dropSnapshots } from "../syncing/side-files.ts";
 import { syncLog } from "../syncing/sync.ts";
+import { lastWriteMs } from "../syncing/write-times.ts";
 import { deleteSegment } from "./truncate.ts";
 
 /** The size from which an active segment whose first records are deleted is rolled, so that its space can be freed. */
@@ -45,11 +45,7 @@ export async function expiredEnd(
     bytesLeft -= segment.bytes;
     if (segment.end <= state.logStart) continue;
     const exceedsSize = retentionBytes >= 0 && bytesLeft >= retentionBytes;
-    if (
-      !exceedsSize &&
-      (segment.end > keepFrom || !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1))))
-    )
-      break;
+    if (!exceedsSize && (segment.end > keepFrom || !(await isTooOld(state, segment, nowMs)))) break;
     start = segment.end;
   }
   return state.generation === generation && start > state.logStart ? start : undefined;
@@ -110,25 +106,9 @@ export async function deleteBelowStart(state: LogState): Promise<number> {
   return deleted;
 }
 
-async function isTooOld(state: LogState, segment: ClosedSegment, nowMs: number, isNewest: boolean): Promise<boolean> {
+async function isTooOld(state: LogState, segment: ClosedSegment, nowMs: number): Promise<boolean> {
   const retentionMs = state.config["retention.ms"];
-  if (retentionMs < 0) return false;
-  const timestampMs = await maxTimestampOfClosed(state, segment);
-  if (timestampMs >= 0 && nowMs - timestampMs <= retentionMs) return false;
+  if (retentionMs < 0 || nowMs - (await maxTimestampOfClosed(state, segment)) <= retentionMs) return false;
   // Records that arrive with old timestamps, as in a backfill, must not vanish at the next check.
-  return (timestampMs >= 0 && !isNewest) || nowMs - (await lastWriteMs(state, segment)) > retentionMs;
-}
-
-/** The Unix time at which a segment's file was last written; 0 if the file is gone. */
-async function lastWriteMs(state: LogState, segment: ClosedSegment): Promise<number> {
-  const { clock, disk } = state.context.ports;
-  // A deferred append has yet to create the file, or to change its time.
-  if (segment.path === state.file.path && state.file.isDeferred) return clock.wallMs();
-  try {
-    // A machine whose clock is behind makes its files look older than they are.
-    return (await disk.modifiedMs(segment.path)) + Math.max(0, clock.wallMs() - machineTimeMs(clock));
-  } catch (error) {
-    if (error instanceof DiskError && error.kind === "not-found") return 0;
-    throw error;
-  }
+  return nowMs - ((await lastWriteMs(state, segment)) ?? 0) > retentionMs;
 }

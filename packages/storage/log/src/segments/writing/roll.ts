@@ -22,11 +22,17 @@ export function mustRoll(state: LogState, batchBytes: number, nowMs: number): bo
   return (
     active.bytes + batchBytes > config["segment.bytes"] ||
     isTooOld(state, nowMs) ||
+    endsCopiedSegment(state) ||
     (active.offsets.count + 1) * offsetFormat.entryBytes > indexBytesMax ||
     (active.times.count + timeEntriesReserved) * timeFormat.entryBytes > indexBytesMax ||
     state.producers.transactions.aborts.count >= segmentAbortsMax ||
     active.end - active.base > relativeOffsetMax
   );
+}
+
+/** Whether a follower has copied a leader's segment to its end. Joined with later records, it would expire with them. */
+function endsCopiedSegment({ active, writeTimes }: LogState): boolean {
+  return (writeTimes.at(-1)?.end ?? 0) >= active.end && writeTimes.some(({ end }) => end === active.end);
 }
 
 function isTooOld({ active, config }: LogState, nowMs: number): boolean {
