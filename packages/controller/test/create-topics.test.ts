@@ -158,7 +158,7 @@ test("config problems are reported in one error of bounded size", () => {
   expect(long.endsWith("; and 80 more")).toBe(true);
 });
 
-test("the default replication factor is capped at the number of live brokers", () => {
+test("a topic with the default factor starts on live brokers, and adds fenced ones only if those are too few", () => {
   const image = withBroker(clusterOf(1, 2, 3, 4), 2, { isFenced: true });
   expect(partitionStates(withTopics(image, 1, newTopic("a", { partitionCount: 3 })))).toEqual([
     { replicas: [1, 3, 4], leader: 1, leaderEpoch: 0, isr: [1, 3, 4] },
@@ -166,8 +166,8 @@ test("the default replication factor is capped at the number of live brokers", (
     { replicas: [4, 1, 3], leader: 4, leaderEpoch: 0, isr: [1, 3, 4] },
   ]);
   const two = withBroker(image, 4, { isFenced: true });
-  expect(partitionStates(withTopics(two, 1, newTopic("a")))).toEqual([
-    { replicas: [1, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] },
+  expect(partitionStates(withTopics(two, 1, newTopic("a")))).toMatchObject([
+    { replicas: [1, 3, 2], leader: 1, leaderEpoch: 0, isr: [1, 3] },
   ]);
 });
 

@@ -17,14 +17,18 @@ export async function placementFindings({ clock, metadata, nodeId }: BrokerConte
   const all = [...brokers.values()];
   const slicer = new TimeSlicer(clock);
   const tooFew = new PartitionList();
+  const waiting = new PartitionList();
   const domains = (["rack", "host"] as const)
     .map((domain) => ({ domain, sizes: domainSizes(all, domain), dependent: new PartitionList() }))
     .filter(({ sizes }) => sizes.length > 1 && sizes.length < all.length);
   for (const topic of topics.values()) {
     const intended = intendedMinInSync(topic);
-    for (const [partition, { replicas: current, targetReplicas }] of topic.partitions) {
+    for (const [partition, { replicas: current, targetReplicas, addingReplicas = [] }] of topic.partitions) {
       const replicas = targetReplicas.length === 0 ? current : targetReplicas;
       if (replicas.length < intended) tooFew.add(topic.name, partition);
+      const isGrowing = replicas.length > current.length - addingReplicas.length;
+      if (isGrowing && addingReplicas.some((id) => replicas.includes(id) && brokers.get(id)?.isFenced))
+        waiting.add(topic.name, partition);
       const spare = replicas.length - effectiveMinInSync(topic.config["min.insync.replicas"], { replicas });
       for (const { domain, sizes, dependent } of domains) {
         // A partition that no placement could protect is not worth a warning.
@@ -43,6 +47,12 @@ export async function placementFindings({ clock, metadata, nodeId }: BrokerConte
       tooFew,
       `min.insync.replicas exceeds the replicas of ${tooFew.text}, so acks=all writes are stored on fewer brokers than it says`,
       "add replicas with `varve partition move`, or lower min.insync.replicas with `varve topic alter`",
+    ),
+    ...warning(
+      "replicas-missing",
+      waiting,
+      `replicas of ${waiting.text} wait for a broker that is down, so records are stored on fewer brokers meanwhile`,
+      "start the broker, and it copies them by itself; or choose others with `varve partition move`",
     ),
     ...domains.flatMap(({ domain, dependent }) =>
       warning(

@@ -41,7 +41,7 @@ export function addPartitions(image: MetadataImage, request: CreatePartitionsReq
       `${name} already has ${present} partitions; ${partitionCount} is not an increase`,
     );
   }
-  const { replicas, targetReplicas } = partitions.get(0)!;
+  const { replicas, targetReplicas, addingReplicas = [] } = partitions.get(0)!;
   const replicationFactor = targetReplicas.length || replicas.length;
   const added = partitionCount - present;
   const none = { partitionCount: 0, replicaCount: 0 };
@@ -49,11 +49,13 @@ export function addPartitions(image: MetadataImage, request: CreatePartitionsReq
   if (assignments !== undefined) checkAssignments(image, name, assignments, added, replicationFactor);
   checkReplicationFactor(image, name, replicationFactor, upCount(image));
   if (validateOnly) return { records: [], response: undefined };
-  const places = placementOrder(image, replicationFactor);
+  // While the topic waits for replicas on fenced nodes, its new partitions do so too.
+  const startCount = Math.min(replicationFactor, Math.max(replicas.length - addingReplicas.length, upCount(image)));
+  const places = placementOrder(image, startCount);
   const first = Math.max(
     places.findIndex(({ id }) => id === replicas[0]),
     0,
   );
-  const placed = assignments ?? place(places, first, present, partitionCount, replicationFactor);
-  return { records: newPartitions(image, topic, present, placed), response: undefined };
+  const placed = assignments ?? place(places, first, present, partitionCount, startCount);
+  return { records: newPartitions(image, topic, present, placed, replicationFactor), response: undefined };
 }

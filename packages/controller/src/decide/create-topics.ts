@@ -16,7 +16,7 @@ import { removedTopicsMax, requestTopicsMax, topicsMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { checkAssignments } from "./manual-assignments.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
-import { place, placementOrder, upCount } from "./placement.ts";
+import { expectedCount, place, placementOrder, upCount } from "./placement.ts";
 import { checkTieredConfig } from "./tiered-config.ts";
 import { checkTopicConfig } from "./topic-config.ts";
 
@@ -26,7 +26,7 @@ import { checkTopicConfig } from "./topic-config.ts";
  */
 export interface TopicDefaults {
   readonly partitionCount: number;
-  /** The default replication factor, which is capped at the number of nodes with an unfenced broker. */
+  /** The default replication factor, which is capped at the number of nodes with a broker. */
   readonly replicationFactor: number;
 }
 
@@ -107,7 +107,7 @@ function createTopic(
   const replicationFactor =
     topic.replicationFactor ??
     assignments?.[0]?.length ??
-    Math.min(effectiveSetting(image, file, "default.replication.factor"), up);
+    Math.min(effectiveSetting(image, file, "default.replication.factor"), expectedCount(image));
   if (assignments !== undefined) checkAssignments(image, name, assignments, partitionCount, replicationFactor);
   checkReplicationFactor(image, name, replicationFactor, up);
   const config = checkTopicConfig(image, name, topic.config);
@@ -138,10 +138,12 @@ function createTopic(
     { kind: "topic", topicId, name },
     ...config.map(([key, value]) => ({ kind: "topic-config", topicId, key, value }) as const),
   ];
-  const places = placementOrder(image, replicationFactor);
+  // With the default factor, writes do not wait for the replicas of fenced nodes.
+  const startCount = topic.replicationFactor ?? Math.min(replicationFactor, up);
+  const places = placementOrder(image, startCount);
   // Rotate the starting broker, or the first would lead every single-partition topic.
-  const placed = assignments ?? place(places, partitionsBefore % places.length, 0, partitionCount, replicationFactor);
-  records.push(...newPartitions(image, replayAll(image, records).topics.get(topicId)!, 0, placed));
+  const placed = assignments ?? place(places, partitionsBefore % places.length, 0, partitionCount, startCount);
+  records.push(...newPartitions(image, replayAll(image, records).topics.get(topicId)!, 0, placed, replicationFactor));
   return { records, response: { name, topicId, ...counts } };
 }
 

@@ -11,7 +11,6 @@ import {
 } from "@varve/metadata";
 import {
   ClusterError,
-  countNodes,
   epochMargin,
   formatRestoreOrigins,
   isHistoryKey,
@@ -143,12 +142,9 @@ function newTopic(
   if (image.topics.has(topicId) || image.removedTopics.has(topicId))
     throw new ClusterError("TOPIC_ALREADY_EXISTS", `an earlier copy of ${name} is not deleted on every broker yet`);
   const replicationFactor = mirror["replication.factor"] || undefined;
-  // While a node is down, a smaller default would leave the copy with too few replicas for good.
-  const fileFactor = Math.min(defaults.replicationFactor, countNodes(image.brokers.keys()));
-  const isSet = image.settings.cluster.get("")?.has("default.replication.factor");
   const topic = { name, partitionCount: leaderEpochs.length, config };
   const { records, response } = createTopics(image, {
-    topics: [{ ...topic, replicationFactor: replicationFactor ?? (isSet ? undefined : fileFactor) }],
+    topics: [{ ...topic, replicationFactor }],
     topicIds: [topicId],
     defaults,
     validateOnly: false,

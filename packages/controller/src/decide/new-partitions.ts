@@ -5,24 +5,32 @@ import type { NodeId } from "@varve/model";
 import { ClusterError, countNodes, epochMargin } from "@varve/model";
 import { partitionsMax, replicasMax, requestPartitionsMax, requestReplicasMax, topicPartitionsMax } from "../limits.ts";
 import { changedPartition, rulesFor } from "./partition-change.ts";
+import { withMoreReplicas } from "./placement.ts";
 
 /**
  * Returns the records that create partitions. If all replicas of one are fenced, the first to return leads.
  * @param from the first new partition number.
  * @param placed the replicas of each partition.
+ * @param replicationFactor if it exceeds those, each partition starts with a reassignment that adds the rest, on
+ * fenced brokers. Added replicas do not count toward min ISR, so writes need not wait for them.
  */
 export function newPartitions(
   image: MetadataImage,
   topic: TopicImage,
   from: number,
   placed: readonly (readonly NodeId[])[],
+  replicationFactor: number,
 ): readonly PartitionRecord[] {
   const rules = rulesFor(image, topic);
   const leaderEpoch = firstEpochOf(topic) - 1;
   const initial = { eligibleReplicas: [], targetReplicas: [], leader: undefined, leaderEpoch, partitionEpoch: -1 };
-  return placed.map((replicas, at) => {
+  const full = placed[0]!.length < replicationFactor ? withMoreReplicas(image, placed, replicationFactor) : placed;
+  return full.map((replicas, at) => {
+    const addingReplicas = replicas.slice(placed[at]!.length);
+    const move = addingReplicas.length > 0 && { addingReplicas, targetReplicas: replicas };
     // The log is empty, so every replica starts in sync.
-    const state = changedPartition({ ...initial, replicas, inSyncReplicas: replicas }, { isNewEpoch: true }, rules)!;
+    const before = { ...initial, ...move, replicas, inSyncReplicas: placed[at]! };
+    const state = changedPartition(before, { isNewEpoch: true }, rules)!;
     return { kind: "partition", topicId: topic.topicId, partition: from + at, ...state };
   });
 }

@@ -14,6 +14,14 @@ export function upCount({ brokers }: MetadataImage): number {
   return countNodes([...brokers.values()].flatMap(({ id, isFenced }) => (isFenced ? [] : id)));
 }
 
+/** The number of nodes that a new topic can count on: those that are up, or fenced but not being emptied. */
+export function expectedCount(image: MetadataImage): number {
+  const leaving = leavingBrokers(image);
+  return countNodes(
+    [...image.brokers.values()].flatMap(({ id, isFenced }) => (isFenced && leaving.includes(id) ? [] : id)),
+  );
+}
+
 /**
  * Brokers in placement order: alternating racks and hosts, otherwise by id. Draining, demoted, fenced and
  * leaving brokers are included only if needed to reach `replicationFactor`.
@@ -79,6 +87,23 @@ export function place(
     const round = Math.floor(partition / places.length);
     chosen.add(leader);
     while (chosen.count < replicationFactor) chosen.add(nextFollower(places.length, leader, round, chosen));
+    return chosen.take().map((place) => places[place]!.id);
+  });
+}
+
+/** Extends each partition's replicas to `replicationFactor` with brokers of other nodes, which may be fenced. */
+export function withMoreReplicas(
+  image: MetadataImage,
+  placed: readonly (readonly NodeId[])[],
+  replicationFactor: number,
+): readonly (readonly NodeId[])[] {
+  const ids = new Set([...placementOrder(image, replicationFactor).map(({ id }) => id), ...placed.flat()]);
+  const places = [...ids].map((id) => image.brokers.get(id)!);
+  const chosen = new ChosenBrokers(places);
+  return placed.map((replicas, round) => {
+    const indexes = replicas.map((id) => places.findIndex((place) => place.id === id));
+    for (const index of indexes) chosen.add(index);
+    while (chosen.count < replicationFactor) chosen.add(nextFollower(places.length, indexes[0]!, round, chosen));
     return chosen.take().map((place) => places[place]!.id);
   });
 }

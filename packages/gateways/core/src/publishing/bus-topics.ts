@@ -126,7 +126,7 @@ export class BusTopics {
           const isComplete = brokers >= Math.min(wanted, controllers) || nowMs - startMs >= registrationMs;
           if (isComplete && nowMs - createdMs >= retryMs) {
             if (brokers < wanted && known === undefined) await cluster.growLater(name, node.signal);
-            createdId = (await this.#create(name, partitions, Math.min(wanted, brokers), config)) ?? createdId;
+            createdId = (await this.#create(name, partitions, config)) ?? createdId;
             createdMs = clock.monotonicMs();
             continue;
           }
@@ -148,22 +148,18 @@ export class BusTopics {
    * Asks the controller to create a topic.
    * @returns its id, or undefined if it already exists.
    */
-  async #create(
-    name: string,
-    partitions: number,
-    replicationFactor: number,
-    given: TopicSpec["config"],
-  ): Promise<TopicId | undefined> {
+  async #create(name: string, partitions: number, given: TopicSpec["config"]): Promise<TopicId | undefined> {
     const { ports } = this.#options;
     const config = given ?? (await this.#defaultConfigOf(name));
-    const spec: TopicSpec = { name, partitions, replicationFactor, config };
+    const spec: TopicSpec = { name, partitions, config };
     const result = Promise.withResolvers<Outcome<TopicSummary>>();
     this.#creations.add({ spec, result });
     if (!this.#isCreating) void this.#createAll();
     const outcome = await result.promise;
     if (outcome.kind === "ok") {
+      const { topicId, replicationFactor } = outcome.value;
       ports.logger.info("created a topic for gateway clients", { topic: name, replicationFactor });
-      return outcome.value.topicId;
+      return topicId;
     }
     const { code, message } = outcome.failure;
     if (code !== "TOPIC_ALREADY_EXISTS") throw new ClusterError(code, `cannot create topic ${name}: ${message}`);
