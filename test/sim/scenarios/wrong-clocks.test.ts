@@ -25,6 +25,7 @@ function inCluster(shape: readonly Roles[], scenario: (cluster: PlantedCluster) 
     ...settings,
     "default.replication.factor": 1,
     "log.retention.check.interval.ms": 200,
+    "offsets.retention.minutes": 10_080,
     "offsets.retention.check.interval.ms": 200,
   };
   return inPlannedCluster(

@@ -1,7 +1,6 @@
 // Makes a place for a new group. A full shard evicts only groups that have nothing to lose, or are abandoned.
 
 import type { ReplicatedState } from "../shard/index.ts";
-import type { AbandonedGroups } from "./abandoned-groups.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup } from "./decide/delete.ts";
 import { requireMemoryForGroup } from "./decide/growth.ts";
@@ -14,7 +13,8 @@ import type { TopicCatalog } from "./topic-catalog.ts";
 const evictionsMax = 1_000;
 
 export interface AdmissionContext extends Pick<DecisionContext, "memory" | "topics"> {
-  readonly abandoned: Pick<AbandonedGroups, "evictOne">;
+  /** Deletes the longest idle abandoned group, and returns whether there was one. */
+  readonly abandoned: { evictOne(): boolean };
 }
 
 /**
