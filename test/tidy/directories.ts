@@ -9,7 +9,6 @@ import { partOf, sources, type Tree } from "./tree.ts";
  * the test fails for a number that is too high, and no row may be added or raised.
  */
 export const knownCycles: Readonly<Record<string, number>> = {
-  "packages/base/model/src": 2,
   "packages/base/schemas/src": 3,
   "packages/cluster/coordinators/src/groups": 9,
   "packages/cluster/coordinators/src/queues": 3,
