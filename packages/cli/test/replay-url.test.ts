@@ -56,17 +56,22 @@ test("a long wait is explained, also with --quiet", async () => {
   await running.interrupt().catch(() => {});
 });
 
-test("text output shortens a token in the path, and JSON keeps it", async () => {
+test("no output shows a token in the path", async () => {
   let status = 404;
   const url = await serve((request, response) => response.writeHead(status).end(`Cannot POST ${request.url}`));
   const failed = await varve(...command, url);
   expect(failed.err).toContain("Cannot POST /services/T0/Zx81…");
   status = 200;
-  for (const { out, err } of [failed, await varve(...command.toSpliced(3, 1), url), await varve(...command, url)]) {
+  for (const { out, err } of [
+    failed,
+    await varve(...command.toSpliced(3, 1), url),
+    await varve(...command, url),
+    await varve(...command, url, "--format", "json"),
+    await varve(...command.with(1, "plan").toSpliced(3, 1), url, "--format", "json"),
+  ]) {
     expect(out + err).toContain("/services/T0/Zx81…");
     expect(out + err).not.toContain(token);
   }
-  expect(JSON.parse((await varve(...command, url, "--format", "json")).out).plan.target).toBe(`POST ${url}`);
 });
 
 test("a header that is not sent as given has a warning", async () => {

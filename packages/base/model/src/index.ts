@@ -85,3 +85,4 @@ export * from "./topic-ids.ts";
 export * from "./topic-name.ts";
 export * from "./topic-pattern.ts";
 export * from "./transactions.ts";
+export { hidePathTokens, printableUrl } from "./url-secrets.ts";

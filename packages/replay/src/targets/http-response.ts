@@ -1,6 +1,6 @@
 // Picks the part of an endpoint's error response that helps the user: where it redirects, or how its body starts.
 
-import { printable } from "@varve/model";
+import { hidePathTokens, printable, printableUrl } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /** More is read than shown, so that a secret is recognized even if the shown text ends within it. */
@@ -22,18 +22,19 @@ export function describeRedirect(response: Response, requested: URL): string | u
   const header = response.headers.get("location");
   const location = header === null ? null : URL.parse(header, requested.href);
   if (location === null) return undefined;
-  return `it redirects to ${excerpt(`${location.protocol}//${location.host}${location.pathname}`)}`;
+  return `it redirects to ${excerpt(hidePathTokens(printableUrl(location.href), requested))}`;
 }
 
 /** Quotes the start of a response's body on one line, and discards the rest. Undefined if the body is empty. */
 export async function describeBody(
   { body }: Response,
   clock: Clock,
+  requested: URL,
   secrets: readonly string[],
 ): Promise<string | undefined> {
   if (body === null) return undefined;
   const text = secrets.reduce((rest, secret) => rest.replaceAll(secret, "…"), await readStart(body, clock));
-  const line = text.replaceAll(/\s+/g, " ").trim();
+  const line = hidePathTokens(text, requested).replaceAll(/\s+/g, " ").trim();
   return line === "" ? undefined : `the response says: ${excerpt(line)}`;
 }
 

@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import { successorEpochMin } from "@varve/client/tooling";
-import { roundedDuration } from "@varve/model";
+import { printableUrl, roundedDuration } from "@varve/model";
 import { exactBackoff, parseRetryAfterMs, sleep } from "@varve/runtime";
 import { type Context, type ReplayPorts, withTimeout } from "../context.ts";
 import { ReplayError } from "../error.ts";
@@ -45,8 +45,7 @@ export function httpTarget(
   const url = parseUrl(target.url);
   const fixed = parseHeaders(target.headers ?? {});
   const secrets = secretsOf(url, fixed);
-  // The label omits the query, which often holds a token.
-  const label = `POST ${url.origin}${url.pathname}`;
+  const label = `POST ${printableUrl(url.href)}`;
   const { clock } = context.varve.raw.ports;
   const timedOut = () => new Error(`no response within ${timeoutMs} ms`);
 
@@ -63,7 +62,7 @@ export function httpTarget(
       if (response.ok) return undefined;
       return {
         reason: `status ${status}`,
-        detail: status < 400 ? describeRedirect(response, url) : await describeBody(response, clock, secrets),
+        detail: status < 400 ? describeRedirect(response, url) : await describeBody(response, clock, url, secrets),
         isRetriable: status >= 500 || status === 408 || status === 429,
         isThrottled: status === 429 || status === 503,
         retryAfterMs: parseRetryAfterMs(response.headers.get("retry-after"), clock.wallMs()),
@@ -97,7 +96,7 @@ export function httpTarget(
     }
   }
 
-  const endpointId = new Hash().text(label).value;
+  const endpointId = new Hash().text(`POST ${url.origin}${url.pathname}`).value;
   return {
     ...handlerTarget<HttpState | null>(context, label, deliver, { endpointId }),
     identity: url.href,

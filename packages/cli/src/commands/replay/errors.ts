@@ -7,7 +7,6 @@ import type { FlagValues } from "../../definition/flags.ts";
 import { type Exit, exitOf } from "../../failures/exit-codes.ts";
 import { CommandError } from "../../failures/failure.ts";
 import type { PlanFlags } from "./flags.ts";
-import { hidePathTokens } from "./url-secrets.ts";
 
 const outcomes: Readonly<Record<ReplayErrorKind, readonly [exit: Exit, help?: string]>> = {
   invalid: ["usage"],
@@ -51,7 +50,7 @@ const urlHelp =
 /** Like `rethrow`, with the advice for --to-url if that is the target. */
 export function rethrowOfRun(error: unknown, flags: FlagValues<PlanFlags>): never {
   if (!flags["to-url"] || !(error instanceof ReplayError) || error.kind !== "rejected") rethrow(error);
-  const message = hidePathTokens(error.message.replace("the option `attempts`", "--http-attempts"), flags);
+  const message = error.message.replace("the option `attempts`", "--http-attempts");
   throw new CommandError(outcomes.rejected[0], message, { help: urlHelp });
 }
 

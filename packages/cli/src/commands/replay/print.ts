@@ -3,23 +3,27 @@
 import type { DiffReport, RecordLocation, ReplayPlan, ReplayProgress } from "@varve/replay";
 import type { Invocation } from "../../definition/command.ts";
 import type { formatFlags } from "../../definition/flag-tables.ts";
-import type { FlagValues } from "../../definition/flags.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { counted, grouped, sized, table } from "../../terminal/table.ts";
 import type { PlanFlags } from "./flags.ts";
-import { hidePathTokens } from "./url-secrets.ts";
 
-export function planSummary(
-  { source, target, total, remaining, status, guarantee, checkpoint, notes }: ReplayPlan,
-  flags: FlagValues<PlanFlags>,
-): string {
+export function planSummary({
+  source,
+  target,
+  total,
+  remaining,
+  status,
+  guarantee,
+  checkpoint,
+  notes,
+}: ReplayPlan): string {
   const state = {
     new: "",
     unfinished: `; resumes with ${grouped(remaining)} left`,
     finished: "; already finished",
   }[status];
   return [
-    `Replay      ${source} -> ${hidePathTokens(target, flags)}`,
+    `Replay      ${source} -> ${target}`,
     `Range       ${counted(total, "offset")}${state}`,
     `Delivery    ${guarantee}`,
     ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
@@ -30,7 +34,7 @@ export function planSummary(
 export function printPlan({ flags, output }: Invocation<PlanFlags>, plan: ReplayPlan): void {
   const rows = plan.partitions.map(({ partition, from, until, next }) => [partition, from, until, until - next]);
   if (flags.format === "json") output.json(plan);
-  else output.print(`${planSummary(plan, flags)}\n\n${table(["PARTITION", "FROM", "UNTIL", "LEFT"], rows)}`);
+  else output.print(`${planSummary(plan)}\n\n${table(["PARTITION", "FROM", "UNTIL", "LEFT"], rows)}`);
 }
 
 /** Formats a replay's progress, as in `42%, 1,000 records, 3.00 MB, 0:01:05 left`. */

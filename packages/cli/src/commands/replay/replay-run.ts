@@ -13,7 +13,6 @@ import type { PlanFlags, runFlags } from "./flags.ts";
 import { planSummary, progressLine } from "./print.ts";
 import { run as showPlan } from "./replay-plan.ts";
 import { specOf, warnOfRepeatedHeaders } from "./spec.ts";
-import { hidePathTokens } from "./url-secrets.ts";
 
 type Flags = PlanFlags & typeof runFlags;
 
@@ -39,7 +38,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (flags.format === "text") {
     for (const warning of warnings) if (!plan.warnings?.includes(warning)) say(`varve: ${warning}`);
   } else if (usesStdout && flags.quiet && warnings.length > 0) say(JSON.stringify({ warnings }));
-  const summary = flags.format === "json" ? JSON.stringify(result) : hidePathTokens(resultLine(result), flags);
+  const summary = flags.format === "json" ? JSON.stringify(result) : resultLine(result);
   if (!usesStdout) output.print(summary);
   else if (!flags.quiet) say(summary);
   return exitCodes.ok.code;
@@ -58,7 +57,7 @@ async function runWithProgress(
   let isResumable = false;
 
   function onPlan(plan: ReplayPlan): void {
-    if (isShown && isText) say(planSummary(plan, flags));
+    if (isShown && isText) say(planSummary(plan));
     else if (isText) for (const warning of plan.warnings ?? []) say(`varve: ${warning}`);
   }
 
@@ -73,7 +72,7 @@ async function runWithProgress(
 
   function onWait(message: string): void {
     redraw("");
-    say(isText ? `varve: warning: ${hidePathTokens(message, flags)}` : JSON.stringify({ warnings: [message] }));
+    say(isText ? `varve: warning: ${message}` : JSON.stringify({ warnings: [message] }));
   }
 
   try {

@@ -1,6 +1,6 @@
 // Decides which endpoints push subscriptions may post to.
 
-import { isListedHost } from "@varve/model";
+import { isListedHost, printableUrl } from "@varve/model";
 import { quoted } from "../errors.ts";
 import { pushEndpointLengthMax } from "../limits.ts";
 
@@ -27,7 +27,7 @@ export class AllowedHosts {
     const [, scheme, name = "", port = scheme?.length === 5 ? "443" : "80"] = match ?? [];
     if (scheme === undefined || Number(port) > 65_535) {
       const rule = `an http or https URL of at most ${pushEndpointLengthMax} ASCII characters, without a user`;
-      return `the push endpoint ${quoted(endpoint)} is not ${rule}`;
+      return `the push endpoint ${quoted(printableUrl(endpoint))} is not ${rule}`;
     }
     const host = name.toLowerCase();
     if (isListedHost(this.#entries, host, Number(port))) return undefined;
