@@ -192,7 +192,7 @@ ${header}
 | Time to ack a record; for other requests | ${time(gateway.gatewayDeliveryMs)}; ${time(gateway.gatewayRequestMs)} | 5xx |
 | Page | ${count(gateway.pageRecordsMax)} records or ${size(gateway.pageBytesMax)}, from a scan of ${size(gateway.scanBytesMax)} or ${time(gateway.scanMsMax)} | The page ends |
 | Filter | ${count(gateway.filterLengthMax)} characters, ${gateway.filterTermsMax} terms, ${gateway.filterAdditionsMax} uses of \`+\`, patterns of ${gateway.filterRegexSizeMax} characters, \`contains\` of ${gateway.filterSubstringLengthMax} | 400 |
-| Record size for a filter with a loop or pattern | ${size(gateway.filterLoopBytesMax)} | Skipped, with a warning |
+| Record size for a filter with a loop or pattern | ${size(gateway.filterLoopBytesMax)}; up to 16 times that with only short patterns | A download or stream fails; others skip it with a warning |
 | Take | ${admin.jobsPerRequestMax} jobs, and a wait of ${time(admin.takeWaitMsMax)} | 400 |
 | Redrives or diffs † | ${admin.longRequestsMax} at a time, for ${time(admin.longRequestMs)}; a redrive moves ${count(admin.redriveJobsMax)} jobs | 429; 504; \`more\` is set |
 | Running replays | ${admin.runningReplaysMax} per node and ${admin.runningReplaysPerUserMax} per user, for ${time(admin.replayMsMax)} | 429; it fails |

@@ -21,8 +21,8 @@ export interface FilterFailures {
 
 export interface RecordFilter {
   /**
-   * Whether the record passes the filter. Never throws: a record that cannot be evaluated does not
-   * match and is counted.
+   * Whether the record passes the filter. A record that cannot be evaluated does not match and is
+   * counted. Throws only for a size limit with `fails`.
    * @param decoded what a `RecordDecoder` gives for `needs`.
    */
   matches(partition: number, record: RecordView, decoded?: DecodedRecord): boolean;
@@ -43,15 +43,21 @@ const variableTypes = {
   timestamp: "int",
 } as const;
 
+/** The largest record that a filter tests, with its key, value and headers. */
+export interface FilterSizeLimit {
+  readonly bytesMax: number;
+  /** Whether a larger record throws INVALID_REQUEST, for a reader that could not report it as a failure. */
+  readonly fails: boolean;
+}
+
 /** The CEL environment that all filters share, since it takes far more memory than an expression. */
 let sharedEnvironment: Promise<Environment> | undefined;
 
 /**
  * Compiles a CEL expression into a record filter.
- * @param recordBytesMax a record with a larger key, value and headers counts as a failure.
  * @throws {ClusterError} INVALID_CONFIG for bad syntax, an unknown name or a non-boolean result.
  */
-export async function compileFilter(expression: string, recordBytesMax?: number): Promise<RecordFilter> {
+export async function compileFilter(expression: string, limit?: FilterSizeLimit): Promise<RecordFilter> {
   sharedEnvironment ??= loadEnvironment();
   const environment = await sharedEnvironment;
   const { error, type } = environment.check(expression);
@@ -77,9 +83,15 @@ export async function compileFilter(expression: string, recordBytesMax?: number)
     failures,
     needs: { key: needOf(evaluate.ast, "key"), value: needOf(evaluate.ast, "value") },
     matches(partition, record, decoded = {}) {
+      const isTooLarge = limit !== undefined && sizeOf(record, decoded) > limit.bytesMax;
+      const rule = isTooLarge ? `this filter takes records of at most ${limit.bytesMax} bytes` : "";
+      if (isTooLarge && limit.fails) {
+        const advice = "use a shorter pattern and no loop, start behind that record, or filter with `varve consume`";
+        const place = `partition ${partition} offset ${record.offset}`;
+        throw new ClusterError("INVALID_REQUEST", `${place} cannot be tested, since ${rule}; ${advice}`);
+      }
       try {
-        if (recordBytesMax !== undefined && sizeOf(record, decoded) > recordBytesMax)
-          throw new RangeError(`this filter takes records of at most ${recordBytesMax} bytes`);
+        if (isTooLarge) throw new RangeError(rule);
         const result: unknown = evaluate(new Variables(partition, record, decoded));
         if (typeof result !== "boolean") throw new TypeError("the result is not true or false");
         return result;

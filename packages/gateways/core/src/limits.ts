@@ -60,7 +60,7 @@ export const filterAdditionsMax = 8;
 export const filterRegexSizeMax = 200;
 /** The most characters in the literal that a filter's `contains` looks for. */
 export const filterSubstringLengthMax = 250;
-/** A filter with a loop or a regular expression skips larger records, with a warning. */
+/** The largest record that a filter with a loop, or with patterns of the greatest size, can test. */
 export const filterLoopBytesMax = 65_536;
 
 /**

@@ -71,6 +71,12 @@ test.each([
   });
 });
 
+test("a short pattern tests a large record, and a reader without warnings fails at one that is too large", async () => {
+  const filter = await compileBoundedFilter('text.matches("err(or)?")', "fail");
+  expect(filter.matches(0, record(`${"x".repeat(70_000)} error`))).toBe(true);
+  expect(() => filter.matches(0, record("x".repeat(2_000_000)))).toThrow(/partition 0 offset \d+ cannot be tested/);
+});
+
 test("only a filter with a loop skips a large record, and says so", async () => {
   const large = record(Array(40_000).fill(1));
   const looping = await compileBoundedFilter("value.exists(item, item == 1)");

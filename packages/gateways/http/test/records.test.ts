@@ -192,6 +192,19 @@ describe("read", () => {
     expect(newest.map((line) => JSON.parse(line).value)).toEqual(all.slice(30));
   });
 
+  test("a download tests a large record with a pattern, and fails if its filter cannot", async () => {
+    const logs = await create("large-logs");
+    await call(
+      `POST ${logs}`,
+      ["error 1", `${"x".repeat(70_000)} error 2`, "fine", "error 3"].map((value) => ({ key: "k", value })),
+    );
+    const download = (filter: string) => call(`GET ${logs}?format=jsonl&filter=${encodeURIComponent(filter)}`);
+    expect((await download('text.matches("error [0-9]")')).text.trim().split("\n")).toHaveLength(3);
+    const failed = await download('text.matches("e{1,185}rror")');
+    expect(failed.status).toBe(400);
+    expect(failed.text).toContain("partition 0 offset 1 cannot be tested");
+  });
+
   test("CSV cells cannot be formulas", async () => {
     const sheet = await create("sheet");
     const values = ["=1+1", " @SUM(A1)", "-2+3", "-1.5", 'a,"b"\nc', "a;=1+1;-5;-5+1\n@b"];

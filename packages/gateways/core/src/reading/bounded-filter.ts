@@ -14,6 +14,8 @@ import {
   simpleFilterTermsMax,
 } from "../limits.ts";
 
+/** Even the shortest pattern costs as much per byte as one of this size. */
+const patternSizeMin = 12;
 const loops = ["exists", "all", "exists_one", "filter"];
 // biome-ignore format: keeps the list compact
 const functions = [
@@ -34,9 +36,14 @@ let parser: Promise<Environment> | undefined;
 
 /**
  * Compiles a client's CEL record filter.
+ * @param tooLarge what a record does that would take too long to test. Only a reader that shows the filter's
+ * `warning` may choose "warn".
  * @throws {ClusterError} INVALID_REQUEST if the filter is invalid or could be costly.
  */
-export async function compileBoundedFilter(expression: string): Promise<BoundedFilter> {
+export async function compileBoundedFilter(
+  expression: string,
+  tooLarge: "warn" | "fail" = "warn",
+): Promise<BoundedFilter> {
   if (expression.length > filterLengthMax)
     throw costly(`it has ${expression.length} characters, the limit is ${filterLengthMax}`);
   parser ??= import("@marcbachmann/cel-js").then((cel) => new cel.Environment({ enableOptionalTypes: true }));
@@ -49,23 +56,30 @@ export async function compileBoundedFilter(expression: string): Promise<BoundedF
       ? error
       : new ClusterError("INVALID_REQUEST", `invalid filter: ${(error as Error).message}`);
   }
-  const filter = await compileFilter(expression, check.hasLoop ? filterLoopBytesMax : undefined).catch(
-    (error: Error) => {
-      throw new ClusterError("INVALID_REQUEST", error.message);
-    },
-  );
+  const { recordBytesMax: bytesMax } = check;
+  const limit = bytesMax === undefined ? undefined : { bytesMax, fails: tooLarge === "fail" };
+  const filter = await compileFilter(expression, limit).catch((error: Error) => {
+    throw new ClusterError("INVALID_REQUEST", error.message);
+  });
   return {
     ...filter,
-    isSimple: !check.hasLoop && check.terms <= simpleFilterTermsMax && expression.length <= simpleFilterLengthMax,
+    isSimple: limit === undefined && check.terms <= simpleFilterTermsMax && expression.length <= simpleFilterLengthMax,
   };
 }
 
 class CostCheck {
-  /** Whether the filter runs a loop or a regular expression, which take many steps per byte. */
-  hasLoop = false;
+  #hasLoop = false;
   terms = 0;
   #additions = 0;
+  #patternLength = 0;
   #regexSize = 0;
+
+  /** Loops and patterns take many steps per byte. A pattern's steps grow with its size, so a short one may read more. */
+  get recordBytesMax(): number | undefined {
+    if (this.#hasLoop) return filterLoopBytesMax;
+    if (this.#regexSize === 0) return undefined;
+    return Math.floor(filterLoopBytesMax * Math.max(1, filterRegexSizeMax / this.#regexSize));
+  }
 
   /**
    * Checks the cost of a CEL expression and its children.
@@ -97,7 +111,7 @@ class CostCheck {
     const root = rootOf(list);
     if (root === undefined || root !== (items.at(-1) ?? root))
       throw costly(`${name} must loop over a field of ${items.at(-1) ?? "the record"}`);
-    this.hasLoop = true;
+    this.#hasLoop = true;
     this.visit(list, items);
     for (const node of body) this.visit(node, [...items, String(item!.args)]);
   }
@@ -108,9 +122,9 @@ class CostCheck {
     // Wide Unicode classes take up to a second to compile. An escaped backslash starts no class.
     if (/\\p|\\x\{|-[^ -~]/i.test(node.args.replaceAll("\\\\", "_")))
       throw costly("its pattern has a Unicode class or range");
-    this.hasLoop = true;
-    this.#regexSize += expandedSize(node.args);
-    if (this.#regexSize > filterRegexSizeMax)
+    this.#patternLength += expandedSize(node.args);
+    this.#regexSize += Math.max(patternSizeMin, expandedSize(node.args));
+    if (this.#patternLength > filterRegexSizeMax)
       throw costly("its patterns are too long, or their repeat counts too large");
   }
 }

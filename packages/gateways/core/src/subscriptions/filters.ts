@@ -18,7 +18,7 @@ export class SharedFilters {
    * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED; as `compileBoundedFilter`.
    */
   async use(holder: string, expression: string): Promise<FilterLease> {
-    const shared = this.#filters.get(expression) ?? { compiled: compileBoundedFilter(expression), users: 0 };
+    const shared = this.#filters.get(expression) ?? { compiled: compileBoundedFilter(expression, "fail"), users: 0 };
     this.#filters.set(expression, shared);
     shared.users += 1;
     let share: Disposable | undefined;

@@ -93,12 +93,13 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
     requireRead();
     const start = parseStart(query, clock.wallMs());
     const until = parsePlace("until", query.until, clock.wallMs());
-    const filter = query.filter?.trim() ? await compileBoundedFilter(query.filter) : undefined;
+    const format = query.format ?? formatOf(request.headers.accept);
+    const tooLarge = format === "json" ? "warn" : "fail";
+    const filter = query.filter?.trim() ? await compileBoundedFilter(query.filter, tooLarge) : undefined;
     const decoding = gateway.decoders.for(caller.principal, filter, query.decode);
     const { varve, isShared } = await caller.clientFor(topic);
     const quota = isShared ? caller.fetchQuota : undefined;
     const { logs } = gateway.subscriptions.feeds;
-    const format = query.format ?? formatOf(request.headers.accept);
     const options = { partitions: query.partition, logs, allowPendingEnd: format === "json" && until === "latest" };
     const range = await locateRange(varve, { topic, start, until, ...options }, signal);
     const read: ReadNextPage = async (part, limit) => {
