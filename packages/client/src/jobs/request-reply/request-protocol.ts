@@ -13,6 +13,10 @@ export const requestHeaders = {
   deadline: "varve.request.deadline",
   /** The header that names the partition of the reply topic which the caller reads. */
   replyPartition: "varve.reply.partition",
+  /** The header with the caller's public key, for which the server encrypts the reply. */
+  replyKey: "varve.reply.key",
+  /** The header of an encrypted reply, with the server's public key. */
+  sealedBy: "varve.reply.sealed",
   /** The header of a reply whose handler failed. It holds the error's message. */
   error: "varve.reply.error",
 } as const;

@@ -9,6 +9,7 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { causeText, type Job } from "../../log/job-records/job.ts";
 import { replyTopicOf } from "../../log/typed/topic.ts";
 import type { WorkOptions } from "../settings/work-options.ts";
+import { ReplyCipher } from "./reply-cipher.ts";
 import { requestBounds, requestHeaders, requestIdLengthMax, type Send } from "./request-protocol.ts";
 
 /** What a `serve` handler returns: the value of the reply, alone or with headers. */
@@ -40,6 +41,7 @@ export class RequestServer {
   readonly #handler: RequestHandler;
   readonly #onError: ServeOptions["onError"];
   readonly #send: Send;
+  readonly #cipher: ReplyCipher | undefined;
 
   constructor(context: ClientContext, topic: string, handler: RequestHandler, { onError }: ServeOptions, send: Send) {
     this.#context = context;
@@ -47,6 +49,7 @@ export class RequestServer {
     this.#handler = handler;
     this.#onError = onError;
     this.#send = send;
+    this.#cipher = ReplyCipher.of(context);
   }
 
   /**
@@ -61,12 +64,18 @@ export class RequestServer {
     if (id === "" || id.length > requestIdLengthMax || deadline === undefined || partition === undefined)
       return job.reject("the record is not a request: a header is missing or malformed");
     if (deadline <= clock.wallMs()) return;
+    // A caller of 0.5.0 sends no key, and can read only a plain reply.
+    const callerKey = job.header(requestHeaders.replyKey);
+    const key = callerKey === undefined ? undefined : this.#cipher?.keyFor(callerKey);
+    if (callerKey !== undefined && key === undefined) return job.reject("the reply cannot be encrypted for its key");
     if (!(await this.#hasPartition(partition, job.signal)))
       return job.reject(`${this.#replyTopic} has no partition ${partition}`);
     const timeoutMs = Math.min(deadline - clock.wallMs(), requestBounds.timeoutMs.max);
     if (timeoutMs <= 0) return;
     await withDeadline(clock, timeoutMs, `request ${id}`, job.signal, async (signal) => {
-      const send = (reply: ProducerRecord) => this.#send(this.#replyTopic, { ...reply, key: id, partition }, signal);
+      const seal = (reply: ProducerRecord) => (key === undefined ? reply : this.#cipher!.seal(key, reply));
+      const send = (reply: ProducerRecord) =>
+        this.#send(this.#replyTopic, { ...seal(reply), key: id, partition }, signal);
       try {
         await this.#respond(job, { signal, deadline }, send);
       } catch (error) {

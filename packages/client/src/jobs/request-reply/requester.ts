@@ -12,6 +12,7 @@ import { closedError } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { Consumer } from "../../log/consumer/consumer.ts";
 import { replyTopicOf } from "../../log/typed/topic.ts";
+import { ReplyCipher } from "./reply-cipher.ts";
 import { createReplyTopic, requestBounds, requestHeaders, type Send } from "./request-protocol.ts";
 import { probeLeadMs, ServerProbe } from "./server-probe.ts";
 
@@ -79,7 +80,10 @@ export class Requester {
         const partition = await abandonable(reader.partition, signal);
         const sent = this.#send(
           topic,
-          withHeaders(request, { [requestHeaders.replyPartition]: String(partition) }),
+          withHeaders(request, {
+            [requestHeaders.replyPartition]: String(partition),
+            ...(reader.cipher && { [requestHeaders.replyKey]: reader.cipher.publicKey }),
+          }),
           signal,
         );
         const replyAfterAck = sent.then(() => {
@@ -137,6 +141,7 @@ class ReplyReader {
    */
   readonly partition: Promise<number>;
   readonly probe: ServerProbe;
+  readonly cipher: ReplyCipher | undefined;
   readonly #context: ClientContext;
   readonly #onClosed: () => void;
   readonly #expected = new Map<string, PromiseWithResolvers<ConsumerRecord>>();
@@ -147,6 +152,7 @@ class ReplyReader {
     this.#context = context;
     this.#onClosed = onClosed;
     this.probe = new ServerProbe(context, topic, this.#closing.signal);
+    this.cipher = ReplyCipher.of(context);
     this.partition = this.#open(topic);
     this.partition.catch((error: unknown) => this.close(error));
   }
@@ -191,7 +197,14 @@ class ReplyReader {
   }
 
   async #read(consumer: Consumer): Promise<void> {
-    for await (const record of consumer) this.#expected.get(record.keyText() ?? "")?.resolve(detached(record));
+    for await (const record of consumer) {
+      const expected = this.#expected.get(record.keyText() ?? "");
+      if (expected === undefined) continue;
+      // A server of 0.5.0 does not encrypt.
+      const serverKey = record.header(requestHeaders.sealedBy);
+      const reply = serverKey === undefined ? detached(record) : this.cipher?.open(detached(record), serverKey);
+      if (reply !== undefined) expected.resolve(reply);
+    }
   }
 }
 
