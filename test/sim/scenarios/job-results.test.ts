@@ -73,14 +73,14 @@ test("a result that cannot be kept is reported, and its job does not run again",
   inJobWorld(
     { queue: { "share.result.retention.ms": 2_000 } },
     async ({ cluster, varve, run, work, ran, warnings }) => {
-      const values = { large: "x".repeat(300_000), bigint: 1n, unasked: 1n, old: 1 };
+      const values = { large: "x".repeat(300_000), symbol: Symbol(), unasked: Symbol(), old: 1 };
       await work((job) => values[job.text() as keyof typeof values]);
       const send = async (value: string, options: object) =>
         varve.job("g", await run(varve.send("t", { value }, options)));
       await expect(run((await send("large", keep)).result())).rejects.toThrow(
         "succeeded, but has no result: the handler returned 300002 bytes, and the limit is 262144",
       );
-      await expect(run((await send("bigint", keep)).result())).rejects.toThrow("cannot be written as JSON");
+      await expect(run((await send("symbol", keep)).result())).rejects.toThrow("cannot be written as JSON");
       await expect(run((await send("unasked", { jobId: "a" })).result())).rejects.toThrow("sent without keepResult");
       const old = await send("old", keep);
       expect(await run(old.result())).toBe(1);

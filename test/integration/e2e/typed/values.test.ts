@@ -96,7 +96,6 @@ test.each([
   [{ "a b": new Map([[1, 2]]) }, 'value["a b"]: JSON loses the contents of a Map'],
   [new Set([1]), "value: JSON loses the contents of a Set"],
   [{ a: new Uint8Array(1) }, "value.a: JSON loses the contents of a Uint8Array"],
-  [{ a: [{ b: 1n }] }, "value.a[0].b: JSON cannot hold a bigint"],
   [[1, undefined], "value[1]: JSON turns undefined in an array into null"],
   [undefined, "value: JSON cannot hold undefined"],
   [{ a: new Date(Number.NaN) }, "value.a: JSON turns an invalid Date into null"],

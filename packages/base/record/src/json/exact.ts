@@ -7,15 +7,20 @@ const firstPlaceholder = 2 ** 53;
  * Parses JSON without rounding. An integer beyond the safe range becomes a bigint. Node 20 gives a reviver no
  * source text, so every such number is set aside first and replaced by a placeholder from that range.
  * @param convert replaces each object and array.
+ * @param staysNumber selects the large integers that become numbers all the same.
  * @throws {SyntaxError}
  */
-export function parseJsonExactly(text: string, convert?: (object: object) => unknown): unknown {
+export function parseJsonExactly(
+  text: string,
+  convert?: (object: object) => unknown,
+  staysNumber?: (digits: string) => boolean,
+): unknown {
   if (convert === undefined && !mayHaveLargeInteger(text)) return JSON.parse(text);
   const largeNumbers = new Map<unknown, bigint | number>();
   const replaced = text.replace(stringOrNumber, (token) => {
     if (token.startsWith('"') || Math.abs(Number(token)) < firstPlaceholder) return token;
     const placeholder = firstPlaceholder + 2 * largeNumbers.size;
-    largeNumbers.set(placeholder, /^-?\d+$/.test(token) ? BigInt(token) : Number(token));
+    largeNumbers.set(placeholder, /^-?\d+$/.test(token) && !staysNumber?.(token) ? BigInt(token) : Number(token));
     return ` ${placeholder} `;
   });
   return JSON.parse(replaced, (_key, value: unknown) => {

@@ -3,6 +3,7 @@
 import type { JobAction, JobResult } from "@varve/api";
 import { brandClass, jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { parseUntypedJson, stringifyExactly } from "../../base/records/exact-json.ts";
 
 export interface StoredResult {
   readonly value: unknown;
@@ -60,7 +61,7 @@ export function decodeResult(result: JobResult | undefined): StoredResult {
   if (result.format === "error") return { value: undefined, problem: decoder.decode(result.bytes) };
   if (result.format === "bytes") return { value: new Uint8Array(result.bytes), problem: undefined };
   try {
-    return { value: JSON.parse(decoder.decode(result.bytes)), problem: undefined };
+    return { value: parseUntypedJson(decoder.decode(result.bytes)), problem: undefined };
   } catch (error) {
     return { value: undefined, problem: `the worker sent invalid JSON: ${toFailure(error).message}` };
   }
@@ -112,7 +113,7 @@ function rejectLossy(this: Record<string, unknown>, key: string, value: unknown)
 }
 
 function toJson(value: unknown, replacer?: typeof rejectLossy): Uint8Array {
-  const text: string | undefined = JSON.stringify(value, replacer);
+  const text: string | undefined = stringifyExactly(value, replacer);
   if (text === undefined) throw new TypeError(`its type is ${typeof value}`);
   return encoder.encode(text);
 }

@@ -1,6 +1,8 @@
 // The default encoding of typed topics: JSON, with a check for what `JSON.stringify` alters in silence.
 
 import { toFailure } from "@varve/model";
+import { parseJsonExactly } from "@varve/record";
+import { stringifyExactly } from "../../base/records/exact-json.ts";
 import { Rejection } from "./errors.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
@@ -24,13 +26,13 @@ export interface JsonText {
 
 const unchanged: readonly JsonChange[] = [];
 const changesMax = 100;
-/** How deeply a value is searched for the part that made `JSON.stringify` throw. */
-const searchDepthMax = 32;
+const safeMax = Number.MAX_SAFE_INTEGER;
+const ordinaryDepthMax = 64;
 
 export function toJson(value: unknown): JsonText | Rejection {
   let text: string | undefined;
   try {
-    text = JSON.stringify(value);
+    text = stringifyExactly(value);
     if (isPlain(value)) return { text, changes: unchanged };
     const changes = changesOf(value);
     const losses = changes.filter(({ isLoss }) => isLoss);
@@ -38,17 +40,16 @@ export function toJson(value: unknown): JsonText | Rejection {
     if (text !== undefined) return { text, changes };
     return new Rejection([{ message: `JSON cannot hold ${value === undefined ? "undefined" : `a ${typeof value}`}` }]);
   } catch (error) {
-    const path = pathOfBigint(value, new Set(), 0);
-    if (path !== undefined) return new Rejection([{ path, message: "JSON cannot hold a bigint; send a string" }]);
     return new Rejection([{ message: `JSON cannot hold it: ${toFailure(error).message.split("\n")[0]}` }], error);
   }
 }
 
 /**
  * Parses stored JSON.
+ * @param parse parses text that may hold an integer beyond the safe range. By default each becomes a bigint.
  * @returns the value, or a `Rejection`.
  */
-export function fromJson(stored: Uint8Array | string): unknown {
+export function fromJson(stored: Uint8Array | string, parse: (text: string) => unknown = parseJsonExactly): unknown {
   let text: string;
   try {
     text = typeof stored === "string" ? stored : utf8.decode(stored);
@@ -56,7 +57,9 @@ export function fromJson(stored: Uint8Array | string): unknown {
     return new Rejection([{ message: "not JSON: the bytes are not UTF-8" }]);
   }
   try {
-    const value: unknown = JSON.parse(text);
+    const rounded: unknown = JSON.parse(text);
+    if (isOrdinary(rounded, 0)) return rounded;
+    const value = parse(text);
     // Some validators copy keys by assignment, so this one would replace their output's prototype.
     // It may also be spelled with escapes.
     if (!text.includes("__proto__") && !text.includes("\\u00")) return value;
@@ -67,6 +70,33 @@ export function fromJson(stored: Uint8Array | string): unknown {
     const { message } = toFailure(error);
     return new Rejection([{ message: `not JSON: ${message.includes('"') ? "unexpected token" : message}` }]);
   }
+}
+
+/**
+ * A quick test that a parsed value has neither a number that may be rounded nor a key `__proto__`. It costs less
+ * than searching the text.
+ */
+function isOrdinary(value: unknown, depth: number): boolean {
+  if (typeof value === "number") return Math.abs(value) <= safeMax;
+  if (typeof value !== "object" || value === null) return true;
+  if (depth === ordinaryDepthMax) return false;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at += 1) {
+      // Passing a float to a call would allocate it.
+      const item: unknown = value[at];
+      if (typeof item === "number" ? Math.abs(item) > safeMax : !isOrdinary(item, depth + 1)) return false;
+    }
+    return true;
+  }
+  for (const key in value) {
+    const field = (value as Record<string, unknown>)[key];
+    if (key === "__proto__") return false;
+    if (
+      typeof field === "number" ? Math.abs(field) > safeMax : typeof field === "object" && !isOrdinary(field, depth + 1)
+    )
+      return false;
+  }
+  return true;
 }
 
 /**
@@ -96,7 +126,7 @@ function isPlain(value: unknown): boolean {
 function changesOf(value: unknown): readonly JsonChange[] {
   if (typeof value === "string" || typeof value === "boolean" || value === null) return unchanged;
   if (typeof value === "number") return Number.isFinite(value) ? unchanged : loss(`JSON turns ${value} into null`);
-  if (typeof value === "bigint") return change("JSON stores a bigint by its toJSON method");
+  if (typeof value === "bigint") return change("JSON does not tell a bigint from a number");
   if (typeof value !== "object") return change(`JSON omits ${value === undefined ? "undefined" : `a ${typeof value}`}`);
   if (typeof (value as { toJSON?: unknown }).toJSON === "function") return changeByToJson(value);
   let changes = unchanged;
@@ -142,18 +172,6 @@ function merged(changes: readonly JsonChange[], key: PropertyKey, found: readonl
     all.push(one);
   }
   return all;
-}
-
-function pathOfBigint(value: unknown, seen: Set<unknown>, depth: number): PropertyKey[] | undefined {
-  if (typeof value === "bigint") return [];
-  if (typeof value !== "object" || value === null || seen.has(value) || depth === searchDepthMax) return undefined;
-  seen.add(value);
-  // Descriptors, since a getter may be what threw.
-  for (const [key, field] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
-    const path = pathOfBigint(field.value, seen, depth + 1);
-    if (path !== undefined) return [Array.isArray(value) ? Number(key) : key, ...path];
-  }
-  return undefined;
 }
 
 function tagOf(value: object): string {

@@ -6,9 +6,11 @@ import type { RecordField } from "@varve/record";
 import type { MaybePromise } from "../../base/async/maybe-promise.ts";
 import { andThen, isThenable } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
+import { parseUntypedJson, stringifyExactly } from "../../base/records/exact-json.ts";
 import { keysOf, Rejection } from "./errors.ts";
+import { validateExactly, withNumbers } from "./exact-numbers.ts";
 import { fromJson, type JsonChange, type JsonText, toJson } from "./json.ts";
-import type { StandardSchema } from "./standard-schema.ts";
+import type { SchemaIssue, StandardSchema } from "./standard-schema.ts";
 import { lacksFields, WatchedValue } from "./unknown-fields.ts";
 
 export interface CodecContext {
@@ -83,8 +85,9 @@ export function decodeValue(
 }
 
 function parseAndValidate(schema: StandardSchema, stored: Uint8Array): MaybePromise<Decoded> {
-  const value = fromJson(stored);
-  return value instanceof Rejection ? value : validate(schema, value);
+  // The SDK's own schemas stand in where the application has given none.
+  const value = fromJson(stored, schema["~standard"].vendor === "varve" ? parseUntypedJson : undefined);
+  return value instanceof Rejection ? value : validateExactly(value, (parsed) => validate(schema, parsed));
 }
 
 function textToStore(
@@ -94,16 +97,24 @@ function textToStore(
   checked: Decoded,
 ): MaybePromise<string | Rejection> {
   if (checked instanceof Rejection) return checked;
-  if (changes.length === 0) return knownText(schema, text, value, checked.value);
+  const knownText = (input: unknown, output: unknown, parse: () => unknown) =>
+    lacksFields(output, input) ? withKnownFields(schema, parse(), stringifyExactly) : text;
+  if (changes.length === 0) return knownText(value, checked.value, () => JSON.parse(text));
   // JSON has changed the value, so it is read as a consumer would read it.
   const stored = fromJson(text);
-  return andThen(stored instanceof Rejection ? stored : validate(schema, stored), (read) =>
-    read instanceof Rejection ? blameChanges(read, changes) : knownText(schema, text, stored, read.value),
+  if (stored instanceof Rejection) return blameChanges(stored, changes);
+  let numbers: readonly SchemaIssue[] = [];
+  const reading = validateExactly(
+    stored,
+    (parsed) => validate(schema, parsed),
+    (issues) => {
+      numbers = issues;
+    },
   );
-}
-
-function knownText(schema: StandardSchema, text: string, input: unknown, output: unknown): MaybePromise<string> {
-  return lacksFields(output, input) ? withKnownFields(schema, JSON.parse(text), JSON.stringify) : text;
+  const parseAgain = () => withNumbers(fromJson(text), numbers) ?? fromJson(text);
+  return andThen(reading, (read) =>
+    read instanceof Rejection ? blameChanges(read, changes) : knownText(stored, read.value, parseAgain),
+  );
 }
 
 /** Encodes a valid value without the fields that the schema strips. */

@@ -162,7 +162,7 @@ export class AggregateResult implements Result {
   }
 
   get json(): string {
-    return JSON.stringify({ key: this.key, ...this.window, value: JSON.parse(this.#value) });
+    return `${JSON.stringify({ key: this.key, ...this.window }).slice(0, -1)},"value":${this.#value}}`;
   }
 
   emit(tx: TypedPipelineTransaction): unknown {

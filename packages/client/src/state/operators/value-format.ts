@@ -1,10 +1,12 @@
 // Turns the application's state into JSON and back, and checks it against its schema both ways.
 
 import { ClusterError } from "@varve/model";
+import { parseJsonExactly } from "@varve/record";
 import { isThenable } from "../../base/async/maybe-promise.ts";
 import { invalidConfig, rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
 import { schemaProblem } from "../../log/typed/define-topic.ts";
 import { describeRejection, Rejection } from "../../log/typed/errors.ts";
+import { validateExactly } from "../../log/typed/exact-numbers.ts";
 import { toJson } from "../../log/typed/json.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
 import { encodeValue } from "../../log/typed/values.ts";
@@ -46,10 +48,12 @@ export class StateFormat<Value> {
    * to it cannot survive an abort.
    */
   decode(json: string): Value {
+    const schema = this.#schema?.["~standard"];
     // Most state is a number, and this is several times faster for those.
-    const value: unknown = json.charCodeAt(0) <= digitNine && json[0] !== '"' ? Number(json) : JSON.parse(json);
-    if (this.#schema === undefined) return value as Value;
-    const result = this.#synchronous(this.#schema["~standard"].validate(value));
+    if (schema === undefined)
+      return json.charCodeAt(0) <= digitNine && json[0] !== '"' ? (Number(json) as Value) : JSON.parse(json);
+    const value = parseJsonExactly(json);
+    const result = this.#synchronous(validateExactly(value, (parsed) => schema.validate(parsed)));
     if (result.issues === undefined) return result.value as Value;
     const { id } = this.#host;
     const problem = `stored state does not fit its schema: ${describeRejection(new Rejection(result.issues, undefined, value))}`;

@@ -1,11 +1,13 @@
 // `stateTable`: a live view of a pipeline's committed state, read from its changelog.
 
 import { toFailure } from "@varve/model";
+import { parseJsonExactly } from "@varve/record";
 import { isThenable } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { invalidConfig, StateError } from "../../base/errors/state-errors.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { parseUntypedJson } from "../../base/records/exact-json.ts";
 import { Alarm } from "../../base/retries/alarm.ts";
 import type { Varve } from "../../facade/varve.ts";
 import type { Table } from "../../log/tables/contract.ts";
@@ -14,6 +16,7 @@ import { FailedRow } from "../../log/tables/rows.ts";
 import { hasCode } from "../../log/transaction/errors.ts";
 import { schemaProblem } from "../../log/typed/define-topic.ts";
 import { describeRejection, Rejection } from "../../log/typed/errors.ts";
+import { validateExactly } from "../../log/typed/exact-numbers.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
 import { checkStateOptions } from "../operators/options.ts";
 import { jsonOf, never } from "../stores/entry.ts";
@@ -171,9 +174,10 @@ class ChangelogSource implements RowSource {
     const failed = (why: string) =>
       new FailedRow(new StateError(this.#id, "schema", `stored state does not fit the schema of stateTable: ${why}`));
     try {
-      const value: unknown = JSON.parse(json);
-      const result = this.#options.schema?.["~standard"].validate(value);
-      if (result === undefined) return value;
+      const schema = this.#options.schema?.["~standard"];
+      if (schema === undefined) return parseUntypedJson(json);
+      const value = parseJsonExactly(json);
+      const result = validateExactly(value, (parsed) => schema.validate(parsed));
       if (!isThenable(result))
         return result.issues ? failed(describeRejection(new Rejection(result.issues, undefined, value))) : result.value;
       result.then(undefined, () => {});
