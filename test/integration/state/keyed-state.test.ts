@@ -121,6 +121,7 @@ test("a key expires after its time to live, and leaves the changelog without fur
     await send("clicks", ...clicks("ada"));
     await cluster.pass(waitMs);
   }
+  await cluster.pass(6_000);
   await settle("count");
   expect(await lines("counts")).toEqual(["ada=1", "ada=2", "ada=3", "ada=1"]);
   expect((await read("count.changelog")).findLast((record) => record.keyText() === "kada")!.value).toBeNull();

@@ -13,6 +13,7 @@ const layouts = {
   repartition: { repartition: true },
 };
 const eventCount = 240;
+const laterId = 999_999_999;
 const stepMs = 125;
 const seeds = Array.from({ length: Number(process.env.VARVE_TEST_STATE_SEEDS ?? 1) }, (_, at) => at + 1);
 const cases = seeds.flatMap((seed) =>
@@ -77,13 +78,23 @@ test.each(cases)("$kind.name with $layout, seed $seed", async ({ seed, kind, lay
 
   const resultsOf = async (pipeline, id: string, output: string) => {
     await stage.settle(id);
-    await cluster.pass(660_000);
+    await cluster.pass(output === "live" ? 660_000 : 15_000);
     await stage.stop(pipeline);
-    return (await stage.read(output)).map((record) => record.text()).sort();
+    const results = (await stage.read(output)).map((record) => record.text());
+    return results.filter((result) => !result.includes(`${laterId}`) && !result.includes("later")).sort();
   };
   const expected = kind.model(events).sort();
   expect(expected.length).toBeGreaterThan(10);
   expect(await resultsOf(live[0], "live", "live"), "live").toEqual(expected);
+  // The input is old by now, so only later records close its last windows.
+  const value = JSON.stringify({ id: laterId, timeMs: Math.floor(cluster.now()) });
+  for (const topic of kind.hasRight ? ["left", "right"] : ["left"]) {
+    const keys = Array.from({ length: 24 }, (_, at) => `later-${at}`);
+    await stage.send(
+      topic,
+      ...keys.map((key) => ({ key, value, partition: isAllCrc ? crc32(key) % counts[topic] : undefined })),
+    );
+  }
   const small = { commitRecordsMax: 20 + below(50), partitionMaxBytes: 2_000 };
   expect(await resultsOf(start("backlog", "backlog", small), "backlog", "backlog"), "backlog").toEqual(expected);
   await cluster.run(rebuildState(varve, "live"));

@@ -21,6 +21,9 @@ export interface Stage {
   stop(pipeline: Pipeline): Promise<void>;
 }
 
+/** The topics that tests read as tables, which must not inherit their retention. */
+const tableNames = ["prices", "rows", "names", "users", "right"];
+
 /** @param topics their partition counts. */
 export async function startStage(
   topics: Readonly<Record<string, number>>,
@@ -35,8 +38,10 @@ export async function startStage(
   const log = (_: string, fields: LogFields) => events.push(fields);
   const logger = { info: log, warn: log, error: log };
   const varve = await cluster.connect({ logger, onWarning: (message) => warnings.push(message), ...connectOptions });
-  for (const [name, partitions] of Object.entries(topics))
-    await cluster.run(varve.admin.createTopic({ name, partitions }));
+  for (const [name, partitions] of Object.entries(topics)) {
+    const config = tableNames.includes(name) ? { "retention.ms": -1 } : {};
+    await cluster.run(varve.admin.createTopic({ name, partitions, config }));
+  }
   const read = (topic: string) =>
     cluster.run(Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" })));
   return {

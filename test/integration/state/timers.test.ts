@@ -23,17 +23,17 @@ async function deduplicate(stage: Stage, state: object): Promise<string[]> {
 }
 
 test.each([
-  [undefined, ["duplicate"], 2],
-  ["clock", ["duplicate"], 0],
-  ["event-time", [], 0],
-])("with expireBy %s, an outage lets %j pass", async (expireBy, expected, warningCount) => {
+  [undefined, []],
+  ["clock", ["duplicate"]],
+  ["event-time", []],
+])("with expireBy %s, an outage lets %j pass", async (expireBy, expected) => {
   const stage = await startStage({ events: 1 });
   await stage.send("events", { key: "a", value: "first" });
   await deduplicate(stage, { ttlMs: 5_000, expireBy });
   await stage.send("events", { key: "a", value: "duplicate" });
   await stage.cluster.pass(60_000);
   expect(await deduplicate(stage, { ttlMs: 5_000, expireBy })).toEqual(expected);
-  expect(stage.warnings).toEqual(Array(warningCount).fill(expect.stringContaining('pass expireBy: "event-time"')));
+  expect(stage.warnings).toEqual([]);
 });
 
 test("by event time, a key has expired between two events of a backlog, also for a reader outside", async () => {
@@ -112,8 +112,8 @@ test("a failed timer is retried without its changes, and timers need their callb
 
 test("options that would have no effect are rejected", async () => {
   const stage = await startStage({ events: 1 });
-  expect(() => keyedState({ graceMs: 5 })).toThrow('graceMs needs expireBy: "event-time"');
+  expect(() => keyedState({ expireBy: "clock", graceMs: 5 })).toThrow('graceMs needs expireBy: "event-time"');
   expect(() => keyedState({ expireBy: "clock", onExpire() {} })).toThrow("onExpire needs");
-  expect(() => run(stage, {}, () => {}, { time: () => 0 })).toThrow("time needs");
+  expect(() => run(stage, { expireBy: "clock" }, () => {}, { time: () => 0 })).toThrow("time needs");
   expect(() => run(stage, {}, () => {}, { repartition: "yes" })).toThrow("expected true or false");
 });

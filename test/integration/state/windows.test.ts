@@ -24,6 +24,12 @@ function startSums({ varve, startMs }: Stage, options: Partial<WindowOptions<"sa
   );
 }
 
+/** Starts a stage whose clock is at this second, so that sales up to it are live. */
+async function startLiveStage(second: number, counts = topics): Promise<Stage> {
+  const startMs = Date.UTC(2026, 0, 1);
+  return { ...(await startStage(counts, { startTime: startMs + second * 1_000 })), startMs };
+}
+
 /** Sends a sale of 1 by ada at each of these seconds, and waits for the pipeline. */
 async function sell({ send, settle, startMs }: Stage, ...seconds: number[]): Promise<void> {
   await send("sales", ...seconds.map((second) => ({ key: "ada", value: "1", timestamp: startMs + second * 1_000 })));
@@ -52,7 +58,7 @@ test("stream time survives a restart, and a longer grace period reopens no windo
   await sell(stage, 59, 110, 150);
   expect(await stage.lines("sums")).toEqual(["ada 0-60=2", "ada 60-120=2"]);
   expect(second.lateRecords).toBe(1);
-  expect(stage.warnings).toEqual([expect.stringContaining("raise graceMs, or keep such records with lateTopic")]);
+  expect(stage.warnings).toEqual([expect.stringContaining("they are kept in sum.late")]);
 });
 
 test("a record joins every hopping window that covers it", async () => {
@@ -67,7 +73,7 @@ test("updates are emitted once per transaction, or with retries once per record"
     [undefined, ["ada 0-60=3"]],
     [{ attempts: 2 }, ["ada 0-60=1", "ada 0-60=2", "ada 0-60=3"]],
   ] as const) {
-    const stage = await startStage(topics);
+    const stage = await startLiveStage(3);
     void startSums(stage, { emit: "update", retry });
     await sell(stage, 1, 2, 3);
     await stage.cluster.pass(70_000);
@@ -113,7 +119,7 @@ test.each([undefined, () => "ada"])(
 );
 
 test("an outage does not count as idle time", async () => {
-  const stage = await startStage(topics);
+  const stage = await startLiveStage(55);
   const pipeline = startSums(stage, {});
   await sell(stage, 50, 55);
   stage.cluster.kill(1);
@@ -126,7 +132,7 @@ test("an outage does not count as idle time", async () => {
 });
 
 test("an input with an open transaction is not idle", async () => {
-  const stage = await startStage(topics);
+  const stage = await startLiveStage(56);
   void startSums(stage, {});
   await sell(stage, 50, 55);
   const slow = stage.varve.transaction(async (tx) => {
@@ -151,7 +157,7 @@ test.each([
 });
 
 test("groupBy loses no record of a backlog whose partitions are read one after the other", async () => {
-  const stage = await startStage({ sales: 3, sums: 1 });
+  const stage = await startLiveStage(599, { sales: 3, sums: 1 });
   const headers = { padding: "x".repeat(5_000) };
   for (const partition of [0, 1, 2]) {
     const sale = (second: number) => ({ value: "1", partition, headers, timestamp: stage.startMs + second * 1_000 });
@@ -202,7 +208,7 @@ test("a seek ahead warns of the records that the state misses", async () => {
 });
 
 test("a dead letter from behind groupBy counts once it is redriven", async () => {
-  const stage = await startStage(topics);
+  const stage = await startLiveStage(2);
   let calls = 0;
   const add = (sum: number) => {
     if (++calls === 1) throw new Error("the service is down");
@@ -217,7 +223,7 @@ test("a dead letter from behind groupBy counts once it is redriven", async () =>
 });
 
 test.each([undefined, () => "ada"])("restarts do not keep an idle window open, with groupBy %s", async (groupBy) => {
-  const stage = await startStage(topics);
+  const stage = await startLiveStage(0);
   await stage.send("sales", { key: "ada", value: "1", timestamp: stage.startMs });
   for (let run = 0; run < 3; run++) {
     const pipeline = startSums(stage, { groupBy });
@@ -228,10 +234,10 @@ test.each([undefined, () => "ada"])("restarts do not keep an idle window open, w
 });
 
 test.each([
-  ["future", 7_000],
+  ["future", 3_400],
   ["late", -600],
 ])("a trickle of %s records does not keep a window open", async (_, second) => {
-  const stage = await startStage(topics);
+  const stage = await startLiveStage(2);
   void startSums(stage, {});
   await sell(stage, 1, 2);
   for (let count = 0; count < 12; count++) {

@@ -95,7 +95,8 @@ const readers: Record<string, StartReader> = {
 async function startUnderLoad(fixture: GatewayWorld, start: StartReader): Promise<Load> {
   const { varve, run, pass } = fixture;
   const load = new Load(fixture);
-  await run(varve.admin.createTopic({ name: "events", partitions: 2, config: { "cleanup.policy": "compact,delete" } }));
+  const config = { "cleanup.policy": "compact,delete", "retention.ms": 604_800_000 };
+  await run(varve.admin.createTopic({ name: "events", partitions: 2, config }));
   void start(await connectReader(fixture), load.seen, fixture);
   await pass(4_000);
   await load.send(20, 100, (value, index) => varve.send("events", { key: value, value, partition: index % 2 }));

@@ -65,7 +65,7 @@ describe.skipIf(whyNoKafka() !== undefined)(`seed ${seed}`, { timeout: 300_000 }
     await server.start();
     varve = await connect(server.address, { onWarning() {} });
     const fill = async (name: string, records: readonly ProducerRecord[]) => {
-      await varve.admin.createTopic({ name, partitions: records.length === 0 ? 1 : 2 });
+      await varve.admin.createTopic({ name, partitions: records.length === 0 ? 1 : 2, config: { "retention.ms": -1 } });
       await varve.send(name, records);
     };
     await Promise.all([

@@ -21,7 +21,8 @@ describe.skipIf(!hasRelease(lastRelease.commit))(`with ${lastRelease.version}`, 
     await server.start();
     released.varve = await release.connect(server.address, { onWarning() {} });
     current.varve = await connect(server.address, { onWarning() {} });
-    for (const name of ["clicks", "orders", "prices"]) await current.varve.admin.createTopic({ name, partitions: 2 });
+    for (const name of ["clicks", "orders", "prices"])
+      await current.varve.admin.createTopic({ name, partitions: 2, config: { "retention.ms": -1 } });
   }, 120_000);
 
   afterAll(async () => {

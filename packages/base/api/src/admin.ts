@@ -248,6 +248,8 @@ export interface RecordLimits {
   /** The earliest and latest timestamps that the broker accepted when it responded. Infinite without a bound. */
   readonly timestampMsMin: number;
   readonly timestampMsMax: number;
+  /** Whether records are deleted by age although the topic does not set `retention.ms`. */
+  readonly expiresByDefault: boolean;
 }
 
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };

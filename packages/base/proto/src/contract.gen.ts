@@ -2189,6 +2189,10 @@ export interface RecordLimitsInput {
    */
   timestampMsMin?: (number | string) | undefined;
   timestampMsMax?: (number | string) | undefined;
+  /**
+   * Set if records are deleted by age although the topic does not set retention.ms. A table rejects such a topic.
+   */
+  expiresByDefault?: boolean | undefined;
 }
 
 /**
@@ -2212,6 +2216,10 @@ export interface RecordLimits {
    */
   timestampMsMin: number;
   timestampMsMax: number;
+  /**
+   * Set if records are deleted by age although the topic does not set retention.ms. A table rejects such a topic.
+   */
+  expiresByDefault: boolean;
 }
 
 export interface ReleaseCommitsRequestInput {

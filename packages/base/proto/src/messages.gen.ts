@@ -863,6 +863,7 @@ RecordLimits.prototype.segmentBytes = $util.Long ? $util.Long.fromBits(0,0,false
 RecordLimits.prototype.needsKey = false;
 RecordLimits.prototype.timestampMsMin = 0;
 RecordLimits.prototype.timestampMsMax = 0;
+RecordLimits.prototype.expiresByDefault = false;
 RecordLimits.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -880,6 +881,8 @@ if (m.timestampMsMin != null && Object.hasOwnProperty.call(m, "timestampMsMin"))
 w.uint32(33).double(m.timestampMsMin);
 if (m.timestampMsMax != null && Object.hasOwnProperty.call(m, "timestampMsMax"))
 w.uint32(41).double(m.timestampMsMax);
+if (m.expiresByDefault != null && Object.hasOwnProperty.call(m, "expiresByDefault"))
+w.uint32(48).bool(m.expiresByDefault);
 return w;
 };
 RecordLimits.decode = function decode(r, l, e, n) {
@@ -915,6 +918,10 @@ case 5: {
 m.timestampMsMax = r.double();
 break;
 }
+case 6: {
+m.expiresByDefault = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -940,6 +947,7 @@ d.segmentBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.l
 d.needsKey = false;
 d.timestampMsMin = 0;
 d.timestampMsMax = 0;
+d.expiresByDefault = false;
 }
 if (m.batchBytesMax != null && Object.hasOwnProperty.call(m, "batchBytesMax")) {
 d.batchBytesMax = m.batchBytesMax;
@@ -960,6 +968,9 @@ d.timestampMsMin = o.json && !isFinite(m.timestampMsMin) ? String(m.timestampMsM
 }
 if (m.timestampMsMax != null && Object.hasOwnProperty.call(m, "timestampMsMax")) {
 d.timestampMsMax = o.json && !isFinite(m.timestampMsMax) ? String(m.timestampMsMax) : m.timestampMsMax;
+}
+if (m.expiresByDefault != null && Object.hasOwnProperty.call(m, "expiresByDefault")) {
+d.expiresByDefault = m.expiresByDefault;
 }
 return d;
 };

@@ -86,7 +86,7 @@ export function describeTopics(
   });
 }
 
-function recordLimitsOf({ config }: TopicImage, clock: BrokerContext["clock"]): RecordLimits {
+function recordLimitsOf({ config, configTexts }: TopicImage, clock: BrokerContext["clock"]): RecordLimits {
   // While a leap of the clock is unconfirmed, the leader has such records retried instead of rejecting them.
   const isChecked = config["message.timestamp.type"] === "CreateTime" && !clock.hasPendingLeap;
   return {
@@ -95,6 +95,8 @@ function recordLimitsOf({ config }: TopicImage, clock: BrokerContext["clock"]): 
     needsKey: config["cleanup.policy"].includes("compact"),
     timestampMsMin: isChecked ? clock.wallMs() - config["message.timestamp.before.max.ms"] : -Infinity,
     timestampMsMax: isChecked ? clock.wallMs() + config["message.timestamp.after.max.ms"] : Infinity,
+    expiresByDefault:
+      config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 && !configTexts.has("retention.ms"),
   };
 }
 

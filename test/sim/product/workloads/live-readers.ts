@@ -8,6 +8,9 @@ import type { Client, Workload } from "../workload.ts";
 import { PlannedFailure, type ReaderKind, readerKinds } from "./reader-kinds.ts";
 import { createTopics, createUnreplicatedTopic, readValues, removeAll } from "./resources.ts";
 
+/** A table rejects a topic that inherits its retention. */
+const kept = { "retention.ms": -1 };
+
 /** The writer looks for new partitions this often. */
 const lookupIntervalMs = 2_000;
 /** The writer skips a partition that has this many sends without an ack. */
@@ -68,7 +71,8 @@ export const liveReaders: Workload = {
 
     return {
       isSteady: true,
-      setUp: (client) => (isReplicated ? createTopics(client, [topic]) : createUnreplicatedTopic(client, topic)),
+      setUp: (client) =>
+        isReplicated ? createTopics(client, [topic], kept) : createUnreplicatedTopic(client, topic, kept),
       async write(client) {
         const state = stateOf(client);
         if (nowMs() >= state.lookupMs) {

@@ -14,8 +14,8 @@ export async function createTopics({ varve }: Client, names: readonly string[], 
 }
 
 /** Creates a topic with one replica, so that a cluster of three nodes loses one of its partitions with each node. */
-export async function createUnreplicatedTopic({ varve }: Client, name: string): Promise<void> {
-  await varve.admin.createTopic({ name, partitions: 3, replicationFactor: 1, ifNotExists: true });
+export async function createUnreplicatedTopic({ varve }: Client, name: string, config = {}): Promise<void> {
+  await varve.admin.createTopic({ name, partitions: 3, replicationFactor: 1, config, ifNotExists: true });
 }
 
 /** Deletes the groups, queues and topics that have the workload's name, or start with it and a dot. */

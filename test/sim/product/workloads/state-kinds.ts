@@ -46,7 +46,8 @@ export const graceMs = 4_000;
 const sizeMs = 2_000;
 const gapMs = 1_000;
 const withinMs = 1_000;
-const eventTime = { graceMs, idleMs: Number.POSITIVE_INFINITY };
+/** The sales are a day old, so no pause may close their windows. */
+const eventTime = { graceMs };
 
 /** A value ends with a number that is unique in its run. */
 const amountOf = (record: ConsumerRecord) => Number(record.text().split("-")[1]) + 1;
@@ -97,7 +98,7 @@ function timeWindows(name: string, advanceMs: number, groupBy?: (record: Consume
 
 const lateRecords: StateKind = {
   ...timeWindows("late-records", sizeMs),
-  start: (varve, instance) => startSums(instance, varve, { lateTopic: instance.late }),
+  start: (varve, instance) => startSums(instance, varve, {}),
   lateOf(sales) {
     const streamTimes = new Map<number, number>();
     return sales.filter(({ partition, timestamp }) => {

@@ -34,6 +34,9 @@ function runOf(kind: StateKind, context: RunContext): WorkloadRun {
   const startMs = Math.floor(context.nowMs()) - dayMs;
   const readReal = async (client: Client, topic: string) =>
     (await read(client, topic)).filter((record) => record.keyText() !== edgeKey && !record.text().startsWith(edgeKey));
+  // The first late record creates this topic.
+  const readLate = async (client: Client) =>
+    (await client.varve.admin.listTopics()).some(({ name }) => name === names.late) ? readReal(client, names.late) : [];
   async function moveTime({ varve }: Client, timestamp: number): Promise<void> {
     const { partitions } = await varve.admin.describeTopic(names.sales);
     const edges = partitions.map(({ partition }) => ({
@@ -87,7 +90,7 @@ function runOf(kind: StateKind, context: RunContext): WorkloadRun {
         ...(late === undefined
           ? []
           : compareOutput(
-              await readReal(client, names.late),
+              await readLate(client),
               late.map((sale) => sale.text()),
               costs,
             )),

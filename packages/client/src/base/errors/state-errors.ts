@@ -8,9 +8,17 @@ import { describeValue } from "./describe-value.ts";
  * counts or partitioners differ or have changed. "schema": a stored value does not fit its schema. "definition":
  * the state was written by another kind of pipeline, or for other windows. "rewound": the group's offsets are
  * behind records that the state already includes. "changelog": the changelog was deleted, is not compacted, or has
- * an unknown format. "store": the disk store cannot be opened, read or written.
+ * an unknown format. "store": the disk store cannot be opened, read or written. "input": records were deleted
+ * before the pipeline read them.
  */
-export type StateErrorReason = "partition-count" | "schema" | "definition" | "rewound" | "changelog" | "store";
+export type StateErrorReason =
+  | "partition-count"
+  | "schema"
+  | "definition"
+  | "rewound"
+  | "changelog"
+  | "store"
+  | "input";
 
 /** Ends a stateful pipeline that would give wrong results if it continued, whatever `retry` and `deadLetter` say. */
 export class StateError extends Error {

@@ -11,6 +11,7 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicAdmin } from "../admin/topic-admin.ts";
 import type { Consumer } from "../consumer/consumer.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
+import { checkTableRetention } from "./check-retention.ts";
 import type { Table, TableChange } from "./contract.ts";
 import type { CreateRowSource, RowSource } from "./row-source.ts";
 import type { Rows } from "./rows.ts";
@@ -46,6 +47,7 @@ export class LiveTable<Value> implements Table<Value> {
   /** Creates a table that follows a topic, and resolves with it once it has caught up with the topic's end. */
   static async open<Value>(options: LiveTableOptions<Value>, signal: AbortSignal | undefined): Promise<Table<Value>> {
     const ends = await endOffsets(options.varve, options.name, signal);
+    await checkTableRetention(options.context, options.name, signal);
     const table = new LiveTable(options, ends);
     try {
       await table.#reach(ends, signal);

@@ -1,7 +1,7 @@
 // Joins an operator and the engine into the `state` option of a pipeline.
 
 import { describeValue } from "../../base/errors/describe-value.ts";
-import { checkBooleans, invalidConfig } from "../../base/errors/state-errors.ts";
+import { checkBooleans, invalidConfig, StateError } from "../../base/errors/state-errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { Member } from "../../log/group/member.ts";
@@ -71,10 +71,17 @@ function attach(
   checkOperator(operator, refs);
   const reader: TopicReader | undefined = TopicReader.of(refs, given);
   const topics = new StateTopics(context, id, operator);
+  const stopAtGap: PipelineOptions["onReset"] = ({ topic, partition, from, to }) => {
+    const problem = `${topic}-${partition} has lost its unread offsets ${from} to ${to - 1}, as by retention, so the state would lack their records`;
+    const advice = 'to go on without them, run once with onOutOfRange: "earliest"';
+    member.fail(new StateError(id, "input", `${problem}; ${advice}`));
+  };
+  const maySkip = given.onOutOfRange !== undefined || given.onReset !== undefined || operator.onMerged !== undefined;
   const options = {
     ...untypedOptions<PipelineOptions>(given, reader),
     topics: refs.map(topicName<string>),
     assignor: assignorOf(given, topics),
+    ...(!maySkip && { onReset: stopAtGap }),
   };
   if (topics.repartition !== undefined) checkRepartition(options, topics);
   const processor = new Processor(context, options, reader, topics, operator, host);

@@ -151,6 +151,7 @@ export class StateFeed implements Feed {
     this.#attempts.begin(tx);
     const onAbort = () => {
       this.timedOut = tx.signal.reason instanceof TransactionTimeoutError ? this.inHand : undefined;
+      if (this.#processor.defaultLateTopic?.explains(tx.signal.reason)) this.#attempts.afterAbort ??= "rewind";
       inputs.end();
     };
     tx.signal.addEventListener("abort", onAbort, { once: true });

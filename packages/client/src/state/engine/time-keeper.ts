@@ -10,7 +10,7 @@ import { parseNote } from "../tasks/offset-note.ts";
 import type { EventTimeSettings } from "../tasks/operator.ts";
 import type { Task } from "../tasks/task.ts";
 import type { StateTopics } from "../tasks/topics.ts";
-import { type EventClock, latestOf, noTime } from "../time/event-clock.ts";
+import { type EventClock, latestOf, leapMsMax, noTime } from "../time/event-clock.ts";
 
 /**
  * If looking up the inputs' end offsets takes longer than this, the cluster is assumed to have had an
@@ -34,6 +34,7 @@ export class TimeKeeper {
    * so that producers can first send what they have buffered.
    */
   #outageEndMs = 0;
+  #hasReportedOldData = false;
 
   constructor(member: Member, topics: StateTopics, settings: EventTimeSettings) {
     this.#member = member;
@@ -111,7 +112,8 @@ export class TimeKeeper {
 
   /**
    * Returns the stream time of idle inputs, which advances with the wall clock but never passes it.
-   * Undefined until the inputs have been idle for `idleMs`.
+   * Undefined until the inputs have been idle for `idleMs`, and for data that was old when it arrived:
+   * a pause in an import says nothing about the times that will follow.
    */
   #idleTime(clocks: readonly EventClock[], owner: object): number | undefined {
     const wallMs = this.#member.context.ports.clock.wallMs();
@@ -122,8 +124,16 @@ export class TimeKeeper {
     const highest = (timeOf: (clock: EventClock) => number) =>
       clocks.reduce((highestMs, clock) => Math.max(highestMs, timeOf(clock)), noTime);
     const lastSeenMs = highest(({ seenMs }) => seenMs);
+    if (lastSeenMs - highest(latestOf) > leapMsMax + this.#settings.graceMs) return this.#reportOldData();
     const idleMs = wallMs - (lastSeenMs === noTime ? atMs : Math.min(atMs, lastSeenMs));
     return Math.floor(Math.min(wallMs, highest(latestOf) + idleMs));
+  }
+
+  #reportOldData(): undefined {
+    const fields = { event: "windows.waiting", group: this.#topics.id };
+    if (!this.#hasReportedOldData)
+      this.#member.context.log.write("info", "the input is idle, but its data is old; windows stay open", fields);
+    this.#hasReportedOldData = true;
   }
 
   /**

@@ -58,9 +58,11 @@ export function startUpkeep(options: UpkeepOptions): void {
       warnOnce("state.waiting", `windows stay open until the ends of the inputs can be read: ${failure.message}`);
     }
     const wallMs = member.context.ports.clock.wallMs();
-    // The time of its last commit tells a source's successor how long the table went unread.
-    for (const task of tasks)
+    for (const task of tasks) {
+      // The time of its last commit tells a source's successor how long the table went unread.
       task.mustCommit ||= wallMs - (task.inputs[0]!.note.table?.writtenMs ?? wallMs) > task.tombstoneMs / 4;
+      if (task.isOwned && task.inputs.every(({ isDrained }) => isDrained)) task.drainedMs = Math.floor(wallMs);
+    }
     wake();
   });
   let incomplete: readonly OwnedPartition[] = [];

@@ -4,6 +4,7 @@ import { isThenable } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { invalidConfig, StateError } from "../../base/errors/state-errors.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { stringifyExactly } from "../../base/records/exact-json.ts";
 import { checkChoice } from "../../log/group/group-options.ts";
 import type { StateDefinition } from "../../log/transaction/pipeline-extension.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
@@ -13,6 +14,7 @@ import { defineState } from "../engine/definition.ts";
 import { dueOf, type Entry, jsonOf, never } from "../stores/entry.ts";
 import type { EventTimeSettings, OperatorHost } from "../tasks/operator.ts";
 import { formatVersions, type PartitionState, type Result } from "../tasks/partition-state.ts";
+import { noTime } from "../time/event-clock.ts";
 import { deleteMembers } from "./collections.ts";
 import { checkDuration, checkStateOptions, durationsOf, type StoreOptions } from "./options.ts";
 import { type CallTime, type PipelineState, StateView, type ViewSettings } from "./state-view.ts";
@@ -42,8 +44,7 @@ export interface KeyedStateOptions<Value> extends StoreOptions {
   readonly ttlMs?: number | undefined;
   /**
    * Which time `ttlMs` is measured in. "event-time" uses the records' times, so that an outage or a
-   * rebuild changes no result; "clock" uses the wall clock. The default is "event-time" with
-   * `onTimer` or `onExpire`, and otherwise "clock", with a warning.
+   * rebuild changes no result; "clock" uses the wall clock. Default "event-time".
    */
   readonly expireBy?: "event-time" | "clock" | undefined;
   /**
@@ -82,7 +83,7 @@ export function keyedState<Value = unknown>(
   const { ttlMs, directory } = options;
   if (ttlMs !== undefined) checkDuration("ttlMs", ttlMs, 1);
   const hasTimers = options.onTimer !== undefined || options.onExpire !== undefined;
-  const eventTime = eventTimeOf(options, hasTimers);
+  const eventTime = eventTimeOf(options);
   return defineState(
     (host, { topics, groupBy, time, repartition = groupBy !== undefined }, handler: Handler<ConsumerRecord, Value>) => {
       const streams = [topics as TopicRef | readonly TopicRef[]].flat();
@@ -108,7 +109,8 @@ export function keyedState<Value = unknown>(
           if (timeMs + settings.ttlMs <= closedMs || timeMs < usedMs) late();
           // A record that is ahead of the stream time must not hide a key from its callbacks.
           const expiredMs = hasTimers ? closedMs : Math.max(closedMs, timeMs - eventTime.graceMs);
-          const callTime: CallTime = { nowMs: Math.max(timeMs, closedMs), expiredMs };
+          const nowMs = timeMs === noTime ? Math.floor(host.clock.wallMs()) : Math.max(timeMs, closedMs);
+          const callTime: CallTime = { nowMs, expiredMs };
           return call(handler, record, tx, new StateView(settings, state, callTime, onKey));
         },
         onDue: (state, id, entry) => closeEntry(settings, options, state, id, entry),
@@ -121,8 +123,8 @@ export function keyedState<Value = unknown>(
  * Returns the event-time settings of keyed state, or undefined if keys expire by the wall clock.
  * @throws {ClusterError} INVALID_CONFIG
  */
-function eventTimeOf<Value>(options: KeyedStateOptions<Value>, hasTimers: boolean): EventTimeSettings | undefined {
-  const { onTimer, onExpire, expireBy = hasTimers ? "event-time" : "clock" } = options;
+function eventTimeOf<Value>(options: KeyedStateOptions<Value>): EventTimeSettings | undefined {
+  const { onTimer, onExpire, expireBy = "event-time" } = options;
   checkChoice("expireBy", expireBy, ["event-time", "clock"]);
   for (const [name, callback] of Object.entries({ onTimer, onExpire }))
     if (callback !== undefined && typeof callback !== "function")
@@ -138,15 +140,12 @@ function eventTimeOf<Value>(options: KeyedStateOptions<Value>, hasTimers: boolea
 }
 
 function viewSettingsOf<Value>(host: OperatorHost, options: KeyedStateOptions<Value>): ViewSettings<Value> {
-  const problem = "keys expire by the clock, so an outage, a backlog or a rebuild changes the results";
-  const warning = `${problem}; pass expireBy: "event-time" to keyedState, or "clock" to keep this without a warning`;
   return {
     host,
     format: new StateFormat(host, options.schema),
     itemFormat: new StateFormat(host, undefined),
     ttlMs: options.ttlMs ?? never,
     allowsTimers: options.onTimer !== undefined,
-    onClockExpiry: () => (options.expireBy === undefined ? host.warnOnce("state.expiry", warning) : undefined),
   };
 }
 
@@ -168,7 +167,7 @@ function closeEntry<Value>(
   if (id[0] === "t" || onExpire !== undefined) state.header.usedMs = Math.max(state.header.usedMs ?? 0, dueMs);
   const resultOf = <Event>(callback: Handler<Event, Value>, event: Event): Result => ({
     key,
-    json: JSON.stringify(event),
+    json: stringifyExactly(event),
     emit: (tx) => call(callback, event, tx, new StateView(settings, state, { nowMs: dueMs, expiredMs: dueMs })),
   });
   if (id[0] === "k") return onExpire && resultOf(onExpire, { key, timeMs: dueMs, value: format.decode(json) });

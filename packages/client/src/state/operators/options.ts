@@ -31,10 +31,10 @@ export interface EventTimeOptions {
   readonly graceMs?: number | undefined;
   /**
    * After this long without a record, stream time advances with the wall clock, so that windows
-   * close on an idle input. May be `Infinity`. Default 10,000.
+   * close on an idle input, unless its data is old. May be `Infinity`. Default 10,000.
    */
   readonly idleMs?: number | undefined;
-  /** The topic for records that arrive after their window has closed. Created if it is missing. */
+  /** The topic for records that arrive after their window has closed. Created if it is missing. Default `ID.late`. */
   readonly lateTopic?: TopicRef | undefined;
   /**
    * Whether a pipeline that reaches its `until` position closes all open windows. Otherwise they stay
@@ -67,12 +67,12 @@ eventTimeBounds satisfies BoundsTable;
 
 /**
  * The extra time that windows stay open when neither `graceMs` nor `lateTopic` is set. Without it,
- * records of producers that send at the same moment would be dropped as late.
+ * records of producers that send at the same moment would be late.
  */
 const defaultMarginMs = 3_000;
 const lateWarning =
-  "a record arrived after its window had closed, and is not in the results; raise graceMs, or keep such records with lateTopic; " +
-  "if their producer pauses, raise idleMs; if it is a pipeline that changes keys, use groupBy here instead, or orderedPipeline there";
+  "a record arrived after its window had closed, and is not in the results; raise graceMs; " +
+  "if a live producer pauses, raise idleMs; if it is a pipeline that changes keys, use groupBy here instead, or orderedPipeline there";
 
 /**
  * Validates `graceMs` and `idleMs`, and fills in their defaults.

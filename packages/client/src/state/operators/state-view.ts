@@ -55,11 +55,6 @@ export interface ViewSettings<Value> {
   /** The default time to live of the state's keys. May be infinite. */
   readonly ttlMs: number;
   readonly allowsTimers: boolean;
-  /**
-   * Called when a key is set to expire by the wall clock, so that the pipeline can warn if `expireBy`
-   * was left to its default.
-   */
-  onClockExpiry(): void;
 }
 
 /**
@@ -166,9 +161,7 @@ export class StateView<Value> implements PipelineState<Value> {
 
   #dueAfter(ttlMs: number): number {
     if (ttlMs === never) return never;
-    if (this.#time !== undefined) return this.#time.nowMs + ttlMs;
-    this.#settings.onClockExpiry();
-    return Math.floor(this.#settings.host.clock.wallMs()) + ttlMs;
+    return (this.#time?.nowMs ?? Math.floor(this.#settings.host.clock.wallMs())) + ttlMs;
   }
 
   #isExpired(entry: Entry): boolean {

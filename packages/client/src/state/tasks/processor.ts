@@ -10,9 +10,10 @@ import type { PipelineHandler, PipelineOptions } from "../../log/transaction/opt
 import { decodingHandler } from "../../log/typed/handlers.ts";
 import type { TopicReader } from "../../log/typed/topic-reader.ts";
 import { type TypedPipelineTransaction, typedPipelineHandler } from "../../log/typed/transactions.ts";
-import { dueOf, type Entry } from "../stores/entry.ts";
+import { dueOf, type Entry, never } from "../stores/entry.ts";
 import { latestOf, leapMsMax, noTime, observe } from "../time/event-clock.ts";
 import type { InputQueue, QueuedRecord } from "./input-queue.ts";
+import { DefaultLateTopic } from "./late-topic.ts";
 import { type Redriven, redrivenOf } from "./letter-mark.ts";
 import type { Operator, OperatorHost } from "./operator.ts";
 import { checkKey, keyOf, lateCopyOf, type Original, originalOf, repartitionCopyOf } from "./origin.ts";
@@ -48,6 +49,7 @@ export class Processor {
    */
   readonly isTimed: boolean;
   readonly times: RecordTimes;
+  readonly defaultLateTopic: DefaultLateTopic | undefined;
   readonly warnOnce: OperatorHost["warnOnce"];
   /**
    * Called with each state key that the handler uses, and with the record key that decided the input record's
@@ -90,6 +92,8 @@ export class Processor {
     this.#context = context;
     this.isTimed = operator.eventTime !== undefined || topics.inputs.length > 1 || topics.lockTopic !== undefined;
     this.times = new RecordTimes(topics, operator, reader);
+    if (topics.defaultLateName !== undefined)
+      this.defaultLateTopic = new DefaultLateTopic(context, topics.defaultLateName, host);
     this.warnOnce = host.warnOnce;
     this.#host = host;
     this.#applyDecoded = apply;
@@ -171,10 +175,13 @@ export class Processor {
    * Advances a partition's stream time to `placeMs`, a record's event time corrected for clocks that
    * run ahead. Windows whose grace period has passed by then count as closed.
    */
-  advanceTime({ clock, state, keepsTime }: Task, placeMs: number, original: Original | undefined): void {
+  advanceTime({ clock, state, keepsTime, drainedMs }: Task, placeMs: number, original: Original | undefined): void {
     const { eventTime } = this.operator;
     if (placeMs === noTime) return;
-    const isCounted = observe(clock, placeMs, placeMs > this.#wallMs ? this.readWallClock() : this.#wallMs);
+    const wallMs = placeMs > this.#wallMs ? this.readWallClock() : this.#wallMs;
+    // Nothing tells a first backlog from an import that is still running, so it counts as arriving now.
+    const arrivedAfterMs = clock.seenMs === noTime ? wallMs : Math.max(clock.seenMs, drainedMs);
+    const isCounted = observe(clock, placeMs, wallMs, arrivedAfterMs);
     if (isCounted && eventTime?.trustsLeaps) clock.timeMs = latestOf(clock);
     const streamMs = keepsTime ? clock.timeMs : original?.streamMs;
     if (state !== undefined && eventTime !== undefined && streamMs !== undefined)
@@ -206,7 +213,8 @@ export class Processor {
     late.warnedAt = late.count;
     const counted = `${late.count} late record${late.count === 1 ? "" : "s"} so far`;
     const fields = { event: "records.dropped", group: this.topics.id, count: late.count };
-    this.#context.warn(`pipeline ${this.topics.id}: ${counted}: ${eventTime!.lateWarning}`, fields);
+    const parts = [eventTime!.lateWarning, this.defaultLateTopic?.whereabouts ?? []].flat();
+    this.#context.warn(`pipeline ${this.topics.id}: ${counted}: ${parts.join("; ")}`, fields);
   }
 
   #checkCopy(): void {
@@ -263,12 +271,16 @@ export class Processor {
     // A join with a table takes a record without a time, and looks up the latest row.
     const needsTime =
       isKept && topics.table === undefined && (eventTime !== undefined || (topics.lockTopic && operator.time));
-    if (needsTime && (timeMs === noTime || this.#original !== undefined)) timeMs = this.times.eventTimeOf(record);
+    // Keyed state takes a record without a timestamp too, at the current stream time.
+    if (operator.handlerChoosesKeys && operator.time === undefined && raw.timestamp < 0) timeMs = latestOf(clock);
+    else if (needsTime && (timeMs === noTime || this.#original !== undefined)) timeMs = this.times.eventTimeOf(record);
     const placeMs = queued.timeMs === noTime ? timeMs : (queued.placeMs ?? noTime);
     const { seenMs } = clock;
     this.advanceTime(this.#task, placeMs, this.#original);
     if (!isKept || this.#isBeforeRebuild(timeMs)) return undefined;
-    if (timeMs !== noTime) this.#checkTime(timeMs, placeMs);
+    // Keyed state without anything that expires does not depend on the records' times.
+    const usesTime = !operator.handlerChoosesKeys || operator.time !== undefined || this.#task.nextDueMs !== never;
+    if (timeMs !== noTime && usesTime) this.#checkTime(timeMs, placeMs);
     if (operator.onMerged !== undefined) return operator.onMerged(record, tx);
     if (state === undefined) {
       // A table that is not repartitioned can run ahead to any time, so a lookup need not rely on the record's followers.
@@ -279,7 +291,8 @@ export class Processor {
       state.lateCount += 1;
       // Late records must not keep the open windows from closing.
       clock.seenMs = seenMs;
-      return eventTime!.lateTopic === undefined ? undefined : tx.send(eventTime!.lateTopic, lateCopyOf(raw));
+      const { lateTopic } = eventTime!;
+      return lateTopic === undefined ? this.defaultLateTopic?.send(raw, tx) : tx.send(lateTopic, lateCopyOf(raw));
     };
     const firstInputOffset = this.#task.inputs[0]!.progress!.offset;
     const groupKey = this.#groupKey;

@@ -68,6 +68,8 @@ export class Task {
    * table row is delayed.
    */
   heldUntilMs = 0;
+  /** The wall time at which the inputs were last seen without unread records, or `noTime`. */
+  drainedMs: number = noTime;
   /**
    * In a pipeline with an `until` option and a repartition topic: the stream time at which the original inputs
    * ended. Set once this task has read all their repartitioned records.

@@ -8,6 +8,7 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { Admin } from "../../facade/admin.ts";
 import { retryIndefinitely } from "../../log/consumer/locator.ts";
 import type { OwnedPartition } from "../../log/group/owned-partition.ts";
+import { checkTableRetention } from "../../log/tables/check-retention.ts";
 import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
 import type { TopicSpec } from "../../log/topic-setup/topic-spec.ts";
 import { hasCode } from "../../log/transaction/errors.ts";
@@ -15,10 +16,10 @@ import { topicName } from "../../log/typed/topic.ts";
 import type { Operator } from "./operator.ts";
 
 /**
- * The settings of the changelog and repartition topics. They override each cluster default that
- * could delete or reject records that the state depends on.
+ * The settings of a pipeline's own topics. They override each cluster default that could delete or
+ * reject their records.
  */
-const ownConfig = {
+export const ownConfig: Readonly<Record<string, string | number>> = {
   "max.message.bytes": producerBounds.batchBytesMax.default,
   "message.timestamp.type": "CreateTime",
   "message.timestamp.after.max.ms": Number.MAX_SAFE_INTEGER,
@@ -67,6 +68,8 @@ export class StateTopics {
    */
   readonly sources: readonly string[];
   readonly repartition: string | undefined;
+  /** The topic for the late records of windows without `lateTopic`. The first such record creates it. */
+  readonly defaultLateName: string | undefined;
   /**
    * The topic whose partition 0 serves as a lock: the pipeline instance that is assigned it reads all
    * input partitions, in time order. Undefined if the instances share the input partitions as usual.
@@ -113,7 +116,9 @@ export class StateTopics {
     this.inputs = [tables, names, this.repartition ?? []].flat().filter((name) => !this.sources.includes(name));
     this.#context = context;
     this.#lateTopic = eventTime?.lateTopic;
-    const all = [...this.sources, ...this.inputs, this.changelogName, this.#lateTopic ?? []].flat();
+    this.defaultLateName = eventTime?.hasWindows && this.#lateTopic === undefined ? `${id}.late` : undefined;
+    const late = this.#lateTopic ?? this.defaultLateName ?? [];
+    const all = [...this.sources, ...this.inputs, this.changelogName, late].flat();
     for (const name of all) validateTopicName(name);
     const twice = all.find((name, at) => all.indexOf(name) !== at);
     if (twice !== undefined) throw invalidConfig(`pipeline ${id} uses the topic ${twice} in two roles`);
@@ -125,12 +130,14 @@ export class StateTopics {
    * @throws {StateError} if the existing topics do not fit the pipeline.
    */
   async prepare(signal: AbortSignal): Promise<void> {
-    const { admin, changelogName: name, id, repartition } = this;
+    const { admin, changelogName: name, id, repartition, table } = this;
     const create = (spec: TopicSpec) =>
       createTopicIfMissing(this.#context, spec, `pipeline ${id} needs the topic ${spec.name}`, signal);
     const given = this.inputs.filter((input) => input !== repartition);
     const counts = await this.#partitionCounts(given.length > 0 ? given : this.sources, signal);
     if (given.length > 0) this.#checkEqual(given, counts);
+    if (table !== undefined)
+      await this.retry(signal, () => checkTableRetention(this.#context, table, signal).then(() => true));
     await create({
       name,
       partitions: this.inputs.length === 0 ? 1 : Math.max(...counts),
@@ -163,7 +170,7 @@ export class StateTopics {
         config: { ...ownConfig, "cleanup.policy": "delete" },
       });
     if (this.#lateTopic !== undefined)
-      await create({ name: this.#lateTopic, config: { "max.message.bytes": ownConfig["max.message.bytes"] } });
+      await create({ name: this.#lateTopic, config: { "max.message.bytes": ownConfig["max.message.bytes"]! } });
     await this.check(signal);
   }
 

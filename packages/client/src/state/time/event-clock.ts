@@ -22,8 +22,8 @@ export interface EventClock {
    */
   leapMs: number;
   /**
-   * The wall time at which the last record with a usable event time was handled. Idleness is
-   * measured from here.
+   * The wall time at which the last record with a usable event time arrived. Idleness is measured
+   * from here. For a record of a backlog, it is the earliest time at which that is possible.
    */
   seenMs: number;
 }
@@ -36,9 +36,10 @@ export function copyClock({ timeMs, leapMs, seenMs }: EventClock): EventClock {
 
 /**
  * Advances stream time for one record's event time.
+ * @param arrivedAfterMs a wall time before which the record was not in its partition.
  * @returns false if that time is too far ahead of the wall clock to count.
  */
-export function observe(clock: EventClock, eventMs: number, wallMs: number): boolean {
+export function observe(clock: EventClock, eventMs: number, wallMs: number, arrivedAfterMs: number): boolean {
   if (eventMs > wallMs + leapMsMax) {
     // An idle input needs a time to advance from.
     if (latestOf(clock) === noTime) Object.assign(clock, { leapMs: wallMs, seenMs: wallMs });
@@ -49,7 +50,7 @@ export function observe(clock: EventClock, eventMs: number, wallMs: number): boo
   const isLeap = timeMs > clock.timeMs + leapMsMax;
   if (!isLeap) clock.timeMs = Math.max(clock.timeMs, timeMs);
   clock.leapMs = isLeap ? timeMs : noTime;
-  clock.seenMs = wallMs;
+  clock.seenMs = Math.min(wallMs, Math.max(arrivedAfterMs, timeMs));
   return true;
 }
 

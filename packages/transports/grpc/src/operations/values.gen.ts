@@ -777,6 +777,7 @@ export type RecordLimits = {
   readonly needsKey: boolean;
   readonly timestampMsMin: number;
   readonly timestampMsMax: number;
+  readonly expiresByDefault: boolean;
 };
 export type RecordLimitsInput = {
   readonly batchBytesMax?: number | undefined;
@@ -784,6 +785,7 @@ export type RecordLimitsInput = {
   readonly needsKey?: boolean | undefined;
   readonly timestampMsMin?: number | undefined;
   readonly timestampMsMax?: number | undefined;
+  readonly expiresByDefault?: boolean | undefined;
 };
 export function toRecordLimits(message: contract.RecordLimits, _bounds: Bounds): RecordLimits {
 return {
@@ -792,6 +794,7 @@ return {
   needsKey: message.needsKey,
   timestampMsMin: message.timestampMsMin,
   timestampMsMax: message.timestampMsMax,
+  expiresByDefault: message.expiresByDefault,
 };
 }
 export function fromRecordLimits(value: RecordLimitsInput): contract.RecordLimitsInput {
@@ -801,6 +804,7 @@ return {
   needsKey: value.needsKey,
   timestampMsMin: value.timestampMsMin,
   timestampMsMax: value.timestampMsMax,
+  expiresByDefault: value.expiresByDefault,
 };
 }
 
