@@ -10,7 +10,8 @@ export function hashingOf({ security }: ServerPorts): Hashing {
   const disabled = (): never => {
     throw new ClusterError("SECURITY_DISABLED", "this broker runs with access.control=off");
   };
-  return security?.hashing ?? { hash: disabled, hmac: disabled, pbkdf2: disabled, equal: disabled };
+  const ciphers = { keyPair: disabled, seal: disabled, unseal: disabled };
+  return security?.hashing ?? { hash: disabled, hmac: disabled, pbkdf2: disabled, equal: disabled, ...ciphers };
 }
 
 export function createAccessControl(config: ServerConfig, ports: ServerPorts): AccessControl {
