@@ -4,7 +4,7 @@ import { topic } from "@varve/client";
 import { type JoinStreamsOptions, joinStreams, joinTable, rebuildState } from "@varve/client/state";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { type Stage, startStage } from "./stage.ts";
+import { type Stage, startLiveStage, startStage } from "./stage.ts";
 
 const at = ({ startMs }: Stage, second: number, key: string | null, value: string | null) => ({
   key,
@@ -131,7 +131,7 @@ test.each([
   ["left", ["o1=p1", "o1=p2", "o2=none"]],
   ["outer", ["o1=p1", "o1=p2", "o2=none", "none=p3"]],
 ])("the %s join pairs records within the window, and emits the rest when the input is idle", async (kind, expected) => {
-  const stage = await startStage({ orders: 1, payments: 1, out: 1 });
+  const stage = await startLiveStage(21, { orders: 1, payments: 1, out: 1 });
   await stage.send("orders", at(stage, 10, "a", "o1"), at(stage, 15, "b", "o2"));
   await stage.send("payments", at(stage, 0, "a", "p1"), at(stage, 20, "a", "p2"), at(stage, 21, "a", "p3"));
   void startPairing(stage, { kind });
@@ -170,7 +170,7 @@ test.each([0, 1_048_000])("an outlier of %d bytes in a backlog makes no other re
 });
 
 test("a record whose window has closed is late", async () => {
-  const stage = await startStage({ orders: 1, payments: 3, out: 1 });
+  const stage = await startLiveStage(30, { orders: 1, payments: 3, out: 1 });
   const pipeline = startPairing(stage, { lateTopic: "late", groupBy: () => "all" });
   await stage.send("orders", at(stage, 30, "a", "o1"));
   await stage.cluster.pass(15_000);

@@ -22,7 +22,7 @@ export interface Stage {
 }
 
 /** The topics that tests read as tables, which must not inherit their retention. */
-const tableNames = ["prices", "rows", "names", "users", "right"];
+const tableNames = ["prices", "rows", "names", "users", "right", "p.changelog"];
 
 /** @param topics their partition counts. */
 export async function startStage(
@@ -63,4 +63,10 @@ export async function startStage(
       return cluster.run(pipeline);
     },
   };
+}
+
+/** Starts a stage whose clock is this many seconds past `startMs`, so that records up to then are live. */
+export async function startLiveStage(second: number, topics: Readonly<Record<string, number>>): Promise<Stage> {
+  const startMs = Date.UTC(2026, 0, 1);
+  return { ...(await startStage(topics, { startTime: startMs + second * 1_000 })), startMs };
 }

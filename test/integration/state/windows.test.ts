@@ -3,7 +3,7 @@
 import type { ConsumerRecord } from "@varve/client";
 import { aggregate, type WindowedPipeline, type WindowOptions } from "@varve/client/state";
 import { expect, test } from "vitest";
-import { type Stage, startStage } from "./stage.ts";
+import { type Stage, startLiveStage, startStage } from "./stage.ts";
 
 const minute = { sizeMs: 60_000 };
 const topics = { sales: 1, sums: 1 };
@@ -22,12 +22,6 @@ function startSums({ varve, startMs }: Stage, options: Partial<WindowOptions<"sa
       return tx.send("sums", { key: `${result.key} ${bounds(result)}`, value: `${result.value}${replaced}` });
     },
   );
-}
-
-/** Starts a stage whose clock is at this second, so that sales up to it are live. */
-async function startLiveStage(second: number, counts = topics): Promise<Stage> {
-  const startMs = Date.UTC(2026, 0, 1);
-  return { ...(await startStage(counts, { startTime: startMs + second * 1_000 })), startMs };
 }
 
 /** Sends a sale of 1 by ada at each of these seconds, and waits for the pipeline. */
@@ -73,7 +67,7 @@ test("updates are emitted once per transaction, or with retries once per record"
     [undefined, ["ada 0-60=3"]],
     [{ attempts: 2 }, ["ada 0-60=1", "ada 0-60=2", "ada 0-60=3"]],
   ] as const) {
-    const stage = await startLiveStage(3);
+    const stage = await startLiveStage(3, topics);
     void startSums(stage, { emit: "update", retry });
     await sell(stage, 1, 2, 3);
     await stage.cluster.pass(70_000);
@@ -119,7 +113,7 @@ test.each([undefined, () => "ada"])(
 );
 
 test("an outage does not count as idle time", async () => {
-  const stage = await startLiveStage(55);
+  const stage = await startLiveStage(55, topics);
   const pipeline = startSums(stage, {});
   await sell(stage, 50, 55);
   stage.cluster.kill(1);
@@ -132,7 +126,7 @@ test("an outage does not count as idle time", async () => {
 });
 
 test("an input with an open transaction is not idle", async () => {
-  const stage = await startLiveStage(56);
+  const stage = await startLiveStage(56, topics);
   void startSums(stage, {});
   await sell(stage, 50, 55);
   const slow = stage.varve.transaction(async (tx) => {
@@ -208,7 +202,7 @@ test("a seek ahead warns of the records that the state misses", async () => {
 });
 
 test("a dead letter from behind groupBy counts once it is redriven", async () => {
-  const stage = await startLiveStage(2);
+  const stage = await startLiveStage(2, topics);
   let calls = 0;
   const add = (sum: number) => {
     if (++calls === 1) throw new Error("the service is down");
@@ -223,7 +217,7 @@ test("a dead letter from behind groupBy counts once it is redriven", async () =>
 });
 
 test.each([undefined, () => "ada"])("restarts do not keep an idle window open, with groupBy %s", async (groupBy) => {
-  const stage = await startLiveStage(0);
+  const stage = await startLiveStage(0, topics);
   await stage.send("sales", { key: "ada", value: "1", timestamp: stage.startMs });
   for (let run = 0; run < 3; run++) {
     const pipeline = startSums(stage, { groupBy });
@@ -237,7 +231,7 @@ test.each([
   ["future", 3_400],
   ["late", -600],
 ])("a trickle of %s records does not keep a window open", async (_, second) => {
-  const stage = await startLiveStage(2);
+  const stage = await startLiveStage(2, topics);
   void startSums(stage, {});
   await sell(stage, 1, 2);
   for (let count = 0; count < 12; count++) {
