@@ -258,7 +258,10 @@ test("an adopted topic's partitions are shared with SDK workers, and a deletion 
     await run(varve.admin.createTopic({ name: "tuned" }));
     await run(varve.admin.queues.configure("tuned", { set: tuned }));
     await run(client.queue("tuned"));
-    expect(await run(varve.admin.queues.config("tuned"))).toEqual(tuned);
+    expect(await run(varve.admin.queues.config("tuned"))).toEqual({
+      ...tuned,
+      "share.pinned": "share.delivery.count.limit",
+    });
 
     await run(varve.admin.queues.create("taken", { topics: "mail" }));
     await expect(run(client.queue("taken"))).rejects.toThrow(/reads another topic/);
