@@ -81,7 +81,8 @@ test("a partition keeps its records if the bucket has expired past them, and the
     await world.runFor(3_000);
     const restored = await restoreAll(tiered, copies);
     await world.runUntil(() => [...world.objectStore.objects.keys()].some((key) => key.includes("/kept0-")), 60_000);
-    await world.runFor(3_000);
+    // Past the return of the preferred leader, which must first look at the bucket.
+    await world.runFor(6_000);
     expect(await restored.findings()).toEqual(["remote-segments-unknown"]);
     for (const value of later) await sendAll(restored, "t", [value]);
     await world.runFor(40_000);
