@@ -51,6 +51,17 @@ describe.skipIf(!hasRelease(lastRelease.commit))(`with ${lastRelease.version}`, 
     expect(counts.at(-1)).toBe(5);
   });
 
+  test("a request gets its reply from a server of the other SDK", async () => {
+    for (const [name, caller, server] of [
+      ["old-caller", released, current],
+      ["old-server", current, released],
+    ]) {
+      await current.varve.admin.createTopic({ name, partitions: 1 });
+      await server.varve.serve(name, (request) => `re: ${request.text()}`).ready();
+      expect((await caller.varve.request(name, { value: "hello" })).text()).toBe("re: hello");
+    }
+  });
+
   test("a join with groupBy finds the rows that the other SDK has stored", async () => {
     const joined = new Set<string>();
     const options = { id: "join", stream: "orders", table: "prices", groupBy: () => "tea" };
