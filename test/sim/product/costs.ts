@@ -52,6 +52,10 @@ export class Costs {
     this.#pauses.push(pause);
   }
 
+  get pauses(): readonly Pause[] {
+    return this.#pauses;
+  }
+
   hasPausedSince(timeMs: number): boolean {
     return this.#pauses.some(({ untilMs }) => untilMs > timeMs);
   }

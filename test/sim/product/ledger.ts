@@ -25,9 +25,12 @@ export class Ledger {
   readonly #entries = new Map<string, Entry>();
   readonly #unknown = new Set<string>();
   readonly #repeated = new Set<string>();
+  readonly #expires: boolean;
 
-  constructor(context: RunContext) {
+  /** @param expires whether the protocol or an option gives the messages a time to live, which a pause exceeds. */
+  constructor(context: RunContext, { expires = false } = {}) {
     this.#context = context;
+    this.#expires = expires;
   }
 
   get entries(): readonly Entry[] {
@@ -36,7 +39,9 @@ export class Ledger {
 
   /** The entries that were acknowledged at a time which no event may undo. */
   get kept(): readonly Entry[] {
-    return this.entries.filter(({ ackedMs }) => ackedMs !== undefined && !this.#context.costs.mayLose(ackedMs));
+    const { costs } = this.#context;
+    const acked = this.entries.filter(({ ackedMs }) => ackedMs !== undefined && !costs.mayLose(ackedMs));
+    return this.#expires ? acked.filter(({ sentMs }) => !costs.hasPausedSince(sentMs)) : acked;
   }
 
   /** Calls `send` with a new value, which counts as acknowledged once that resolves. */

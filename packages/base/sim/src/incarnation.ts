@@ -63,6 +63,11 @@ export class Incarnation {
     });
   }
 
+  /** How long the current stall still lasts. Negative without one. */
+  get stallLeftMs(): number {
+    return this.#stalledUntilMs - this.scheduler.nowMs;
+  }
+
   /** Runs a callback in this process: now, after the current stall, or never if it has crashed. */
   deliver(run: () => void): typeof quiet | undefined {
     if (!this.#alive) return quiet;

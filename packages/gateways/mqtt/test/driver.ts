@@ -105,7 +105,7 @@ export class MqttClient extends RawClient {
       (will ? 0x0c : 0) |
       (user === undefined ? 0 : 0x80) |
       (password === undefined ? 0 : 0x40);
-    const properties = isPersistent && this.#isV5 ? `\x05\x11\0\0${uint16(3_600)}` : this.#none;
+    const properties = isPersistent && this.#isV5 ? "\x05\x11\xff\xff\xff\xff" : this.#none;
     const header = field("MQTT") + bytes(this.#isV5 ? 5 : 4, flags) + uint16(0) + properties;
     const last = will ? this.#none + field(will.subject) + field(will.payload) : "";
     const login = [user, password].map((text) => (text === undefined ? "" : field(text))).join("");

@@ -5,8 +5,8 @@ import type { ProductEvent } from "../event.ts";
 const dayMs = 86_400_000;
 /** An expiry takes several timers in a row: one ends a session, and a later one deletes what has been idle since. */
 const skipCount = 3;
-/** Each skip outlasts every default period of seven days. */
-const skipDays = [8, 15, 31];
+/** Each skip outlasts the default periods of seven days, and all together stay below an MQTT session's 90. */
+const skipDays = [8, 15, 29];
 const awakeMs = 3_000;
 
 export const longPause: ProductEvent = {
@@ -22,19 +22,20 @@ export const longPause: ProductEvent = {
       await product.awaitEndOfDelays();
       const ending = random.pick(["stop", "stop", "kill", "stay"]);
       product.note(`the applications ${ending}`);
+      // A steady run is never idle, and a skip in its handler would exceed the handler's time limit.
+      const away = applications.filter(({ run }) => ending !== "stay" || run.isSteady === true);
       const { signal } = new AbortController();
       await product.delaying(async () => {
-        if (ending === "stop") await Promise.all(applications.map((application) => application.stop()));
-        if (ending === "kill") for (const application of applications) application.kill();
+        await Promise.all(away.map((application) => (ending === "kill" ? application.kill() : application.stop())));
         for (let skip = 0; skip < skipCount; skip += 1) {
           const writer = await product.persist("connecting", () => product.connect(product.operator, random, signal));
-          if (ending !== "stay") await Promise.allSettled(applications.map(({ run }) => run.write(writer)));
+          await Promise.allSettled(away.map(({ run }) => run.write(writer)));
           await writer.varve.close().catch(() => {});
           await product.skip(random.pick(skipDays) * dayMs);
           await product.sleep(awakeMs);
           await product.awaitHealthy(site);
         }
-        if (ending !== "stay") for (const application of applications) application.start();
+        for (const application of away) application.start();
       });
     },
   }),

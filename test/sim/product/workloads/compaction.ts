@@ -7,14 +7,15 @@ import { closeAtShutdown, createTopics, read, removeAll } from "./resources.ts";
 
 const keyCount = 5;
 const config = { "cleanup.policy": "compact", "segment.ms": 2_000, "min.cleanable.dirty.ratio": 0 };
-const dayMs = 86_400_000;
+/** It outlasts a seed's pauses. */
+const lagMs = 100 * 86_400_000;
 
 const countOf = (value: string) => Number(value.split("-")[1]);
 
 export const compaction: Workload = {
   name: "compaction",
   guarantee: "each key keeps its latest value, and all its values for the compaction lag that the topic began with",
-  config: (_, random) => ({ "log.cleaner.min.compaction.lag.ms": random.pick([0, dayMs]) }),
+  config: (_, random) => ({ "log.cleaner.min.compaction.lag.ms": random.pick([0, lagMs]) }),
   start(context) {
     const { name } = context;
     const ledger = new Ledger(context);
@@ -25,7 +26,7 @@ export const compaction: Workload = {
       async setUp(client) {
         await rows.setUp(client);
         const entries = await client.varve.admin.describeConfigs(name);
-        keepsHistory = entries.some(({ key, value }) => key === "min.compaction.lag.ms" && Number(value) === dayMs);
+        keepsHistory = entries.some(({ key, value }) => key === "min.compaction.lag.ms" && Number(value) === lagMs);
       },
       async check(client) {
         const values = (await read(client, name)).map((record) => record.text());

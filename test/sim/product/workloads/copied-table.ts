@@ -9,7 +9,7 @@ import { inRounds, type Round, repeatIf, type Step } from "./rounds.ts";
 const guarantee = "a table or a new group reads from the copy what it reads from the source, also after compaction";
 const keys = ["a", "b", "c", "d", "e"];
 const compacting = { "segment.ms": 2_000, "min.cleanable.dirty.ratio": 0, "min.compaction.lag.ms": 0 };
-const keeping = { "min.compaction.lag.ms": 86_400_000 };
+const keeping = { "min.compaction.lag.ms": 100 * 86_400_000 };
 
 export const replayedTable = inRounds({
   name: "replayed-table",

@@ -13,7 +13,7 @@ export const jobRefs: Workload = {
   name: "job-refs",
   guarantee: "a saved ref gives its own job's result, and never that of a job which has taken a lost one's offset",
   start(context) {
-    const ledger = new Ledger(context);
+    const ledger = new Ledger(context, { expires: true });
     const refs = new Map<string, string>();
     const queueOf = (varve: Varve) => varve.queue(context.name, policy);
     async function resultOf(varve: Varve, ref: string): Promise<unknown> {

@@ -40,7 +40,7 @@ function unsubscribeFromPulsar(client: Client, topic: string): Promise<void> {
 
 function runOf(driver: QueueDriver, context: RunContext): WorkloadRun {
   const { name } = context;
-  const ledger = new Ledger(context);
+  const ledger = new Ledger(context, { expires: driver.protocol !== "pulsar" });
   function withQueue(client: Client, work: (queue: QueueClient) => Promise<unknown>): Promise<unknown> {
     const { ports, login } = client;
     const own = login && (driver.credentialsOf ? login.accessKey : { id: login.username, secret: login.password });

@@ -23,7 +23,6 @@ const awayMsMax = 3_000;
 export const records: Workload = {
   name: "records",
   guarantee: "an acknowledged record is stored once, and a cursor skips no record that the last cluster holds",
-  // The service was released together with queues.
   start(context) {
     const { name } = context;
     const ledger = new Ledger(context);

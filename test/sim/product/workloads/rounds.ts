@@ -33,7 +33,6 @@ const pollMs = 100;
 
 export function inRounds(procedure: Procedure): Workload {
   const { name, guarantee } = procedure;
-  // Only at the latest level does a standby know a deletion from a loss.
   return { name, guarantee, start: (context) => runOf(procedure, context) };
 }
 

@@ -6,12 +6,16 @@ import { createTopics, read, removeAll } from "./resources.ts";
 
 /** Long enough for a clean promotion, which needs a source that is quiet for a moment. */
 const everyMs = 5_000;
+/** After a pause, a schedule writes the latest 100 ticks that it has missed. These cover at least its end. */
+const caughtUpMs = 60 * everyMs;
 
 export const schedules: Workload = {
   name: "schedules",
   guarantee: "each tick is written exactly once",
-  start({ name, tag, nowMs }) {
+  start({ name, tag, nowMs, costs }) {
     let [fromMs, untilMs] = [0, 0];
+    const isGivenUp = (tick: number) =>
+      costs.pauses.some((pause) => tick > pause.fromMs - everyMs && tick < pause.untilMs - caughtUpMs);
     return {
       async setUp(client) {
         await createTopics(client, [name]);
@@ -29,7 +33,7 @@ export const schedules: Workload = {
         const written = new Set(records.map(tickOf));
         const missing: number[] = [];
         for (let tick = Math.ceil(fromMs / everyMs) * everyMs; tick < untilMs; tick += everyMs)
-          if (!written.has(tick)) missing.push(tick);
+          if (!written.has(tick) && !isGivenUp(tick)) missing.push(tick);
         const ticks = records.map(tickOf);
         const problems = [
           ...problem("ticks are missing", missing),

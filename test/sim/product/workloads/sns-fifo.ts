@@ -26,7 +26,7 @@ function runOf(context: RunContext): WorkloadRun {
   // No event adds partitions to topics with these names, which would reorder any FIFO queue.
   const queues = [`${name}-a.fifo`, `${name}-b.fifo`, `${name}-denied.fifo`] as const;
   const denied = queues[2];
-  const ledger = new Ledger(context);
+  const ledger = new Ledger(context, { expires: true });
   const sequenceNumbers = new Map<string, string>();
 
   async function publish(client: Client, Message: string): Promise<void> {
@@ -47,7 +47,7 @@ function runOf(context: RunContext): WorkloadRun {
 
   /** A switch of clusters may leave an unconfirmed message in one queue only, but reorders none. */
   function compare(one: readonly string[], other: readonly string[]): string[] {
-    const recent = ledger.entries.filter(({ sentMs }) => !costs.hasSwitchedSince(sentMs)).map(({ value }) => value);
+    const recent = ledger.entries.filter(({ sentMs }) => !costs.hasSwitchedSince(sentMs) && !costs.hasPausedSince(sentMs)).map(({ value }) => value);
     const partial = recent.filter((value) => one.includes(value) !== other.includes(value));
     const common = other.filter((value) => one.includes(value));
     const moved = one.filter((value) => other.includes(value)).filter((value, at) => value !== common[at]);

@@ -31,8 +31,7 @@ export const pausedKeys: Workload = {
         await ledger.write(async (value) => {
           const queue = queueOf(varve);
           const key = random.chance(0.5) ? value : "shared";
-          if (key === value) await queue.pauseKey(key);
-          pausedMs.set(key, nowMs());
+          if (key === value) await queue.pauseKey(key).then(() => pausedMs.set(key, nowMs()));
           await queue.add("job", value, { key });
         });
         const [oldest] = pausedMs.keys();
@@ -52,8 +51,8 @@ export const pausedKeys: Workload = {
   },
 };
 
-/** The jobs outwait the seed, so that their due times can be checked whatever the outages and the clocks' skew. */
-const dayMs = 86_400_000;
+/** The jobs outwait the seed and its pauses, so that their due times can be checked whatever the outages and the clocks' skew. */
+const periodMs = 100 * 86_400_000;
 const burstUpdates = 8;
 
 export const longestWait: Workload = {
@@ -69,7 +68,7 @@ export const longestWait: Workload = {
       write: ({ varve }) =>
         ledger.write((value, count) => {
           const id = `burst-${Math.floor(count / burstUpdates)}`;
-          const waitMs = (count % burstUpdates === 0 ? 1 : 3) * dayMs;
+          const waitMs = (count % burstUpdates === 0 ? 1 : 3) * periodMs;
           updates.set(value, { id, waitMs });
           return queueOf(varve).add("job", value, {
             delayMs: waitMs,
@@ -85,7 +84,7 @@ export const longestWait: Workload = {
         const waiting = Map.groupBy(jobs, ({ data }) => updates.get(data)?.id);
         const unserved = ledger.kept.filter(({ value, sentMs }) => {
           const { id, waitMs } = updates.get(value)!;
-          return !waiting.get(id)?.some(({ dueTimeMs = 0 }) => dueTimeMs < sentMs + waitMs + dayMs);
+          return !waiting.get(id)?.some(({ dueTimeMs = 0 }) => dueTimeMs < sentMs + waitMs + periodMs);
         });
         return [
           ...problem(

@@ -21,6 +21,8 @@ import { breakNoticeMsMean, resetBytes } from "./side.ts";
 import { concatBytes } from "./stream.ts";
 
 const keepaliveIntervalMs = 30_000;
+/** A longer stall stands for a suspended machine, whose kernel sends no keepalives either. */
+const suspendedMs = 86_400_000;
 const keepaliveTimeoutMs = 60_000;
 const tryWriteBytesMax = 16_384;
 /** One `tryWrite` call in this many accepts only part of its bytes. */
@@ -264,7 +266,8 @@ export class SimSocket implements TcpSocket {
 
   #scheduleKeepalive(): void {
     const { scheduler } = this.#links;
-    this.#keepalive = scheduler.after(keepaliveIntervalMs, () => {
+    const { stallLeftMs } = this.#incarnation;
+    this.#keepalive = scheduler.after(stallLeftMs > suspendedMs ? stallLeftMs : keepaliveIntervalMs, () => {
       if (this.#hasReceivedFin) return quiet;
       this.#scheduleKeepalive();
       if (scheduler.nowMs - this.#lastReceivedMs > keepaliveTimeoutMs) this.destroy();
