@@ -95,9 +95,9 @@ export class Admissions {
               if (lookups.delete(asked[index]!)) onJob(asked[index]!, job);
           }
         };
-        await pollAll(open, true, (lookup, { admission = "unknown" }) => {
+        await pollAll(open, true, (lookup, { admission }) => {
           if (admission === "dropped" && lookup.hasId) dropped.add(lookup);
-          else lookup.resolve({ outcome: admission });
+          else lookup.resolve({ outcome: admission ?? "unknown" });
         });
         await pollAll(dropped, false, ({ resolve }, { original }) => {
           const isHere = original?.id.topicId === topicId && original.id.partition === jobPartition;
