@@ -4,9 +4,9 @@ import { createBackup, Repository, Restore } from "@varve/backup";
 import { nodeMetrics } from "@varve/runtime/node";
 import { loadProtocolModules } from "@varve/server";
 import { noFaults } from "@varve/sim";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { MemoryStore, signal } from "../../../backup/test/scenarios/world.ts";
-import { CallerApi } from "../../../gateways/schema-registry/src/api.ts";
+import { importWithoutSources } from "../../../gateways/schema-registry/test/unsourced-imports.ts";
 import { VarveBrokers } from "../../src/sources/varve-brokers.ts";
 import { twoSiteWorld } from "./world.ts";
 
@@ -244,17 +244,6 @@ test("a later wave follows the deletion of what an earlier one imported, unless 
   expect(await target.idOf("com.shop.Shared")).toBe(3);
   expect((await target.status()).warnings).toEqual(Array(2).fill(expect.stringContaining("a promoted topic may need")));
 });
-
-/** Has imports stored without their source, as they were at feature level 6. */
-function importWithoutSources(): Disposable {
-  const { importVersion } = CallerApi.prototype;
-  const spies = new DisposableStack();
-  spies.use(vi.spyOn(CallerApi.prototype, "markImported").mockResolvedValue());
-  spies.use(vi.spyOn(CallerApi.prototype, "importVersion")).mockImplementation(function (schema, _, signal) {
-    return importVersion.call(this, schema, undefined, signal);
-  });
-  return spies;
-}
 
 test("versions that were imported at level 6 follow deletions before, during and after the upgrade", async () => {
   using level6 = importWithoutSources();

@@ -86,6 +86,7 @@ test("the consumers of two nodes share the later jobs that match, each once", ()
 test("a consumer holds no more than its credit, keeps its locks, and releases them when it closes", () =>
   inGatewayWorld(single, async ({ gateway, run, pass, varve }) => {
     const queue: QueueSpec = { topic: "zeromq", name: "pull", from: "earliest", isTemporary: false };
+    await run(varve.admin.createTopic({ name: "dlq.zeromq" }));
     await run(new TestPublisher(gateway(1), { protocol: "zeromq" }).sendAll("k", numbered("j", 5)));
     const slow = await run(Worker.open(gateway(1), { queue, window: 3 }));
     await pass(100_000);
