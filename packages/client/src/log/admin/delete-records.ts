@@ -19,12 +19,13 @@ export async function deleteRecords(
   options: CallOptions,
 ): Promise<readonly Offset[]> {
   for (const entry of records) {
-    if (entry.before !== undefined) context.unknownOptions.check("deleteRecords", entry);
+    const hasOffset = entry.before !== undefined && entry.before !== null;
+    if (hasOffset) context.unknownOptions.check("deleteRecords", entry);
     // Only `{ partition }` means all records. A misnamed `before`, or a lookup that found no offset, must not.
     const other = Object.keys(entry).find((key) => key !== "partition");
-    if (entry.before !== undefined || other === undefined) continue;
-    const problem = "before" in entry ? "before is undefined" : `unknown option "${other}"`;
-    const remedy = "give an offset as before, or only partition to delete all records";
+    if (hasOffset || other === undefined) continue;
+    const problem = "before" in entry ? `before is ${entry.before}` : `unknown option "${other}"`;
+    const remedy = "use before with an offset, or only partition to delete all records";
     throw new ClusterError("INVALID_CONFIG", `deleteRecords: ${problem}; ${remedy}. Nothing was deleted`);
   }
   // Resolved before the first attempt, so that a delayed attempt cannot delete newer records.
