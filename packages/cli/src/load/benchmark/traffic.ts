@@ -114,10 +114,7 @@ export class Traffic {
       await sleep(trimPollMs, undefined, { signal });
       const finished = isTailed ? this.received : this.acked;
       if (finished - this.#deleted < retainedRecordsMax(this.#workload) / 2) continue;
-      const entries = this.#consumedOffsets.map((offset, partition) => ({
-        partition,
-        before: isTailed ? offset : undefined,
-      }));
+      const entries = this.#consumedOffsets.map((before, partition) => ({ partition, ...(isTailed && { before }) }));
       const logStarts = await admin.deleteRecords(this.#topic, entries, { signal });
       this.#deleted = logStarts.reduce((sum: number, offset) => sum + offset, 0);
     }
