@@ -31,6 +31,14 @@ test("a missing target is created like the source and gets identical records", (
     );
   }));
 
+test("a queue on a new target does not start at an offset of the source", () =>
+  onStage(async ({ varve, create, replay }) => {
+    await create("orders", orders(5), { partitions: 1, config: { "queue.start.offset": 3 } });
+    await replay();
+    const keys = (await varve.admin.describeConfigs("copy")).map(({ key }) => key);
+    expect(keys).not.toContain("queue.start.offset");
+  }));
+
 test("a rerun resumes the frozen range, then does nothing until it is restarted", () =>
   onStage(async ({ varve, cluster, create, read, replay, interrupt }) => {
     await create("orders", orders(5));

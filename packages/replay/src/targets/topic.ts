@@ -123,8 +123,8 @@ async function findTopic({ varve, signal }: Context, topic: string): Promise<Top
 async function likeSource({ varve, signal }: Context, source: TopicRange, name: string): Promise<TopicSpec> {
   const { replicas, targetReplicas } = (await varve.admin.describeTopic(source.topic, { signal })).partitions[0]!;
   const entries = await varve.admin.describeConfigs(source.topic, { signal });
-  // A mirror or a restore records its state in settings that no client may set.
-  const copied = entries.filter(({ key, isSet }) => isSet && !/^(mirror|restore)\./.test(key));
+  // A mirror or a restore records its state in settings that no client may set. And the copy has other offsets.
+  const copied = entries.filter(({ key, isSet }) => isSet && !/^(mirror|restore|queue\.start)\./.test(key));
   const config = Object.fromEntries(copied.map(({ key, value }) => [key, value]));
   const keepTimestamps: Config = {
     "message.timestamp.type": "CreateTime",
