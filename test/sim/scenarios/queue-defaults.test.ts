@@ -82,6 +82,24 @@ test.each(["the same", "another"])("an add fails if %s client has used its id fo
   expect(world.warnings).toEqual([]);
 });
 
+test("a transaction fails if it gives one id to jobs of two names", async () => {
+  await using world = await queueWorld();
+  const queue = world.varve.queue("q", { jobs });
+  const addBoth = (second: keyof typeof jobs) =>
+    world.run(
+      world.varve.transaction(async (tx) => {
+        await queue.add("receipt", undefined, { id: "42", tx });
+        await queue.add(second, undefined, { id: "42", tx });
+      }),
+    );
+  await expect(addBoth("ship")).rejects.toMatchObject({
+    code: "DUPLICATE_RESOURCE",
+    message: expect.stringContaining('a job named receipt has its id "42"'),
+  });
+  await addBoth("receipt");
+  expect(world.warnings).toEqual([]);
+});
+
 test("an operator's value holds across a worker's restart, until it is unset", async () => {
   await using world = await queueWorld();
   const { varve, run } = world;
@@ -130,6 +148,25 @@ test("failed jobs wait if a queue starts to read its own dead-letter topic", asy
   await run(varve.admin.queues.configure("g", { set: { [deadLetterKey]: "letters" } }));
   await world.cluster.pass(5_000);
   expect((await run(varve.admin.queues.deadLetters("g"))).jobs).toHaveLength(1);
+});
+
+test("a job waits at the end of a loop of dead-letter topics, until a topic outside the loop is set", async () => {
+  await using world = await queueWorld();
+  const { varve, run } = world;
+  for (const name of ["a", "b"]) await run(varve.admin.createTopic({ name }));
+  const fail = (topic: string, deadLetter: string) =>
+    varve.work(topic, { group: topic, deadLetter, retry: { attempts: 1 }, onError() {} }, () =>
+      Promise.reject(new Error("no")),
+    );
+  await run(varve.send("a", { value: "job" }));
+  const other = fail("b", "a");
+  await run(other.ready());
+  await runFor(world, fail("a", "b"));
+  await runFor(world, other);
+  expect(await run(varve.admin.listOffsets("b", "latest"))).toMatchObject([{ offset: 4 }]);
+  await run(varve.admin.queues.configure("a", { set: { [deadLetterKey]: "letters" } }));
+  await world.cluster.pass(5_000);
+  expect((await run(varve.admin.queues.deadLetters("a"))).jobs).toHaveLength(1);
 });
 
 async function lettersWorld(kind: string, config = {}) {

@@ -30,7 +30,7 @@ interface AdmittedJob extends NewJob, Admission {
 
 /**
  * Fails an add whose job was dropped because a job of another name has its id. It only warns, once, of a shared
- * deduplication id, and of a clash in a transaction, whose outcome is not known before the commit.
+ * deduplication id, and of a clash with a job outside the add's transaction, which is not known before the commit.
  */
 export class IdClashes {
   readonly #host: QueueHost;
@@ -71,12 +71,8 @@ export class IdClashes {
       .sort((one, other) => one - other);
     const lookUp = async (within: AbortSignal) => {
       const items = unknown.map((offset) => ({ offset }));
-      for await (const [{ offset }, record] of recordsAt(
-        context,
-        { topic: this.#queue, partition: jobPartition },
-        items,
-        within,
-      )) {
+      const place = { topic: this.#queue, partition: jobPartition };
+      for await (const [{ offset }, record] of recordsAt(context, place, items, within)) {
         names.set(offset, nameOf(record));
         this.#namesAt.set(keyOf(offset), nameOf(record));
       }
@@ -86,16 +82,29 @@ export class IdClashes {
       await withDeadline(context.ports.clock, nameLookupMsMax, "reading jobs", signal, lookUp).catch(() => {});
     const [clash, ...more] = dropped.filter(({ kind, original }) => (names.get(original!) ?? kind.name) !== kind.name);
     if (clash === undefined) return;
-    const {
-      kind: { name },
-      options: { id },
-      original,
-    } = clash;
-    const problem = `the job ${name} was not added, because a job named ${names.get(original!)} has its id ${JSON.stringify(id)}`;
-    const rest =
-      jobs.length === 1 ? "" : `; of the call's other jobs, ${more.length} clash too, and the rest are added`;
+    const rest = `; of the call's other jobs, ${more.length} clash too, and the rest are added`;
+    throw this.#clashError(clash, names.get(clash.original!)!, jobs.length === 1 ? "" : rest);
+  }
+
+  /**
+   * Checks jobs against the others of their transaction.
+   * @param names by id, the names of the transaction's earlier jobs. These jobs are added to it.
+   * @throws {ClusterError} DUPLICATE_RESOURCE
+   */
+  checkInTransaction(jobs: readonly NewJob[], names: Map<string, string>): void {
+    for (const job of jobs) {
+      const { id } = job.options;
+      const other = id === undefined ? undefined : names.get(id);
+      if (other !== undefined && other !== job.kind.name) throw this.#clashError(job, other);
+      if (id !== undefined) names.set(id, job.kind.name);
+      this.check(job, undefined);
+    }
+  }
+
+  #clashError({ kind: { name }, options: { id } }: NewJob, other: string, rest = ""): ClusterError {
+    const problem = `the job ${name} was not added, because a job named ${other} has its id ${JSON.stringify(id)}`;
     const advice = `put the name into the id, as in ${JSON.stringify(`${name}:${id}`)}`;
-    throw new ClusterError("DUPLICATE_RESOURCE", `queue ${this.#queue}: ${problem}; ${advice}${rest}`);
+    return new ClusterError("DUPLICATE_RESOURCE", `queue ${this.#queue}: ${problem}; ${advice}${rest}`);
   }
 
   /**

@@ -30,6 +30,8 @@ export class TransactionAdder {
   readonly #checks: JobChecks;
   /** The abort signals of the transactions that have added jobs, so that each gets only one listener. */
   readonly #watched = new WeakSet<AbortSignal>();
+  /** For each transaction, the names of its jobs by their ids. */
+  readonly #names = new WeakMap<JobTransaction, Map<string, string>>();
 
   constructor({ context }: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
     this.#context = context;
@@ -54,7 +56,8 @@ export class TransactionAdder {
       const checked = andThen(encoded, (ready) => this.#check(ready, tx.signal));
       return andThen(checked, (ready) => {
         if (shape === "flow") checkFlowSize(this.#context, this.#name, ready);
-        for (const job of jobs) this.#clashes.check(job, undefined);
+        if (!this.#names.has(tx)) this.#names.set(tx, new Map());
+        this.#clashes.checkInTransaction(jobs, this.#names.get(tx)!);
         return ready;
       });
     };
@@ -66,6 +69,7 @@ export class TransactionAdder {
     const record = { value: null, headers: [[queueHeaders.cancel, jobId]], partition: jobPartition } as const;
     return sendPrepared(this.#context, tx, this.#name, () => {
       this.#watch(tx.signal);
+      this.#names.get(tx)?.delete(jobId);
       return this.#check([record], tx.signal);
     });
   }
