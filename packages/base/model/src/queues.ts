@@ -88,7 +88,7 @@ export type DeduplicationMode = (typeof deduplicationModes)[number];
  * partition, offset, timestamp, group, attempts, error or stack.
  */
 export const deadLetterHeaderPrefix = "varve.dlq.";
-/** How often a record can be dead-lettered from one topic to the next without a redrive. */
+/** After this many dead-letter topics without a redrive, a record goes only to one that no queue reads. */
 export const deadLetterHopsMax = 8;
 
 const passageHeaders: readonly string[] = [

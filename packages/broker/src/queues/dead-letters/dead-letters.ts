@@ -2,14 +2,22 @@
 // Each job's target is stored before its letter is sent, so an attempt after a crash or a timeout
 // finds the letter there instead of writing a second one.
 
-import { type DeadJob, deadLetterHeaders, hashText, type JobQueue, type LetterTarget } from "@varve/coordinators";
-import { topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, type PartitionId } from "@varve/model";
+import {
+  type DeadJob,
+  deadLetterHeaders,
+  hashText,
+  hopsOf,
+  type JobQueue,
+  type LetterTarget,
+} from "@varve/coordinators";
+import { type TopicImage, topicByName } from "@varve/metadata";
+import { ClusterError, deadLetterHopsMax, failureOf, type PartitionId } from "@varve/model";
 import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { originPrefixOf } from "../reading/new-job-rules.ts";
 import type { QueueSource } from "../reading/queue-source.ts";
+import { groupsOn } from "../routing/queue-router.ts";
 
 const batchJobsMax = 1_000;
 const batchBytesTarget = 524_288;
@@ -118,7 +126,7 @@ export class DeadLetters {
     const { broker, router } = this.#context;
     const { partition, signal } = this.#place;
     const name = this.#jobs.settings["errors.deadletterqueue.topic.name"];
-    if (name === "") return this.#drop(dead, "the group has no dead-letter topic");
+    if (name === "") return this.#drop(dead);
     if (name === partition.topicName)
       throw new ClusterError("INVALID_CONFIG", `the queue reads its own dead-letter topic ${name}; set another one`);
     const topic = topicByName(broker.metadata.image, name);
@@ -129,7 +137,7 @@ export class DeadLetters {
     const sentTo = ({ target }: DeadJob) => (target?.topicHash === topicHash ? target.partition : undefined);
     const earlierPartition = sentTo(dead[0]!);
     const alike = dead.filter((job) => sentTo(job) === earlierPartition);
-    const { builder, offsets } = await this.#build(alike, bytesMax);
+    const { builder, offsets } = await this.#build(alike, topic);
     if (offsets.length === 0) return;
     const batch = builder.sizeBytes <= bytesMax ? builder.finish() : this.#compress(builder, offsets[0]!, bytesMax);
     // A letter that was never sent tries the next partition after a failure, in case this one is offline.
@@ -162,17 +170,26 @@ export class DeadLetters {
     this.#context.metrics.jobs.add(jobs, { event: "dead-lettered" });
   }
 
-  async #build(dead: readonly DeadJob[], bytesMax: number): Promise<{ builder: BatchBuilder; offsets: number[] }> {
+  /**
+   * Builds a batch of dead letters. It leaves out the jobs that would go round a loop of dead-letter topics again.
+   * @throws {ClusterError} INVALID_CONFIG if there are no others.
+   */
+  async #build(dead: readonly DeadJob[], topic: TopicImage): Promise<{ builder: BatchBuilder; offsets: number[] }> {
     const { clock, compression } = this.#context.broker;
-    const { groupId: group, partition } = this.#place;
+    const { groupId: group, partition, signal } = this.#place;
     const builder = new BatchBuilder(
-      { bytesTarget: Math.min(batchBytesTarget, bytesMax), bytesMax: decompressedBytesMax },
+      { bytesTarget: Math.min(batchBytesTarget, topic.config["max.message.bytes"]), bytesMax: decompressedBytesMax },
       compression,
     );
     const offsets: number[] = [];
+    let nextQueues: readonly string[] | undefined;
     for (const job of dead) {
       const record = await this.#recordOf(job.offset);
       if (record === undefined) continue;
+      if (hopsOf(record.headers) >= deadLetterHopsMax) {
+        nextQueues ??= await groupsOn(this.#context, topic.topicId, signal);
+        if (nextQueues.length > 0) continue;
+      }
       const origin = { topic: partition.topicName, partition: partition.id.partition, group };
       const headers = deadLetterHeaders(record, {
         ...origin,
@@ -181,11 +198,12 @@ export class DeadLetters {
         error: job.cause,
         stack: job.stack,
       });
-      if (headers === undefined) this.#drop([job], "the dead-letter topics form a loop");
-      else if (this.#append(builder, clock.wallMs(), record, headers)) offsets.push(job.offset);
+      if (this.#append(builder, clock.wallMs(), record, headers)) offsets.push(job.offset);
       else break;
     }
-    return { builder, offsets };
+    if (offsets.length > 0 || !nextQueues?.length) return { builder, offsets };
+    const problem = `a job has been through ${deadLetterHopsMax} dead-letter topics, and a queue reads ${topic.name} too`;
+    throw new ClusterError("INVALID_CONFIG", `${problem}; set a dead-letter topic that no queue reads`);
   }
 
   /**
@@ -232,7 +250,8 @@ export class DeadLetters {
     return undefined;
   }
 
-  #drop(dead: readonly DeadJob[], reason: string): void {
+  #drop(dead: readonly DeadJob[]): void {
+    const reason = "the group has no dead-letter topic";
     const jobs = dead.filter(({ offset }) => this.#jobs.dead.finish(offset, "dropped")).length;
     this.#context.metrics.jobs.add(jobs, { event: "dropped" });
     this.#warnings.warn("dropped failed jobs", { jobs, offset: dead[0]!.offset, cause: dead[0]!.cause, reason });

@@ -11,6 +11,7 @@ export { concurrencyMaxOf } from "./partition/attempts.ts";
 export type { DeadJob } from "./partition/dead-jobs.ts";
 export {
   deadLetterHeaders,
+  hopsOf,
   type LetterIdentity,
   type LetterTarget,
   letterIdentityOf,

@@ -2,7 +2,7 @@
 
 import { deadLetterHopsMax } from "@varve/model";
 import { describe, expect, test } from "vitest";
-import { deadLetterHeaders, hotKeysMax, queueLimits, toJob } from "../../src/queues/index.ts";
+import { deadLetterHeaders, hopsOf, hotKeysMax, queueLimits, toJob } from "../../src/queues/index.ts";
 import { StoredQueue } from "./stored-queue.ts";
 
 const accept = { kind: "accept" };
@@ -182,13 +182,13 @@ describe("a record's headers", () => {
     expect(toJob({ offset, count: 1, timestamp, keyHash: 0, rules }, 5_000, 2_000)).toMatchObject(job);
   });
 
-  test("end a loop of dead-letter topics", () => {
+  test("count the dead-letter topics that a job has been through", () => {
     const origin = { topic: "t", partition: 0, group: "g", attempts: 1, error: "bad" };
     let letter = record({ own: "kept", "varve.deliver.at": "1", "varve.queue.group": "g" });
     for (let hop = 0; hop < deadLetterHopsMax; hop += 1) {
       letter = record(Object.fromEntries(deadLetterHeaders(letter, origin).map(({ key, value }) => [key, value])));
     }
     expect(letter.headers.map(({ key }) => key).filter((key) => !key.startsWith("varve.dlq."))).toEqual(["own"]);
-    expect(deadLetterHeaders(letter, origin)).toBeUndefined();
+    expect(hopsOf(letter.headers)).toBe(deadLetterHopsMax);
   });
 });

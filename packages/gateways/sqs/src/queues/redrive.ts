@@ -1,4 +1,4 @@
-// Checks a new redrive policy. Brokers drop a message that has passed through `deadLetterHopsMax` dead-letter
+// Checks a new redrive policy. Brokers hold a message that has passed through `deadLetterHopsMax` dead-letter
 // queues, so policies must form neither a loop nor a longer chain.
 
 import { deadLetterHopsMax } from "@varve/model";

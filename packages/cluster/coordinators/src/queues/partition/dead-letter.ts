@@ -1,6 +1,6 @@
 // The headers of a dead letter: the job's own, and where and why it failed.
 
-import { deadLetterHeaderPrefix, deadLetterHopsMax, isQueueHeader, queueHeaders } from "@varve/model";
+import { deadLetterHeaderPrefix, isQueueHeader, queueHeaders } from "@varve/model";
 import type { HeaderField, LogRecord, RecordHeader } from "@varve/record";
 
 export interface DeadLetterOrigin {
@@ -43,22 +43,23 @@ export interface LetterIdentity {
 
 const decoder = new TextDecoder();
 
+function letterField(headers: readonly RecordHeader[], name: string): string | undefined {
+  const value = headers.findLast(({ key }) => key === deadLetterHeaderPrefix + name)?.value;
+  return value ? decoder.decode(value) : undefined;
+}
+
+/** How often a record has been dead-lettered since it was sent or redriven. */
+export function hopsOf(headers: readonly RecordHeader[]): number {
+  if (letterField(headers, "topic") === undefined) return 0;
+  return Math.max(1, Number.parseInt(letterField(headers, "hops") ?? "", 10) || 1);
+}
+
 /**
  * Builds a dead letter's headers: the job's own, and where and why it failed. Delivery headers such as a
  * delay are left out, so that any group can read the dead letter at once.
- * @returns undefined if the record has been through so many dead-letter topics that they must form a
- *   loop.
  */
-export function deadLetterHeaders(
-  { offset, timestamp, headers }: LogRecord,
-  origin: DeadLetterOrigin,
-): HeaderField[] | undefined {
-  const field = (name: string) => headers.findLast(({ key }) => key === deadLetterHeaderPrefix + name)?.value;
-  const storedHops = field("hops");
-  const earlierHops = field("topic")
-    ? Math.max(1, (storedHops && Number.parseInt(decoder.decode(storedHops), 10)) || 1)
-    : 0;
-  if (earlierHops >= deadLetterHopsMax) return undefined;
+export function deadLetterHeaders({ offset, timestamp, headers }: LogRecord, origin: DeadLetterOrigin): HeaderField[] {
+  const earlierHops = hopsOf(headers);
   const { topic, partition, group, attempts, error, stack } = origin;
   const fields = {
     topic,
@@ -96,10 +97,7 @@ function originHeader(headers: readonly RecordHeader[], prefix: string | undefin
 /** Reads from a dead letter's headers which job it was written for. Undefined if the record is no dead letter. */
 export function letterIdentityOf(headers: readonly RecordHeader[]): LetterIdentity | undefined {
   const [group, topic, partition, offset, timestamp] = ["group", "topic", "partition", "offset", "timestamp"].map(
-    (name) => {
-      const value = headers.findLast(({ key }) => key === deadLetterHeaderPrefix + name)?.value;
-      return value ? decoder.decode(value) : undefined;
-    },
+    (name) => letterField(headers, name),
   );
   if (group === undefined || offset === undefined || timestamp === undefined) return undefined;
   return { queue: `${topic} ${partition} ${group}`, offset: Number(offset), timestamp };
