@@ -1,5 +1,6 @@
 // With default settings, no command or option makes a queue lose or repeat jobs by surprise.
 
+import { defineQueue } from "@varve/client";
 import { expect, test } from "vitest";
 import { queueWorld } from "./queue-world.ts";
 
@@ -33,6 +34,27 @@ test.each(["delete", "prune"])("a queue object's finished and cancelled jobs do 
   await runFor(world, (await world.connect()).queue("q", { jobs }).work(handlers));
   expect(ran).toEqual(["receipt", "ship"]);
   expect(world.warnings).toEqual([]);
+});
+
+test("a deleted queue's start skips no job that has replaced a lost tail", async () => {
+  await using world = await queueWorld({ brokers: 3 });
+  const { varve, run } = world;
+  const queue = varve.queue("q", { jobs });
+  await run(queue.add("receipt"));
+  await run(varve.admin.queues.delete("q"));
+  // As after a forced promotion, the setting is ahead of the log, whose next records have a later epoch.
+  await run(varve.admin.alterConfigs("q", { set: { "queue.start.offset": 3 } }));
+  const { leader, replicas } = (await run(varve.admin.describeTopic("q"))).partitions[0]!;
+  await run(
+    varve.admin.reassignPartitions([{ topic: "q", partition: 0, replicas: replicas.filter((id) => id !== leader) }]),
+  );
+  await world.cluster.pass(30_000);
+  const definition = defineQueue("q", { jobs });
+  for (let count = 0; count < 3; count++) await run(varve.send("q", await definition.encode("ship")));
+  const ran: string[] = [];
+  const handlers = { receipt: () => void ran.push("receipt"), ship: () => void ran.push("ship") };
+  await runFor(world, (await world.connect()).queue("q", { jobs }).work(handlers));
+  expect(ran).toEqual(["ship", "ship", "ship"]);
 });
 
 test("a deleted work queue starts at the oldest record again", async () => {

@@ -122,7 +122,7 @@ export function describeConfigs({ metadata }: BrokerContext, topicName: string):
     key in inertTopicConfigTable ||
     key in throttledReplicasTable ||
     key === "remote.storage.restore" ||
-    key === "queue.start.offset" ||
+    key.startsWith("queue.start.") ||
     isManagedTopicKey(key) ||
     (key in tieredTopicConfigTable && !topic.config["remote.storage.enable"]);
   const listed = Object.entries(topicConfigTable).filter(

@@ -22,7 +22,8 @@ export function checkTopicConfig(
   texts: ReadonlyMap<string, string>,
   problems: readonly string[] = [],
 ): readonly (readonly [key: string, value: string])[] {
-  if (texts.has("queue.start.offset")) requireFeature("queue.start.offset", featureLevels.safeDefaults, featureLevel);
+  for (const key of texts.keys())
+    if (key.startsWith("queue.start.")) requireFeature(key, featureLevels.safeDefaults, featureLevel);
   const parsed = parseTopicConfig(texts);
   const malformed = [...texts].flatMap(([key, text]) => throttledReplicasProblem(key, text) ?? []);
   malformed.push(...[...texts.keys()].filter(isManagedTopicKey).map(managedKeyProblem));

@@ -71,6 +71,14 @@ const coreTable = {
     restart: false,
     about: "Elect an out-of-sync replica if no other is available. This can lose acknowledged records.",
   },
+  "queue.start.epoch": {
+    type: "count",
+    default: 2_147_483_647,
+    min: 0,
+    max: 2_147_483_647,
+    restart: false,
+    about: "The last leader epoch whose records queue.start.offset skips. Later ones have replaced a lost tail.",
+  },
   "queue.start.offset": {
     type: "count",
     default: 0,

@@ -34,7 +34,11 @@ export async function storeSuccessorStart(
       "LEADER_NOT_AVAILABLE",
       `queue ${groupId} cannot be deleted while its topic's end is unknown`,
     );
-  if (bounds.stableEnd === topic.config["queue.start.offset"]) return;
-  const set = new Map([["queue.start.offset", String(bounds.stableEnd)]]);
+  if (bounds.stableEnd === 0) return;
+  const { leaderEpoch } = (topicByName(broker.metadata.image, groupId) ?? topic).partitions.get(0)!;
+  const set = new Map([
+    ["queue.start.offset", String(bounds.stableEnd)],
+    ["queue.start.epoch", String(leaderEpoch)],
+  ]);
   await broker.link.alterConfigs({ topicName: groupId, set, unset: [], validateOnly: false }, signal);
 }

@@ -321,7 +321,9 @@ async function earliestStart(
   // The deletion may have changed the topic's settings a moment ago.
   await confirmLeaderships(context, signal);
   signal.throwIfAborted();
-  return Math.min(partition.config["queue.start.offset"], leadership.highWatermark);
+  const { config, log } = partition;
+  const epochEnd = log.endOfEpoch(config["queue.start.epoch"])?.endOffset ?? log.logStart;
+  return Math.min(config["queue.start.offset"], epochEnd, leadership.highWatermark);
 }
 
 function startsAtEarliest(

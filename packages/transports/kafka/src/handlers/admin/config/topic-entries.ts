@@ -21,7 +21,7 @@ const defaultEntries = Object.entries(topicConfigTable).map(([key, property]) =>
 }));
 
 function isListedOnlyIfSet(name: string): boolean {
-  return removedFromKafka.has(name) || isManagedTopicKey(name) || name === "queue.start.offset";
+  return removedFromKafka.has(name) || isManagedTopicKey(name) || name.startsWith("queue.start.");
 }
 
 export function topicEntries(
