@@ -68,6 +68,25 @@ describe("idle time", () => {
     expect(counts).toEqual([]);
   });
 
+  test.each([
+    ["late", 7_200_000],
+    ["out of order", 1_000],
+  ])("closes a live window after a straggler that is %s", async (kind, behindMs) => {
+    const stage = await startStage({ events: 1 });
+    const { counts } = startCount(stage, { window: { sizeMs: 420_000 } });
+    await stage.cluster.pass(430_000 - (stage.cluster.now() % 420_000));
+    const timestamp = stage.cluster.now() - behindMs;
+    await stage.send("events", { key: "a", value: "" });
+    await stage.cluster.pass(30_000);
+    await stage.send("events", { key: "a", value: "" });
+    await stage.cluster.pass(120_000);
+    await stage.send("events", { key: "a", value: "" });
+    await stage.cluster.pass(120_000);
+    await stage.send("events", { key: "a", value: "", timestamp });
+    await stage.cluster.pass(160_000);
+    expect(counts).toEqual([kind === "late" ? 3 : 4]);
+  });
+
   test("neither ends a join's wait nor fires a timer of old data", async () => {
     const stage = await startStage({ orders: 1, payments: 1 });
     const results: string[] = [];
@@ -158,6 +177,70 @@ test("keyed state takes records without a timestamp", async () => {
   );
   expect(counts).toEqual([0, 1, 2]);
 });
+
+test("a record from a fast clock neither finds a key expired nor keeps it for longer", async () => {
+  const stage = await startStage({ events: 1 });
+  const counts: number[] = [];
+  void stage.varve.pipeline({ id: "p", topics: "events", state: keyedState({ ttlMs: 60_000 }) }, (_, tx) => {
+    counts.push((tx.state.get("a") ?? 0) + 1);
+    tx.state.set("a", counts.at(-1));
+  });
+  for (const [aheadMs, pauseMs] of [
+    [0, 1_000],
+    [1_800_000, 120_000],
+    [0, 1_000],
+  ]) {
+    await stage.send("events", { key: "a", value: "", timestamp: stage.cluster.now() + aheadMs });
+    await stage.cluster.pass(pauseMs);
+  }
+  expect(counts).toEqual([1, 2, 1]);
+});
+
+test.each([
+  ["by the clock, as 0.5.0 does", { expireBy: "clock" }, undefined],
+  ["for a record without a timestamp", {}, -1],
+])("a quiet partition deletes a key that was stored %s", async (_, firstOptions, timestamp) => {
+  const stage = await startStage({ events: 1 });
+  const start = (options: object) =>
+    stage.varve.pipeline({ id: "p", topics: "events", state: keyedState({ ttlMs: 60_000, ...options }) }, (_, tx) =>
+      tx.state.set("a", 1),
+    );
+  const isStored = async () =>
+    (await stage.read("p.changelog")).findLast((one) => one.keyText() === "ka")!.value !== null;
+  const first = start(firstOptions);
+  await stage.send("events", { key: "a", value: "", timestamp });
+  await stage.settle("p");
+  await stage.stop(first);
+  void start({});
+  await stage.cluster.pass(40_000);
+  expect(await isStored()).toBe(true);
+  await stage.cluster.pass(40_000);
+  expect(await isStored()).toBe(false);
+});
+
+test.each([false, true])(
+  "expired markers and aborted records are no lost input, with repartition %s",
+  async (repartition) => {
+    const stage = await startStage({ events: 1 });
+    const { cluster, varve } = stage;
+    const options = { window: undefined, graceMs: undefined, repartition };
+    const first = startCount(stage, options);
+    await cluster.run(varve.transaction((tx) => tx.send("events", { key: "a", value: "" })));
+    await cluster.pass(3_000);
+    const aborted = varve.transaction(async (tx) => {
+      await tx.send("events", { key: "a", value: "" });
+      throw new Error("abort");
+    });
+    await expect(cluster.run(aborted)).rejects.toThrow("abort");
+    await cluster.pass(3_000);
+    await stage.stop(first.pipeline);
+    await cluster.pass(8 * 86_400_000);
+    await stage.send("events", { key: "a", value: "" });
+    const second = startCount(stage, { ...options, until: "end" });
+    await cluster.run(second.pipeline);
+    expect(second.counts).toEqual([2]);
+  },
+);
 
 test.each([false, true])(
   "a pipeline with state stops if retention has deleted unread input, with repartition %s",

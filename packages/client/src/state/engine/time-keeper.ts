@@ -123,6 +123,8 @@ export class TimeKeeper {
     if (wallMs - Math.max(atMs, this.#outageEndMs) < this.#settings.idleMs) return undefined;
     const highest = (timeOf: (clock: EventClock) => number) =>
       clocks.reduce((highestMs, clock) => Math.max(highestMs, timeOf(clock)), noTime);
+    // Keys that were stored before there was a stream time have their expiry from the wall clock.
+    if (highest(latestOf) === noTime && !this.#settings.hasWindows) return Math.floor(wallMs);
     const lastSeenMs = highest(({ seenMs }) => seenMs);
     if (lastSeenMs - highest(latestOf) > leapMsMax + this.#settings.graceMs) return this.#reportOldData();
     const idleMs = wallMs - (lastSeenMs === noTime ? atMs : Math.min(atMs, lastSeenMs));

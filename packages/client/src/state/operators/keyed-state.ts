@@ -14,7 +14,7 @@ import { defineState } from "../engine/definition.ts";
 import { dueOf, type Entry, jsonOf, never } from "../stores/entry.ts";
 import type { EventTimeSettings, OperatorHost } from "../tasks/operator.ts";
 import { formatVersions, type PartitionState, type Result } from "../tasks/partition-state.ts";
-import { noTime } from "../time/event-clock.ts";
+import { latestOf, leapMsMax, noTime } from "../time/event-clock.ts";
 import { deleteMembers } from "./collections.ts";
 import { checkDuration, checkStateOptions, durationsOf, type StoreOptions } from "./options.ts";
 import { type CallTime, type PipelineState, StateView, type ViewSettings } from "./state-view.ts";
@@ -101,11 +101,14 @@ export function keyedState<Value = unknown>(
         hasTimers,
         handlerChoosesKeys: true,
         eventTime,
-        onRecord({ state, record, timeMs, tx, late, onKey }) {
+        onRecord({ state, record, timeMs: ownMs, placeMs, tx, late, onKey }) {
           if (eventTime === undefined)
             return call(handler, record, tx, new StateView(settings, state, undefined, onKey));
           const { closedMs, usedMs = 0 } = state.header;
           state.header.version = formatVersions.second;
+          // A record from a fast clock would otherwise find every key expired, and keep its own for too long.
+          const isAhead = !hasTimers && time === undefined && ownMs > latestOf(state.header) + leapMsMax;
+          const timeMs = isAhead ? Math.min(placeMs, Math.floor(host.clock.wallMs())) : ownMs;
           if (timeMs + settings.ttlMs <= closedMs || timeMs < usedMs) late();
           // A record that is ahead of the stream time must not hide a key from its callbacks.
           const expiredMs = hasTimers ? closedMs : Math.max(closedMs, timeMs - eventTime.graceMs);

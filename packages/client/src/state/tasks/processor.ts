@@ -290,7 +290,7 @@ export class Processor {
     const late = () => {
       state.lateCount += 1;
       // Late records must not keep the open windows from closing.
-      clock.seenMs = seenMs;
+      clock.seenMs = Math.min(clock.seenMs, seenMs);
       const { lateTopic } = eventTime!;
       return lateTopic === undefined ? this.defaultLateTopic?.send(raw, tx) : tx.send(lateTopic, lateCopyOf(raw));
     };

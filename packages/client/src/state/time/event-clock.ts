@@ -46,11 +46,14 @@ export function observe(clock: EventClock, eventMs: number, wallMs: number, arri
     return false;
   }
   const timeMs = Math.min(eventMs, wallMs);
+  const isStraggler = timeMs < latestOf(clock) && arrivedAfterMs - timeMs > leapMsMax;
+  const lagMs = clock.seenMs - latestOf(clock);
   if (clock.leapMs !== noTime && timeMs > clock.timeMs + leapMsMax) clock.timeMs = Math.min(clock.leapMs, timeMs);
   const isLeap = timeMs > clock.timeMs + leapMsMax;
   if (!isLeap) clock.timeMs = Math.max(clock.timeMs, timeMs);
   clock.leapMs = isLeap ? timeMs : noTime;
-  clock.seenMs = Math.min(wallMs, Math.max(arrivedAfterMs, timeMs));
+  // One old record behind live ones must not make them look like an import, whose windows stay open.
+  clock.seenMs = isStraggler ? latestOf(clock) + lagMs : Math.min(wallMs, Math.max(arrivedAfterMs, timeMs));
   return true;
 }
 
