@@ -42,13 +42,23 @@ test("a bigint that its readers would get as a number is not sent", async () => 
   await expect(write(z.object({ id: z.bigint() }), { id: 5n })).rejects.toThrow("readers would reject");
 });
 
-test("jobs, their results, replies and state keep such integers", async () => {
+test("jobs, their progress and results, replies and state keep such integers", async () => {
   const { cluster, varve, send } = await startStage({ ids: 1 });
   const schema = z.object({ id: z.coerce.bigint() });
   const ids = topic("ids", schema, { reply: schema });
+  const finish = Promise.withResolvers<void>();
   const queue = varve.queue("jobs");
-  void queue.work({ echo: (job) => job.data });
+  void queue.work({
+    async echo(job) {
+      await job.progress({ id });
+      await finish.promise;
+      return job.data;
+    },
+  });
   const job = await cluster.run(queue.add("echo", { id, sum: 2 ** 60 }));
+  await cluster.pass(5_000);
+  expect((await cluster.run(job.status())).progress).toEqual({ id });
+  finish.resolve();
   expect(await cluster.run(job.result())).toEqual({ id, sum: 2 ** 60 });
 
   await send("ids", { key: "a", value: `{"id":${id}}` });

@@ -90,7 +90,7 @@ export function decodeProgress(bytes: Uint8Array): unknown {
   if (bytes.length === 0) return undefined;
   const text = decoder.decode(bytes);
   try {
-    return JSON.parse(text);
+    return parseUntypedJson(text);
   } catch {
     return text;
   }
