@@ -92,14 +92,15 @@ test("batch=true sends arrays of the records that pass the filter", async () => 
   expect(await stream.take(1)).toMatchObject([{ data: [{ value: { n: 1 } }, { value: { n: 3 } }] }]);
 });
 
-test("a record that is too large for the filter ends the stream with a problem that names it", async () => {
+test("a record that is too large for the filter ends the stream after the earlier matches, and is named", async () => {
   await create("large");
-  await produce("large", Array(40_000).fill(1));
+  await produce("large", [1], Array(40_000).fill(1));
   const filter = encodeURIComponent("value.exists(item, item == 1)");
   using stream = await openSse(urls[0]!, `topic=large&from=start&filter=${filter}`);
+  expect(await stream.take(1)).toMatchObject([{ data: { value: "[1]" } }]);
   const events = await stream.take(1);
   expect(events).toMatchObject([{ event: "problem", data: { status: 400, retriable: false } }]);
-  expect(JSON.stringify(events)).toContain("partition 0 offset 0 cannot be tested");
+  expect(JSON.stringify(events)).toContain("partition 0 offset 1 cannot be tested");
 });
 
 test("a deleted topic ends the stream with a problem, and its cursor does not fit the next one", async () => {

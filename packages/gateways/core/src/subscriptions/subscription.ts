@@ -212,7 +212,7 @@ export class Subscription {
     this.#endTurn(track, source);
     if (offset < source.start) return this.#skip(track, partition, source.start, "retention");
     if (chunk?.gap !== undefined) return this.#skip(track, partition, chunk.next, chunk.gap);
-    const recordsMax = Math.min(
+    let recordsMax = Math.min(
       this.#sink!.credit,
       sampler?.allowance(this.#host.clock.monotonicMs()) ?? Number.POSITIVE_INFINITY,
     );
@@ -234,7 +234,14 @@ export class Subscription {
         const own = (decoded?.key ?? decoded?.value) === undefined ? shared : shared.withDecoded(decoded!);
         bytes += shared.bytes;
         if (own !== shared) decodedBytes += decodedSize(decoded!);
-        if (filter === undefined || own.matches(filter)) records.push(decoding?.isShown ? own : shared);
+        try {
+          if (filter === undefined || own.matches(filter)) records.push(decoding?.isShown ? own : shared);
+        } catch (error) {
+          // The earlier matches are sent first. The next turn then fails at this record.
+          if (records.length === 0) throw error;
+          recordsMax = 0;
+          break;
+        }
       }
       offset = chunk.records[at]?.record.offset ?? chunk.next;
     }
