@@ -1,7 +1,7 @@
 // Retention by age and size, reset, and the scrub.
 
 import { toOffset } from "@varve/model";
-import { type DiskOnly, simulationStartMs } from "@varve/sim";
+import { type DiskOnly, type MachinePorts, simulationStartMs } from "@varve/sim";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
@@ -48,6 +48,21 @@ test("retention by age deletes the oldest segments below the high watermark, the
     expect(await log.retentionStart(startMs + 9_000_000, toOffset(8))).toBeUndefined();
   };
   await withLog(use, config);
+});
+
+test("a segment that was written while the clock was ahead expires with the next one", async () => {
+  const yearMs = 365 * 86_400_000;
+  const use = async (log: SegmentedLog, world: DiskOnly, { clock }: MachinePorts) => {
+    for (const [base, jumpMs] of [yearMs, -yearMs].entries()) {
+      world.machine.clock.jump(jumpMs);
+      log.appendStamped(batchAt(base, { timestampMs: startMs }));
+      await log.roll();
+      await log.saveWriteTimes();
+    }
+    world.machine.clock.jump(700_000);
+    expect(await log.retentionStart(clock.wallMs(), toOffset(2))).toBe(2);
+  };
+  await withLog(use, topicConfig({ "retention.ms": 1_000 }));
 });
 
 test("a segment whose file is missing counts as expired", async () => {

@@ -15,12 +15,13 @@ const recentMsMax = 60_000;
 
 /** The Unix time of a segment's last write; undefined if it is not noted and the file is gone. */
 export async function lastWriteMs(state: LogState, { path, end }: SegmentView): Promise<number | undefined> {
-  const noted = state.writeTimes.find((time) => time.end >= end && holds(state, time));
-  if (noted !== undefined) return noted.timeMs;
   const { clock, disk } = state.context.ports;
+  // A time from a clock that was ahead would keep every later segment too. A later entry is a bound as well.
+  const nowMs = Math.ceil(clock.wallMs());
+  const noted = state.writeTimes.find((time) => time.end >= end && time.timeMs <= nowMs && holds(state, time));
+  if (noted !== undefined) return noted.timeMs;
   // A deferred append has yet to create the file, or to change its time.
-  if ([state.file, ...state.unsynced.sealed].some((file) => file.path === path && file.isDeferred))
-    return Math.ceil(clock.wallMs());
+  if ([state.file, ...state.unsynced.sealed].some((file) => file.path === path && file.isDeferred)) return nowMs;
   try {
     // A machine whose clock is behind makes its files look older than they are.
     const modifiedMs = (await disk.modifiedMs(path)) + Math.max(0, clock.wallMs() - machineTimeMs(clock));
