@@ -3,7 +3,7 @@
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { planServers } from "../server-plans.ts";
-import { findings } from "./growing-cluster.ts";
+import { findings, grow, inGrowingCluster, untilDone } from "./growing-cluster.ts";
 import { inPlannedCluster, type SmallCluster, settings } from "./small-world.ts";
 import { readAll, sendAll, start, stop } from "./steps.ts";
 
@@ -61,4 +61,17 @@ test("an explicit factor and an operator's later reassignment stay as they are",
     await world.runFor(5_000);
     expect(partitionsOf(cluster, "pair")).toMatchObject([{ replicas: [2, 3] }]);
     expect(partitionsOf(cluster)).toMatchObject([{ replicas: [2, 3] }, { replicas: [2, 3, 4] }]);
+  }));
+
+test("a decommission replaces the awaited replicas of a broker that never returns", () =>
+  inGrowingCluster(1, async (cluster) => {
+    const { world, varve, servers } = cluster;
+    await stop(cluster, servers[2]!);
+    await world.runFor(1_000);
+    await world.run(varve.admin.createTopic({ name: "late", partitions: 2 }), 60_000);
+    await grow(cluster);
+    expect(partitionsOf(cluster, "late")).toMatchObject(Array(2).fill({ inSync: 2, isMoving: true }));
+    await world.run(varve.admin.balancing.decommission([3]), 60_000);
+    await untilDone(cluster);
+    expect(partitionsOf(cluster, "late")).toMatchObject(Array(2).fill({ inSync: 3, isMoving: false }));
   }));
