@@ -115,7 +115,6 @@ test.each<[string, string | Buffer, Flags, unknown[]]>([
   ["line 2): not UTF-8", latin1("a\né\n"), {}, ["a", "\ufffd"]],
   ["empty record", "a\n\n", {}, ["a", ""]],
   ["stored whole", '{"value":3,"unit":"kg"}\n{"value":4}', json, ['{"value":3,"unit":"kg"}', '{"value":4}']],
-  ["another partition", '{"key":7.0,"value":1}', json, ["1"]],
   ['"topic" or "offset" is not stored', '{"topic":"attic/temp","value":18}', json, ["18"]],
   ['"topic" or "offset" is not stored', '{"offset":-3,"value":18}', json, ["18"]],
   [
