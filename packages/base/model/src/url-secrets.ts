@@ -1,5 +1,9 @@
 // Keeps the secrets of a URL out of plans, errors and logs: its login, its query, and tokens in its path.
 
+// This package is compiled without a platform's types.
+type URL = Readonly<Record<"protocol" | "host" | "pathname", string>>;
+declare const URL: { new (text: string): URL; canParse(text: string): boolean };
+
 const tokenLengthMin = 20;
 const shownLength = 4;
 
