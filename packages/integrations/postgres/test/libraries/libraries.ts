@@ -87,7 +87,8 @@ export const serverLibraries: readonly Library[] = [
   {
     name: "Kysely",
     async open(url, max) {
-      const db = new Kysely({ dialect: new PostgresDialect({ pool: poolOf(url, max) }) });
+      const pool = poolOf(url, max).on("connect", (client) => client.on("error", () => {}));
+      const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
       const run = (tx: Foreign, text: string) => kyselySql.raw(text).execute(tx);
       return clientOf(db, run, () => db.destroy(), {
         transaction: (body) => db.transaction().execute(body),
