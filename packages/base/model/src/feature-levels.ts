@@ -17,7 +17,7 @@ export const featureLevels = {
   protocolGateways: 5,
   /** Access keys in user records. */
   accessKeys: 5,
-  /** Wanted replicas, write times of segments, decommissioned nodes and the other forms that 0.5.0 cannot read. */
+  /** Write times of segments, decommissioned nodes, pinned queue settings and a deleted queue's start. */
   safeDefaults: 9,
 } as const;
 

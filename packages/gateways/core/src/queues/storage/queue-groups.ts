@@ -68,7 +68,8 @@ export type Takeover =
   /** The queue deletes the existing share group with its jobs, and creates a new group with the same id. */
   | "replace";
 
-const allKeys = Object.keys(queueConfigTable);
+/** A pin goes with its setting, and a coordinator of 0.5.0 rejects the key that lists them. */
+const allKeys = Object.keys(queueConfigTable).filter((key) => key !== "share.pinned");
 
 export class QueueGroups {
   readonly #node: NodeClient;

@@ -96,8 +96,9 @@ async function alterTopic(
   // A tool that replaces all settings writes back those of a restore or a promotion, or leaves them out.
   for (const [key, text] of replacesAll ? (topic?.configTexts ?? []) : [])
     if (isManagedTopicKey(key) && set.get(key) === text) set.delete(key);
+  const isKept = (key: string) => isManagedTopicKey(key) || key.startsWith("queue.start.");
   const unset = replacesAll
-    ? [...topicProperties.keys()].filter((key) => !set.has(key) && !isManagedTopicKey(key))
+    ? [...topicProperties.keys()].filter((key) => !set.has(key) && !isKept(key))
     : deletedKeys(configs, topicConfigTable);
   await api.alterConfigs({ topicName, set, unset, validateOnly }, signal);
 }
