@@ -42,24 +42,19 @@ test("a bigint that its readers would get as a number is not sent", async () => 
   await expect(write(z.object({ id: z.bigint() }), { id: 5n })).rejects.toThrow("readers would reject");
 });
 
-test("jobs, their progress and results, replies and state keep such integers", async () => {
+test("jobs, their results, replies and state keep such integers", async () => {
   const { cluster, varve, send } = await startStage({ ids: 1 });
   const schema = z.object({ id: z.coerce.bigint() });
   const ids = topic("ids", schema, { reply: schema });
-  const finish = Promise.withResolvers<void>();
-  const queue = varve.queue("jobs");
-  void queue.work({
-    async echo(job) {
-      await job.progress({ id });
-      await finish.promise;
-      return job.data;
-    },
-  });
-  const job = await cluster.run(queue.add("echo", { id, sum: 2 ** 60 }));
-  await cluster.pass(5_000);
-  expect((await cluster.run(job.status())).progress).toEqual({ id });
-  finish.resolve();
-  expect(await cluster.run(job.result())).toEqual({ id, sum: 2 ** 60 });
+  const queue = varve.queue("jobs", { jobs: { echo: { data: schema, result: schema } } });
+  const other = varve.queue("other");
+  void queue.work({ echo: (job) => job.data });
+  void other.work({ plain: (job) => job.data });
+  expect(await cluster.run((await cluster.run(queue.add("echo", { id }))).result())).toEqual({ id });
+  const plain = await cluster.run(other.add("plain", { sum: 2 ** 60 }));
+  expect(await cluster.run(plain.result())).toEqual({ sum: 2 ** 60 });
+  // Without a schema, this one would be read as a number.
+  await expect(cluster.run(other.add("plain", { id: 1234567890123456800n }))).rejects.toThrow("bigint");
 
   await send("ids", { key: "a", value: `{"id":${id}}` });
   const options = { id: "last", topics: ids, until: "end", state: keyedState({ schema }) };

@@ -2,23 +2,18 @@
 
 import { parseJsonExactly } from "@varve/record";
 
-type Replacer = (this: Record<string, unknown>, key: string, value: unknown) => unknown;
-
 /** Parses JSON that no schema describes. Only an integer whose digits a number would change becomes a bigint. */
 export function parseUntypedJson(text: string): unknown {
   return parseJsonExactly(text, undefined, (digits) => `${Number(digits)}` === digits);
 }
 
 /** `JSON.stringify`, which also writes a bigint as an integer. */
-export function stringifyExactly(value: unknown, replacer?: Replacer): string {
+export function stringifyExactly(value: unknown): string {
   try {
-    return JSON.stringify(value, replacer);
+    return JSON.stringify(value);
   } catch {
     const stringify = (mark: string) =>
-      JSON.stringify(value, function (key, field: unknown) {
-        if (typeof field === "bigint") return `${mark}${field}`;
-        return replacer === undefined ? field : replacer.call(this, key, field);
-      });
+      JSON.stringify(value, (_, field: unknown) => (typeof field === "bigint" ? `${mark}${field}` : field));
     const taken = new Set(stringify("").match(/bigint\d+:/g));
     let count = 0;
     while (taken.has(`bigint${count}:`)) count += 1;

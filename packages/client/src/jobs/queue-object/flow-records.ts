@@ -84,6 +84,6 @@ export function flowRecordsOf(queue: string, kinds: JobKinds, jobs: readonly Fla
 }
 
 function jsonLengthOf(data: unknown): number {
-  const json = toJson(data ?? null);
+  const json = toJson(data ?? null, true);
   return json instanceof Rejection ? 0 : json.text.length;
 }

@@ -3,7 +3,7 @@
 import type { JobAction, JobResult } from "@varve/api";
 import { brandClass, jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
-import { parseUntypedJson, stringifyExactly } from "../../base/records/exact-json.ts";
+import { parseUntypedJson } from "../../base/records/exact-json.ts";
 
 export interface StoredResult {
   readonly value: unknown;
@@ -113,7 +113,7 @@ function rejectLossy(this: Record<string, unknown>, key: string, value: unknown)
 }
 
 function toJson(value: unknown, replacer?: typeof rejectLossy): Uint8Array {
-  const text: string | undefined = stringifyExactly(value, replacer);
+  const text: string | undefined = JSON.stringify(value, replacer);
   if (text === undefined) throw new TypeError(`its type is ${typeof value}`);
   return encoder.encode(text);
 }

@@ -29,13 +29,16 @@ const changesMax = 100;
 const safeMax = Number.MAX_SAFE_INTEGER;
 const ordinaryDepthMax = 64;
 
-export function toJson(value: unknown): JsonText | Rejection {
+const bigintChange = "JSON does not tell a bigint from a number";
+
+/** @param hasSchema whether a schema restores the types. Without one, some bigints would be read as numbers. */
+export function toJson(value: unknown, hasSchema = false): JsonText | Rejection {
   let text: string | undefined;
   try {
     text = stringifyExactly(value);
     if (isPlain(value)) return { text, changes: unchanged };
     const changes = changesOf(value);
-    const losses = changes.filter(({ isLoss }) => isLoss);
+    const losses = changes.filter(({ isLoss, message }) => isLoss || (!hasSchema && message === bigintChange));
     if (losses.length > 0) return new Rejection(losses);
     if (text !== undefined) return { text, changes };
     return new Rejection([{ message: `JSON cannot hold ${value === undefined ? "undefined" : `a ${typeof value}`}` }]);
@@ -126,7 +129,7 @@ function isPlain(value: unknown): boolean {
 function changesOf(value: unknown): readonly JsonChange[] {
   if (typeof value === "string" || typeof value === "boolean" || value === null) return unchanged;
   if (typeof value === "number") return Number.isFinite(value) ? unchanged : loss(`JSON turns ${value} into null`);
-  if (typeof value === "bigint") return change("JSON does not tell a bigint from a number");
+  if (typeof value === "bigint") return change(bigintChange);
   if (typeof value !== "object") return change(`JSON omits ${value === undefined ? "undefined" : `a ${typeof value}`}`);
   if (typeof (value as { toJSON?: unknown }).toJSON === "function") return changeByToJson(value);
   let changes = unchanged;

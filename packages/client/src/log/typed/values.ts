@@ -58,7 +58,7 @@ export function encodeValue(format: ValueFormat, value: unknown): MaybePromise<R
     });
   }
   // The text comes first, since a validator may change its argument.
-  const json = toJson(value);
+  const json = toJson(value, !isStandIn(schema));
   if (json instanceof Rejection) return json;
   const checked = validate(schema, value);
   return checked instanceof Promise
@@ -84,9 +84,13 @@ export function decodeValue(
   return andThen(decoded, (settled) => (settled instanceof Rejection ? settled : validate(schema, settled.value)));
 }
 
+/** Whether this is one of the SDK's own schemas, which stand in where the application has given none. */
+function isStandIn(schema: StandardSchema): boolean {
+  return schema["~standard"].vendor === "varve";
+}
+
 function parseAndValidate(schema: StandardSchema, stored: Uint8Array): MaybePromise<Decoded> {
-  // The SDK's own schemas stand in where the application has given none.
-  const value = fromJson(stored, schema["~standard"].vendor === "varve" ? parseUntypedJson : undefined);
+  const value = fromJson(stored, isStandIn(schema) ? parseUntypedJson : undefined);
   return value instanceof Rejection ? value : validateExactly(value, (parsed) => validate(schema, parsed));
 }
 
