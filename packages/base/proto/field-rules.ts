@@ -89,6 +89,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "ListJobsRequest.limit": { range: 1 },
   "ListJobsResponse.finished": { isOptional: true },
   "ListOffsetsEntry.allows_pending_end": { isOptional: true },
+  "ListOffsetsEntry.wants_write_time": { isOptional: true },
   "ListOffsetsResult.pending_end": { isOptional: true },
   "ListOffsetsResult.records_end_offset": { name: "recordsEnd", isOptional: true },
   "LetterOwnersRequest.shard": { range: 0 },

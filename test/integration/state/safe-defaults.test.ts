@@ -37,8 +37,7 @@ describe("idle time", () => {
     await sendAt(stage, "events", [...range(60).slice(50), 100]);
     await stage.cluster.pass(3_000);
     expect([...first.counts, ...second.counts]).toEqual([60]);
-    expect(stage.warnings).toEqual([]);
-    expect(stage.events).toContainEqual(expect.objectContaining({ event: "windows.waiting" }));
+    expect(stage.warnings).toEqual(Array(2).fill(expect.stringContaining("its data is old")));
     expect(await topicNames(stage)).not.toContain("count.late");
   });
 
@@ -54,6 +53,24 @@ describe("idle time", () => {
     const second = startCount(stage, options);
     await stage.cluster.pass(15_000);
     expect(second.counts).toEqual([2]);
+  });
+
+  test.each(kinds)("closes %s of records that were live long before the first start", async (_, options) => {
+    const stage = await startStage({ events: 2 });
+    await stage.send("events", { key: "a", value: "" }, { key: "a", value: "" });
+    await stage.cluster.pass(600_000);
+    const { counts } = startCount(stage, options);
+    await stage.cluster.pass(15_000);
+    expect([counts, stage.warnings]).toEqual([[2], []]);
+  });
+
+  test("closes no window of an import that paused long before the first start", async () => {
+    const stage = await startStage({ events: 1 });
+    await sendAt(stage, "events", range(50));
+    await stage.cluster.pass(600_000);
+    const { counts } = startCount(stage);
+    await stage.cluster.pass(120_000);
+    expect(counts).toEqual([]);
   });
 
   test("closes no window of an import that follows live records", async () => {

@@ -320,6 +320,8 @@ export interface ListOffsetsEntry {
   readonly isolation?: Isolation | undefined;
   /** Whether a lookup that needs a {@link PendingEnd} returns what is known, instead of OFFSET_NOT_AVAILABLE. */
   readonly allowsPendingEnd?: boolean | undefined;
+  /** Whether "latest" returns, as `timestampMs`, a time after which nothing was written to the partition. */
+  readonly wantsWriteTime?: boolean | undefined;
 }
 
 export interface ListedOffset {

@@ -1590,9 +1590,14 @@ export interface ListOffsetsEntryInput {
    * Asks for a result with `pending_end` instead of OFFSET_NOT_AVAILABLE, if the end is unknown below min ISR.
    */
   allowsPendingEnd?: boolean | undefined;
+  /**
+   * With `latest`, asks for the time of the partition's last write in `timestamp_ms`.
+   */
+  wantsWriteTime?: boolean | undefined;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
   _allowsPendingEnd?: "allowsPendingEnd" | undefined;
+  _wantsWriteTime?: "wantsWriteTime" | undefined;
 }
 
 export interface ListOffsetsEntry {
@@ -1613,9 +1618,14 @@ export interface ListOffsetsEntry {
    * Asks for a result with `pending_end` instead of OFFSET_NOT_AVAILABLE, if the end is unknown below min ISR.
    */
   allowsPendingEnd?: boolean | undefined;
+  /**
+   * With `latest`, asks for the time of the partition's last write in `timestamp_ms`.
+   */
+  wantsWriteTime?: boolean | undefined;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
   _allowsPendingEnd?: "allowsPendingEnd" | undefined;
+  _wantsWriteTime?: "wantsWriteTime" | undefined;
 }
 
 export interface ListOffsetsRequestInput {
@@ -1641,7 +1651,7 @@ export interface ListOffsetsResultInput {
    */
   offset?: number | undefined;
   /**
-   * Timestamp of the record at `offset`, for a lookup by time.
+   * Timestamp of the record at `offset`, for a lookup by time. See also `wants_write_time`.
    */
   timestampMs?: number | undefined;
   leaderEpoch?: number | undefined;
@@ -1665,7 +1675,7 @@ export interface ListOffsetsResult {
    */
   offset?: number | undefined;
   /**
-   * Timestamp of the record at `offset`, for a lookup by time.
+   * Timestamp of the record at `offset`, for a lookup by time. See also `wants_write_time`.
    */
   timestampMs?: number | undefined;
   leaderEpoch: number;

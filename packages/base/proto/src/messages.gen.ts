@@ -3588,6 +3588,7 @@ ListOffsetsEntry.prototype.timestampMs = null;
 ListOffsetsEntry.prototype.leaderEpoch = null;
 ListOffsetsEntry.prototype.readCommitted = false;
 ListOffsetsEntry.prototype.allowsPendingEnd = null;
+ListOffsetsEntry.prototype.wantsWriteTime = null;
 var $oneOfFields;
 Object.defineProperty(ListOffsetsEntry.prototype, "position", {
 get: $util.oneOfGetter($oneOfFields = ["earliest", "latest", "timestampMs"]),
@@ -3601,6 +3602,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListOffsetsEntry.prototype, "_allowsPendingEnd", {
 get: $util.oneOfGetter($oneOfFields = ["allowsPendingEnd"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListOffsetsEntry.prototype, "_wantsWriteTime", {
+get: $util.oneOfGetter($oneOfFields = ["wantsWriteTime"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ListOffsetsEntry.encode = function encode(m, w, q) {
@@ -3626,6 +3632,8 @@ if (m.readCommitted != null && Object.hasOwnProperty.call(m, "readCommitted"))
 w.uint32(56).bool(m.readCommitted);
 if (m.allowsPendingEnd != null && Object.hasOwnProperty.call(m, "allowsPendingEnd"))
 w.uint32(64).bool(m.allowsPendingEnd);
+if (m.wantsWriteTime != null && Object.hasOwnProperty.call(m, "wantsWriteTime"))
+w.uint32(72).bool(m.wantsWriteTime);
 return w;
 };
 ListOffsetsEntry.decode = function decode(r, l, e, n) {
@@ -3671,6 +3679,10 @@ break;
 }
 case 8: {
 m.allowsPendingEnd = r.bool();
+break;
+}
+case 9: {
+m.wantsWriteTime = r.bool();
 break;
 }
 default:
@@ -3737,6 +3749,11 @@ if (m.allowsPendingEnd != null && Object.hasOwnProperty.call(m, "allowsPendingEn
 d.allowsPendingEnd = m.allowsPendingEnd;
 if (o.oneofs)
 d._allowsPendingEnd = "allowsPendingEnd";
+}
+if (m.wantsWriteTime != null && Object.hasOwnProperty.call(m, "wantsWriteTime")) {
+d.wantsWriteTime = m.wantsWriteTime;
+if (o.oneofs)
+d._wantsWriteTime = "wantsWriteTime";
 }
 return d;
 };

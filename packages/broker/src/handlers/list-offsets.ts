@@ -78,8 +78,9 @@ async function listOne(
     }
     case "latest": {
       if (endUnknown !== undefined) return { kind: "failed", failure: endUnknown };
-      const value = { offset: end, timestampMs: undefined, leaderEpoch, ...caveat };
       const recordsEnd = partition.log.recordsEnd(end);
+      const timestampMs = entry.wantsWriteTime ? await partition.log.lastWriteMs() : undefined;
+      const value = { offset: end, timestampMs, leaderEpoch, ...caveat };
       return { kind: "ok", value: recordsEnd === end ? value : { ...value, recordsEnd } };
     }
     case "timestamp":

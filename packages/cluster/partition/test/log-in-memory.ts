@@ -156,6 +156,8 @@ export class LogInMemory implements PartitionLog {
 
   noteReplicaCleaning(): void {}
 
+  async lastWriteMs(): Promise<undefined> {}
+
   async exportWriteTimes(): Promise<undefined> {}
 
   importWriteTimes(): readonly Offset[] {

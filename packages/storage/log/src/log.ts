@@ -230,6 +230,8 @@ export interface PartitionLog {
    */
   repair(sources: readonly RepairSource[]): Promise<void>;
 
+  /** A Unix time after which no record was first written. Undefined if the log is empty or cannot be read. */
+  lastWriteMs(): Promise<number | undefined>;
   /**
    * Encodes when the records were first written, so that a follower's copy does not restart their retention.
    * @param from the follower's log end.

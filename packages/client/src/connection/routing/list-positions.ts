@@ -25,6 +25,8 @@ export interface PositionQuery extends TopicPartition {
   readonly isolation?: Isolation | undefined;
   /** Whether a result with `pendingEnd` suffices. If not, the lookup waits for the true end. */
   readonly allowPendingEnd?: boolean | undefined;
+  /** Whether "latest" returns the time of the partition's last write as `timestamp`, if the leader knows it. */
+  readonly wantsWriteTime?: boolean | undefined;
 }
 
 /** The log start offset, the end of the log, or the first record at or after a time in milliseconds. */
@@ -44,12 +46,13 @@ export async function listPositions(
   const operation: LeaderCall<PositionQuery, ListOffsetsEntry, ListedOffset> = {
     what: "listing offsets",
     failsFast,
-    entryOf: ({ position, isolation }, id, leaderEpoch) => ({
+    entryOf: ({ position, isolation, wantsWriteTime }, id, leaderEpoch) => ({
       id,
       leaderEpoch,
       isolation,
       position: apiPosition(position),
       allowsPendingEnd: true,
+      ...(wantsWriteTime && { wantsWriteTime }),
     }),
     check: ({ topic, partition, allowPendingEnd }, { pendingEnd }) =>
       pendingEnd === undefined || allowPendingEnd ? undefined : pendingEndFailure(topic, partition, pendingEnd),

@@ -2,7 +2,7 @@
 // records are out of time order if the inputs are read at different speeds.
 
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
-import { listPositions } from "../../connection/routing/list-positions.ts";
+import { listPositions, type PartitionOffset } from "../../connection/routing/list-positions.ts";
 import type { Member } from "../../log/group/member.ts";
 import { fetchOffsets } from "../../log/group-admin/queries.ts";
 import { never } from "../stores/entry.ts";
@@ -65,13 +65,14 @@ export class TimeKeeper {
 
   async #grantIfIdle(tasks: readonly Task[], checkHealth: () => void): Promise<void> {
     if (this.#settings.idleMs === never) return;
-    const ends = await this.#endsOfInputs(tasks);
+    const listed = await this.#endsOfInputs(tasks);
     checkHealth();
     for (const [at, task] of tasks.entries()) {
-      const hasBacklog = task.inputs.some(({ partition }, input) => partition.next! < ends[at]![input]!);
+      const ends = offsetsOf(listed[at]!);
+      const hasBacklog = task.inputs.some(({ partition }, input) => partition.next! < ends[input]!);
       if (task.state === undefined || hasBacklog) continue;
-      const timeMs = this.#idleTime([task.state.header], task);
-      if (timeMs !== undefined) task.grant = { closedMs: timeMs - this.#settings.graceMs, ends: ends[at]! };
+      const timeMs = this.#idleTime([task.state.header], listed[at]!, task);
+      if (timeMs !== undefined) task.grant = { closedMs: timeMs - this.#settings.graceMs, ends };
     }
   }
 
@@ -82,13 +83,15 @@ export class TimeKeeper {
    */
   async #grantFromSources(tasks: readonly Task[], checkHealth: () => void): Promise<void> {
     const { context, closing } = this.#member;
-    const { admin, id, sources } = this.#topics;
+    const { id, sources } = this.#topics;
     const committed = await fetchOffsets(context, id, closing);
     const byName = new Map(committed.map((offset) => [`${offset.topic}-${offset.partition}`, offset]));
-    const listed = (
-      await Promise.all(sources.map((name) => admin.listOffsets(name, "latest", { signal: closing })))
-    ).flat();
-    const ends = await this.#endsOfInputs(tasks);
+    const listSource = async (topic: string) => {
+      const { partitions } = await context.metadata.resolveFresh(topic, closing);
+      return this.#listEnds([...partitions.keys()].map((partition) => ({ topic, partition })));
+    };
+    const listed = (await Promise.all(sources.map(listSource))).flat();
+    const ends = (await this.#endsOfInputs(tasks)).map(offsetsOf);
     checkHealth();
     let [slowestMs, fastestMs] = [never, noTime];
     const notes = listed.map(({ topic, partition, offset: end }) => {
@@ -100,7 +103,7 @@ export class TimeKeeper {
     });
     const { graceMs, marginMs } = this.#settings;
     const settledMs = Math.min(fastestMs, Math.floor(context.ports.clock.wallMs()) - marginMs);
-    const timeMs = slowestMs !== never ? slowestMs - marginMs : (this.#idleTime(notes, this) ?? settledMs);
+    const timeMs = slowestMs !== never ? slowestMs - marginMs : (this.#idleTime(notes, listed, this) ?? settledMs);
     for (const [at, task] of tasks.entries()) {
       // Under a backlog, a task would never reach a grant that each probe replaces.
       const isPending = task.grant !== undefined && task.grant.closedMs >= task.nextDueMs;
@@ -115,7 +118,7 @@ export class TimeKeeper {
    * Undefined until the inputs have been idle for `idleMs`, and for data that was old when it arrived:
    * a pause in an import says nothing about the times that will follow.
    */
-  #idleTime(clocks: readonly EventClock[], owner: object): number | undefined {
+  #idleTime(clocks: readonly EventClock[], inputs: readonly PartitionOffset[], owner: object): number | undefined {
     const wallMs = this.#member.context.ports.clock.wallMs();
     const seen = clocks.map(({ seenMs }) => seenMs).join();
     if (this.#idleSince.get(owner)?.seen !== seen) this.#idleSince.set(owner, { seen, atMs: wallMs });
@@ -125,7 +128,12 @@ export class TimeKeeper {
       clocks.reduce((highestMs, clock) => Math.max(highestMs, timeOf(clock)), noTime);
     // Keys that were stored before there was a stream time have their expiry from the wall clock.
     if (highest(latestOf) === noTime && !this.#settings.hasWindows) return Math.floor(wallMs);
-    const lastSeenMs = highest(({ seenMs }) => seenMs);
+    // A backlog is read later than it was written.
+    const writtenMs = inputs.reduce((lastMs, input) => Math.max(lastMs, writeTimeOf(input)), noTime);
+    const lastSeenMs = Math.min(
+      highest(({ seenMs }) => seenMs),
+      Math.max(writtenMs, highest(latestOf)),
+    );
     if (lastSeenMs - highest(latestOf) > leapMsMax + this.#settings.graceMs) return this.#reportOldData();
     const idleMs = wallMs - (lastSeenMs === noTime ? atMs : Math.min(atMs, lastSeenMs));
     return Math.floor(Math.min(wallMs, highest(latestOf) + idleMs));
@@ -133,8 +141,10 @@ export class TimeKeeper {
 
   #reportOldData(): undefined {
     const fields = { event: "windows.waiting", group: this.#topics.id };
+    const problem = "the input is idle, but its data is old, so its last windows and timers wait for a later record";
+    const advice = 'to close the windows of a finished import, run it with until: "end" and closeAtEnd: true';
     if (!this.#hasReportedOldData)
-      this.#member.context.log.write("info", "the input is idle, but its data is old; windows stay open", fields);
+      this.#member.context.warn(`pipeline ${this.#topics.id}: ${problem}; ${advice}`, fields);
     this.#hasReportedOldData = true;
   }
 
@@ -142,10 +152,29 @@ export class TimeKeeper {
    * Returns the high watermark of each input partition, grouped by the task (unit of work) that reads it. With the
    * last stable offset instead, an input with an open transaction would look idle.
    */
-  async #endsOfInputs(tasks: readonly Task[]): Promise<number[][]> {
-    const latest = ({ topic, partition }: TopicPartition) => ({ topic, partition, position: "latest" as const });
-    const items = tasks.flatMap(({ inputs }) => inputs.map(({ partition }) => latest(partition)));
-    const listed = (await listPositions(this.#member.context, items, this.#member.closing)).values();
-    return tasks.map(({ inputs }) => inputs.map(() => listed.next().value!.offset!));
+  async #endsOfInputs(tasks: readonly Task[]): Promise<PartitionOffset[][]> {
+    const listed = (
+      await this.#listEnds(tasks.flatMap(({ inputs }) => inputs.map(({ partition }) => partition)))
+    ).values();
+    return tasks.map(({ inputs }) => inputs.map(() => listed.next().value!));
   }
+
+  #listEnds(partitions: readonly TopicPartition[]): Promise<readonly PartitionOffset[]> {
+    const items = partitions.map(({ topic, partition }) => ({
+      topic,
+      partition,
+      position: "latest" as const,
+      wantsWriteTime: true,
+    }));
+    return listPositions(this.#member.context, items, this.#member.closing);
+  }
+}
+
+function offsetsOf(ends: readonly PartitionOffset[]): number[] {
+  return ends.map(({ offset }) => offset!);
+}
+
+/** A time after which nothing was written to a partition. `never` if its leader cannot tell. */
+function writeTimeOf({ offset, timestamp }: PartitionOffset): number {
+  return offset === 0 ? noTime : (timestamp ?? never);
 }

@@ -179,7 +179,7 @@ export class Processor {
     const { eventTime } = this.operator;
     if (placeMs === noTime) return;
     const wallMs = placeMs > this.#wallMs ? this.readWallClock() : this.#wallMs;
-    // Nothing tells a first backlog from an import that is still running, so it counts as arriving now.
+    // A first backlog may be an import that is still running. `TimeKeeper` learns when it was written.
     const arrivedAfterMs = clock.seenMs === noTime ? wallMs : Math.max(clock.seenMs, drainedMs);
     const isCounted = observe(clock, placeMs, wallMs, arrivedAfterMs);
     if (isCounted && eventTime?.trustsLeaps) clock.timeMs = latestOf(clock);

@@ -251,10 +251,19 @@ export class JournaledLog implements PartitionLog {
     this.segments.cleaner.followReplicas(this.#highWatermark);
   }
 
-  async exportWriteTimes(from: Offset): Promise<Uint8Array | undefined> {
+  async lastWriteMs(): Promise<number | undefined> {
+    const timeMs = await this.#ifReadable(() => this.segments.lastWriteMs());
+    return timeMs && Math.ceil(Math.min(timeMs, this.#appender.appendedMs));
+  }
+
+  exportWriteTimes(from: Offset): Promise<Uint8Array | undefined> {
+    return this.#ifReadable(() => this.segments.exportWriteTimes(from));
+  }
+
+  async #ifReadable<T>(read: () => Promise<T>): Promise<T | undefined> {
     if (this.offline !== undefined) return undefined;
     try {
-      return await this.#pins.hold(() => this.segments.exportWriteTimes(from));
+      return await this.#pins.hold(read);
     } catch (error) {
       if (error instanceof DiskError) return undefined;
       throw error;

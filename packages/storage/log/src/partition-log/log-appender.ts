@@ -25,6 +25,8 @@ export interface AppendTarget {
 export class LogAppender {
   /** The topic config that applies to the next append. */
   config: TopicConfig;
+  /** The wall time of the last append since the log was opened. A file's time lags while appends are deferred. */
+  appendedMs: number = Infinity;
   readonly #segments: SegmentedLog;
   readonly #partition: JournalPartition;
   readonly #changes: LogChanges;
@@ -110,6 +112,7 @@ export class LogAppender {
     if (bytesMax >= 0 && segments.activeBase !== this.#lastAppendedBase && segments.byteLength > bytesMax)
       this.#options.onOversized(this.#partition.id, segments.byteLength - bytesMax);
     this.#lastAppendedBase = segments.activeBase;
+    this.appendedMs = this.#options.clock.wallMs();
     if (!this.#partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.config);
     return undefined;
   }

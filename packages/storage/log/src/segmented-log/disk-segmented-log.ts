@@ -22,7 +22,7 @@ import type { SegmentContext } from "../segments/state/context.ts";
 import type { CorruptRange } from "../segments/state/corrupt-ranges.ts";
 import type { LogSide, LogState } from "../segments/state/state.ts";
 import { syncLog } from "../segments/syncing/sync.ts";
-import { exportWriteTimes, importWriteTimes, saveWriteTimes } from "../segments/syncing/write-times.ts";
+import { exportWriteTimes, importWriteTimes, lastWriteMs, saveWriteTimes } from "../segments/syncing/write-times.ts";
 import { producersAt } from "../segments/tiering/producers-at.ts";
 import {
   closedBytesFrom,
@@ -224,6 +224,12 @@ class DiskSegmentedLog implements SegmentedLog {
 
   saveWriteTimes(): Promise<void> {
     return saveWriteTimes(this.#state);
+  }
+
+  async lastWriteMs(): Promise<number | undefined> {
+    const { active, closed } = this.#state;
+    const last = active.bytes > 0 ? active.closed() : closed.at(-1);
+    return last && lastWriteMs(this.#state, last);
   }
 
   exportWriteTimes(from: Offset): Promise<Uint8Array | undefined> {

@@ -175,6 +175,8 @@ export interface SegmentedLog {
   retentionStart(nowMs: number, highWatermark: Offset, keepFrom?: Offset): Promise<Offset | undefined>;
   /** Notes and stores when the closed segments were last written. A change to the log start. */
   saveWriteTimes(): Promise<void>;
+  /** The write time of the last segment that has records. */
+  lastWriteMs(): Promise<number | undefined>;
   /** See `PartitionLog.exportWriteTimes`. */
   exportWriteTimes(from: Offset): Promise<Uint8Array | undefined>;
   /** See `PartitionLog.importWriteTimes`. `saveWriteTimes` stores them. */

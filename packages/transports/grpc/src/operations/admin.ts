@@ -292,6 +292,7 @@ function toLookup({
   leaderEpoch,
   readCommitted,
   allowsPendingEnd,
+  wantsWriteTime,
 }: values.ListOffsetsEntry): ListOffsetsEntry {
   if (kind === undefined) throw invalidRequest("position must be one of earliest, latest, timestamp_ms");
   const position: OffsetPosition = kind === "timestampMs" ? { kind: "timestamp", timestampMs } : { kind };
@@ -300,6 +301,7 @@ function toLookup({
     position,
     leaderEpoch,
     ...(allowsPendingEnd && { allowsPendingEnd }),
+    ...(wantsWriteTime && { wantsWriteTime }),
     ...(readCommitted && { isolation: "read-committed" }),
   };
 }

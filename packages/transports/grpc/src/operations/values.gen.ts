@@ -1616,6 +1616,7 @@ export type ListOffsetsEntry = {
   readonly leaderEpoch: number | undefined;
   readonly readCommitted: boolean;
   readonly allowsPendingEnd?: boolean;
+  readonly wantsWriteTime?: boolean;
   readonly position: contract.ListOffsetsEntry["position"];
 };
 export type ListOffsetsEntryInput = {
@@ -1626,6 +1627,7 @@ export type ListOffsetsEntryInput = {
   readonly leaderEpoch?: number | undefined;
   readonly readCommitted?: boolean | undefined;
   readonly allowsPendingEnd?: boolean | undefined;
+  readonly wantsWriteTime?: boolean | undefined;
 };
 export function toListOffsetsEntry(message: contract.ListOffsetsEntry, bounds: Bounds): ListOffsetsEntry {
 return {
@@ -1636,6 +1638,7 @@ return {
   leaderEpoch: message.leaderEpoch != null ? message.leaderEpoch : undefined,
   readCommitted: message.readCommitted,
   ...(message.allowsPendingEnd != null && { allowsPendingEnd: message.allowsPendingEnd }),
+  ...(message.wantsWriteTime != null && { wantsWriteTime: message.wantsWriteTime }),
   position: message.position,
 };
 }
@@ -1648,6 +1651,7 @@ return {
   leaderEpoch: value.leaderEpoch,
   readCommitted: value.readCommitted,
   allowsPendingEnd: value.allowsPendingEnd,
+  wantsWriteTime: value.wantsWriteTime,
 };
 }
 
