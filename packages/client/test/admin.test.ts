@@ -211,16 +211,21 @@ test("an aborted call rejects at once with the signal's reason", () =>
     expect(world.nowMs - before).toBeLessThan(1);
   }));
 
-test.each([{ before: undefined }, { before: null as never }, { offset: 9 }, { upTo: 1 }])(
-  "deleting records with %o deletes none",
-  (entry) =>
-    withBroker(async (made) => {
-      const { cluster, run, varve } = made;
-      cluster.create("orders");
-      await write(made, 2);
-      await expect(run(varve.admin.deleteRecords("orders", [{ partition: 0, ...entry }]))).rejects.toMatchObject({
-        code: "INVALID_CONFIG",
-      });
-      expect(await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).toEqual(["v0", "v1"]);
-    }),
+test.each([
+  { before: undefined },
+  { before: null as never },
+  { before: NaN },
+  { before: 1.5 },
+  { offset: 9 },
+  { upTo: 1 },
+])("deleting records with %o deletes none", (entry) =>
+  withBroker(async (made) => {
+    const { cluster, run, varve } = made;
+    cluster.create("orders");
+    await write(made, 2);
+    await expect(run(varve.admin.deleteRecords("orders", [{ partition: 0, ...entry }]))).rejects.toMatchObject({
+      code: "INVALID_CONFIG",
+    });
+    expect(await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).toEqual(["v0", "v1"]);
+  }),
 );

@@ -19,12 +19,15 @@ export async function deleteRecords(
   options: CallOptions,
 ): Promise<readonly Offset[]> {
   for (const entry of records) {
-    const hasOffset = entry.before !== undefined && entry.before !== null;
+    const hasOffset = Number.isSafeInteger(entry.before);
     if (hasOffset) context.unknownOptions.check("deleteRecords", entry);
     // Only `{ partition }` means all records. A misnamed `before`, or a lookup that found no offset, must not.
     const other = Object.keys(entry).find((key) => key !== "partition");
     if (hasOffset || other === undefined) continue;
-    const problem = "before" in entry ? `before is ${entry.before}` : `unknown option "${other}"`;
+    const problem =
+      "before" in entry
+        ? `before is ${typeof entry.before === "string" ? "a string" : entry.before}`
+        : `unknown option "${other}"`;
     const remedy = "use before with an offset, or only partition to delete all records";
     throw new ClusterError("INVALID_CONFIG", `deleteRecords: ${problem}; ${remedy}. Nothing was deleted`);
   }
