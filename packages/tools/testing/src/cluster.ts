@@ -5,10 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ConnectOptions, connect, type Varve } from "@varve/client";
 import {
+  defaults,
   type ProtocolName,
   principalOf,
   protocolNames,
   protocols as protocolTable,
+  serverConfigTable,
   userNameProblem,
   uuidToText,
 } from "@varve/model";
@@ -85,8 +87,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     throw new RangeError("enable needs the real clock, on which the protocols' clients run");
   const [routeProblem] = routeProblems(config?.["gateway.routes"] ?? []);
   if (routeProblem !== undefined) throw new RangeError(routeProblem);
-  if (!Array.isArray(config?.["stomp.server.names"] ?? []))
-    throw new RangeError("stomp.server.names is an array of names");
+  for (const [name, value] of Object.entries(config ?? {}))
+    if (typeof value === "string" && Array.isArray(defaults(serverConfigTable)[name as keyof NodeSettings]))
+      throw new RangeError(`${name} is an array, not a string`);
   if (!(Number(options.startTime ?? 0) >= 0 && Number(options.startTime ?? 0) <= timeMsMax))
     throw new RangeError(`startTime is a Date or milliseconds since the Unix epoch, not ${options.startTime}`);
   const problem = superUser && userNameProblem(superUser.username);

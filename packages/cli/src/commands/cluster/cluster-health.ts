@@ -20,7 +20,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     const isDone = (seen: ClusterHealth) => !flags.wait || healthProblems(seen).length === 0;
     const check = async () => withAddresses(await varve.admin.describeHealth({ signal }), invocation);
     const last = await pollUntil(invocation, check, isDone, { timeoutMs: flags.timeout, signal });
-    return { ...last, findings: [...(last.findings ?? []), ...(await deadLetterFindings(varve, last, signal))] };
+    return { ...last, findings: [...(last.findings ?? []), ...(await deadLetterFindings(varve, last, invocation))] };
   });
   const problems = healthProblems(health);
   const warnings = healthWarnings(health);

@@ -4,6 +4,7 @@
 import { ClusterError, type ClusterHealth, type GroupSummary, type HealthFinding, type Varve } from "@varve/client";
 import { commandAdvice } from "@varve/model";
 import { anySignal } from "@varve/runtime";
+import type { Invocation } from "../../definition/command.ts";
 import { counted } from "../../terminal/table.ts";
 
 export interface GroupLetters {
@@ -36,29 +37,40 @@ export async function lettersOf(varve: Varve, group: Group, signal: AbortSignal)
   return found ?? { topic, count: null, isExact: false };
 }
 
-/** A warning for each group or queue with dead letters that can be counted in time, the most first. */
+/**
+ * A warning for each group or queue with dead letters that can be counted in time, the most first.
+ * @param say is told if time ran out.
+ */
 export async function deadLetterFindings(
   varve: Varve,
   { leaderless, view }: ClusterHealth,
-  signal: AbortSignal,
+  { signal, say }: Pick<Invocation<never>, "signal" | "say">,
 ): Promise<readonly HealthFinding[]> {
   // A partition without a leader could hold up each check for the whole time limit.
   if (view === undefined || view.isCutOff || leaderless.count > 0) return [];
   const { groups, queues } = varve.admin;
   const found: (GroupLetters & { readonly noun: "group" | "queue"; readonly groupId: string })[] = [];
+  let isLate = false;
   const countAll = (noun: "group" | "queue") =>
-    inTime(varve, signal, async (within) => {
-      const owners = (await (noun === "group" ? groups : queues).list({ signal: within })).values();
-      const count = noun === "group" ? countInGroup : countInQueue;
-      const countRest = async () => {
-        for (const owner of owners) {
-          const letters = await count(varve, owner, within).catch((error) => asUnknown(error, within));
-          if (letters?.count) found.push({ noun, groupId: owner.groupId, ...letters });
-        }
-      };
-      await Promise.all(Array.from({ length: concurrentCounts }, countRest));
-    });
+    inTime(
+      varve,
+      signal,
+      async (within) => {
+        const owners = (await (noun === "group" ? groups : queues).list({ signal: within })).values();
+        const count = noun === "group" ? countInGroup : countInQueue;
+        const countRest = async () => {
+          for (const owner of owners) {
+            const letters = await count(varve, owner, within).catch((error) => asUnknown(error, within));
+            if (letters?.count) found.push({ noun, groupId: owner.groupId, ...letters });
+          }
+        };
+        await Promise.all(Array.from({ length: concurrentCounts }, countRest));
+      },
+      () => (isLate = true),
+    );
   await Promise.all([countAll("group"), countAll("queue")]);
+  if (isLate)
+    say(`Not all dead letters were counted in ${countingMsMax / 1_000} s; \`varve queue ls\` has each queue's.`);
   found.sort((one, other) => other.count! - one.count! || (one.groupId < other.groupId ? -1 : 1));
   return found.slice(0, findingsMax).map(({ noun, groupId, ...letters }) => ({
     kind: `${noun}-dead-letters`,
@@ -79,8 +91,9 @@ export function lettersText({ topic, count, isExact }: GroupLetters): string {
 }
 
 export function lettersAdvice(groupId: string, { topic }: GroupLetters): string {
-  const errors = commandAdvice("queue errors", groupId, "--dead-letter-topic", topic);
-  return `${errors} shows why; \`varve queue redrive\` sends them back, and \`varve queue discard\` settles them`;
+  const command = (verb: string, ...flags: string[]) =>
+    commandAdvice(`queue ${verb}`, groupId, "--dead-letter-topic", topic, ...flags);
+  return `${command("errors")} shows why; ${command("redrive")} sends them back, and ${command("discard", "--all")} settles them`;
 }
 
 /** Counts a group's outstanding dead letters. Undefined if it has no dead-letter topic. */
@@ -106,6 +119,7 @@ async function inTime<T>(
   varve: Varve,
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<T>,
+  onLate?: () => void,
 ): Promise<T | undefined> {
   const late = new AbortController();
   const timer = varve.raw.ports.clock.setTimer(countingMsMax, () => late.abort());
@@ -113,6 +127,7 @@ async function inTime<T>(
     return await work(anySignal([signal, late.signal]));
   } catch (error) {
     if (signal.aborted || !(late.signal.aborted || error instanceof ClusterError)) throw error;
+    if (late.signal.aborted) onLate?.();
     return undefined;
   } finally {
     timer.cancel();

@@ -13,7 +13,7 @@ export async function checkTableRetention(context: ClientContext, name: string, 
   const { recordLimits } = await context.metadata.resolveFresh(name, signal);
   if (!(recordLimits?.expiresByDefault ?? (await expiresByConfig(context, name, signal)))) return;
   const problem = `the cluster's default retention deletes old records of ${name}, so its table would lose rows`;
-  const remedy = `run \`varve topic alter ${name} --config cleanup.policy=compact\``;
+  const remedy = `run \`varve topic alter ${name} --set cleanup.policy=compact\``;
   throw invalidConfig(`${problem}; ${remedy}, or set the topic's retention.ms if rows should expire`);
 }
 

@@ -167,8 +167,9 @@ export class Authenticator {
     const offered = this.mechanisms(connection);
     const mechanism = offered.find((candidate) => candidate === name);
     if (mechanism !== undefined) return mechanism;
+    const proxyAdvice = connection.protocol === "http" ? " (a proxy that ends TLS must send X-Forwarded-Proto)" : "";
     const needsTls = this.mechanisms({ ...connection, isTls: true }).some((candidate) => candidate === name);
-    const problem = `${JSON.stringify(name.slice(0, 40))} ${needsTls ? "needs TLS" : "is not enabled"}`;
+    const problem = `${JSON.stringify(name.slice(0, 40))} ${needsTls ? `needs TLS${proxyAdvice}` : "is not enabled"}`;
     this.#options.audit.loginFailed(connection, {
       user: undefined,
       mechanism: saslMechanisms.find((known) => known === name),
