@@ -39,7 +39,7 @@ const product: Chances = {
   ...each(allEvents, 0.22),
   faults: 0.45,
   "node-outage": 0.18,
-  "fenced-creation": 0.12,
+  "fenced-creation": 0.16,
 };
 
 /** A mixed preset draws workloads and events. A feature without a chance is never drawn. */

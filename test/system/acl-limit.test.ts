@@ -14,7 +14,7 @@ test("a cluster full of the largest ACLs lists them, and one filter deletes them
     const largest = (_: unknown, at: number): AclSpec => ({
       principal: `User:${"u".repeat(255)}`,
       host: "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff",
-      operation: "describe-configs",
+      operation: "describe",
       resourceType: "transactional-id",
       resourceName: String(at).padStart(255, "0"),
       patternType: "prefixed",

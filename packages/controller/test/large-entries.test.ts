@@ -10,7 +10,7 @@ import { DecisionLoop } from "../src/decision-loop.ts";
 import { Delivery } from "../src/quorum/delivery.ts";
 import { Snapshots } from "../src/snapshots.ts";
 import { StateMachine } from "../src/state-machine.ts";
-import { clusterOf, newTopic, uuidOf, withTopics } from "./images.ts";
+import { clusterOf, newTopic, withTopics } from "./images.ts";
 import { inProcess, patient } from "./platform.ts";
 import { ScriptedLog } from "./scripted-log.ts";
 

@@ -1,16 +1,8 @@
 // When the controller stores a broker's named listeners, and which ones it rejects.
 
-import {
-  brokerAddress,
-  decodeRecord,
-  emptyImage,
-  encodeRecord,
-  replay,
-  replayAll,
-  snapshotRecords,
-} from "@varve/metadata";
+import { brokerAddress, decodeRecord, emptyImage, encodeRecord, replayAll, snapshotRecords } from "@varve/metadata";
 import { expect, test } from "vitest";
-import { heartbeat, registerBroker } from "./broker-decisions.ts";
+import { registerBroker } from "./broker-decisions.ts";
 import { clusterOf, incarnationOf, registration, uuidOf } from "./images.ts";
 
 const kafka = { name: "kafka", protocol: "kafka", security: "plaintext", address: "n1:9092" };

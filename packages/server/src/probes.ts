@@ -64,14 +64,25 @@ export class Probes {
 
 /** The names under which a node expects scrapes: its own, and those of `gateway.allowed.hosts`. */
 export function metricsHosts(config: ServerConfig): ReadonlySet<string> {
-  const addresses = [config["advertised.listener"], config["advertised.kafka.listener"], config["advertised.cluster.listener"]];
+  const addresses = [
+    config["advertised.listener"],
+    config["advertised.kafka.listener"],
+    config["advertised.cluster.listener"],
+  ];
   const own = [config["http.listener"], ...addresses.flat()].flatMap((address) => hostOf(address) ?? []);
-  return new Set([...own, ...own.flatMap(kubernetesAliases), ...config["gateway.allowed.hosts"]].map((host) => host.toLowerCase()));
+  return new Set(
+    [...own, ...own.flatMap(kubernetesAliases), ...config["gateway.allowed.hosts"]].map((host) => host.toLowerCase()),
+  );
 }
 
 /** The other names under which Kubernetes resolves a pod `POD.SERVICE.NAMESPACE.svc.DOMAIN`, and its service. */
 function kubernetesAliases(host: string): readonly string[] {
   const [, pod, service, namespace, domain] = /^([^.]+)\.([^.]+)\.([^.]+)\.(svc(?:\..+)?)$/.exec(host) ?? [];
   if (pod === undefined) return [];
-  return [`${pod}.${service}`, `${pod}.${service}.${namespace}`, `${service}.${namespace}`, `${service}.${namespace}.${domain}`];
+  return [
+    `${pod}.${service}`,
+    `${pod}.${service}.${namespace}`,
+    `${service}.${namespace}`,
+    `${service}.${namespace}.${domain}`,
+  ];
 }

@@ -49,5 +49,5 @@ test("a restored topic keeps offsets, aborts and settings, takes writes, and out
   await cluster.run(varve.send("copy", { partition: 0, value: "new" }));
   expect(await cluster.run(read(varve, "copy"))).toEqual([...original, "12 new"]);
   const settings = (await cluster.run(admin.describeConfigs("copy"))).filter(({ isSet }) => isSet);
-  expect(settings.map(({ key }) => key).sort()).toEqual(Object.keys(config).sort());
+  expect(settings.map(({ key }) => key).sort()).toEqual([...Object.keys(config), "retention.bytes"].sort());
 });

@@ -129,7 +129,7 @@ describe.each(drivers)("$name", (driver) => {
     const subject = `devices/${victim}/x/a`;
     const watcher = await stage.subscriber(driver, "devices/#", root);
     const readers = [];
-    for (const user of [`${victim}${driver.separator}x`, `${victim}*`]) {
+    for (const user of [`${victim}${driver.separator}x`, `*${victim}`]) {
       await stage.run(security.createUser(user, password));
       readers.push(await stage.subscriber(driver, "devices/#", { user }));
       await publishEach(driver, { user }, subject);

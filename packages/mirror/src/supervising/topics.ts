@@ -93,10 +93,7 @@ export interface TopicSpecs {
  * Reads the topics' settings from the source, and builds the specifications of their local copies.
  * @throws {ClusterError}
  */
-export async function specsOf(
-  { source, signal }: MirrorContext,
-  topics: readonly SourceTopic[],
-): Promise<TopicSpecs> {
+export async function specsOf({ source, signal }: MirrorContext, topics: readonly SourceTopic[]): Promise<TopicSpecs> {
   const found = {
     specs: [] as MirroredTopicSpec[],
     problems: new Map<string, string>(),

@@ -35,8 +35,8 @@ export const fencedCreation: ProductEvent = {
           for (const release of releases) release();
         });
         const whyShort = () => {
+          // The only factor that a workload names is 1.
           for (const { topicId, name, partitions } of site.image.topics.values())
-            // The only factor that a workload names is 1.
             for (const [partition, { replicas }] of partitions)
               if (!earlier.has(topicId) && replicas.length === 2) return `${name}-${partition} has only ${replicas}`;
           return true;

@@ -47,7 +47,9 @@ function runOf(context: RunContext): WorkloadRun {
 
   /** A switch of clusters may leave an unconfirmed message in one queue only, but reorders none. */
   function compare(one: readonly string[], other: readonly string[]): string[] {
-    const recent = ledger.entries.filter(({ sentMs }) => !costs.hasSwitchedSince(sentMs) && !costs.hasPausedSince(sentMs)).map(({ value }) => value);
+    const recent = ledger.entries
+      .filter(({ sentMs }) => !costs.hasSwitchedSince(sentMs) && !costs.hasPausedSince(sentMs))
+      .map(({ value }) => value);
     const partial = recent.filter((value) => one.includes(value) !== other.includes(value));
     const common = other.filter((value) => one.includes(value));
     const moved = one.filter((value) => other.includes(value)).filter((value, at) => value !== common[at]);
