@@ -33,6 +33,7 @@ import { groupApi } from "./groups/group-api.ts";
 import { groupCoordinator } from "./groups/group-coordinator.ts";
 import { PipelineMonitor } from "./groups/pipeline-monitor.ts";
 import { clientApi } from "./handlers/client-api.ts";
+import { committedBounds } from "./handlers/committed-bounds.ts";
 import { logPositions } from "./handlers/log-positions.ts";
 import { producerState } from "./handlers/producer-state.ts";
 import { readIntactBatches } from "./handlers/read-intact-batches.ts";
@@ -436,6 +437,7 @@ export function createBroker(
     reportDuplicate: (report) => duplicates.add(report),
     healthFindings: (signal) => context.health.findings(signal),
     logBounds: localBounds,
+    committedBounds: (ids, signal) => committedBounds(context, ids, signal),
     logSizes: (ids) => logSizes(context, ids),
     producerState: (query) => producerState(context, query),
     checkRemoteSegment: (query, within) => tiering.checkRemoteSegment(query, within),

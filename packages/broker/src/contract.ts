@@ -135,6 +135,8 @@ export interface Broker {
   reportDuplicate(report: DuplicateReport): void;
   /** Returns where the logs that this broker leads start and end. Implements `NodeApi.logBounds`. */
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
+  /** Implements `NodeApi.committedBounds`. */
+  committedBounds(ids: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
   /** Returns the sizes of local logs, and the spare disk space. Implements `NodeApi.logSizes`. */
   logSizes(ids: readonly PartitionId[]): Promise<LogSizes>;
   /** Checks a range of a local log for corruption. Implements `NodeApi.verifyLog`. */

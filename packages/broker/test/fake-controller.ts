@@ -118,6 +118,7 @@ export class FakeController {
         describeNode: async () => ({}) as never,
         probeLink: async (padding) => padding,
         logBounds: unplayed,
+        committedBounds: unplayed,
         producerState: unplayed,
         readIntactBatches: unplayed,
         verifyLog: unplayed,

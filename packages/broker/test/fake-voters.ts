@@ -120,6 +120,7 @@ export function connectTo(voters: readonly FakeVoter[]): ConnectPeer {
     node: {
       describeNode: unplayed,
       logBounds: unplayed,
+      committedBounds: unplayed,
       producerState: unplayed,
       readIntactBatches: unplayed,
       verifyLog: unplayed,

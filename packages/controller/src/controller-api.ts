@@ -14,7 +14,6 @@ import { alterQuotas } from "./decide/alter-quotas.ts";
 import { alterSettings } from "./decide/alter-settings.ts";
 import { alterUsers } from "./decide/alter-users.ts";
 import { confirmRemoval } from "./decide/confirm-removal.ts";
-import { createPartitions } from "./decide/create-partitions.ts";
 import { createTopics, type TopicDefaults } from "./decide/create-topics.ts";
 import { deleteTopics } from "./decide/delete-topics.ts";
 import { setDemoted } from "./decide/demote-broker.ts";
@@ -38,6 +37,7 @@ import { requestSecurityChangesMax, requestTopicsMax } from "./limits.ts";
 import type { LogSurveys, Successors, SurveyRequest } from "./log-survey.ts";
 import type { Quorum } from "./quorum/quorum.ts";
 import type { Sessions } from "./sessions.ts";
+import type { TopicGrowth } from "./topic-growth.ts";
 
 export function controllerApi(
   loop: DecisionLoop,
@@ -48,6 +48,7 @@ export function controllerApi(
   quorum: Pick<Quorum, "addMember" | "committedIndex" | "describe" | "removeMember" | "voters">,
   surveys: LogSurveys,
   judge: NodeJudge,
+  growth: TopicGrowth,
 ): Omit<ControllerApi, keyof BalancingApi> {
   return {
     async registerBroker(registration, signal) {
@@ -108,13 +109,8 @@ export function controllerApi(
     },
     deleteTopics: (topics, signal) => loop.submit((image) => deleteTopics(image, topics), signal),
     createPartitions: (topicName, target, validateOnly, signal) =>
-      loop.submit(
-        (image) =>
-          createPartitions(image, {
-            topicName,
-            validateOnly,
-            ...(typeof target === "number" ? { partitionCount: target } : target),
-          }),
+      growth.grow(
+        { topicName, validateOnly, ...(typeof target === "number" ? { partitionCount: target } : target) },
         signal,
       ),
     async alterConfigs(change, signal) {

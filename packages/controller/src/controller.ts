@@ -38,6 +38,7 @@ import type { Quorum } from "./quorum/quorum.ts";
 import { ShrinkVerifier } from "./shrink-verifier.ts";
 import { Snapshots } from "./snapshots.ts";
 import { StateMachine } from "./state-machine.ts";
+import { type GrowthPorts, TopicGrowth } from "./topic-growth.ts";
 
 export type ControllerPorts = Pick<Ports, "clock" | "entropy" | "logger" | "metrics">;
 
@@ -45,6 +46,7 @@ export interface ControllerOptions {
   readonly nodeId: NodeId;
   /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
+  readonly localBroker?: GrowthPorts["localBroker"];
   /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
   /**
@@ -167,7 +169,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     isServing = isActive;
     if (isActive) tasks.start(state.committed);
     else tasks.stop();
-    for (const part of [judge, balancer, shrinks]) part.setActive(isActive);
+    for (const part of [judge, balancer, shrinks, growth]) part.setActive(isActive);
     publishVoters();
   };
   const resign = (excluded?: readonly NodeId[]) => log.resign(new AbortController().signal, excluded);
@@ -209,6 +211,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     loop,
     image: () => state.committed,
   });
+  const growth: TopicGrowth = new TopicGrowth({ ...options, clock, loop, image: () => state.committed });
   const assignClusterId = (): void => {
     const clusterId = options.clusterId ?? freshUuid(entropy);
     // If this node loses leadership first, the next leader assigns the id.
@@ -251,7 +254,17 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     await log.close();
     identified.reject(new ClusterError("NOT_CONTROLLER", "this controller was closed before it became ready"));
   };
-  const api = controllerApi(loop, tasks.sessions, upgrade, { clock, entropy }, options.defaults, log, surveys, judge);
+  const api = controllerApi(
+    loop,
+    tasks.sessions,
+    upgrade,
+    { clock, entropy },
+    options.defaults,
+    log,
+    surveys,
+    judge,
+    growth,
+  );
 
   return {
     api: { ...shrinks.observing(api), ...balancer.api },

@@ -11,6 +11,7 @@ export const failed: Error[] = [];
 export const options: ControllerOptions = {
   nodeId: 0,
   connect: undefined,
+  localBroker: () => ({ committedBounds: async (ids) => ids.map((id) => ({ id, logStart: 0, highWatermark: 0 })) }),
   sessionTimeoutMs: 6000,
   clusterId,
   defaults: onePartition,

@@ -162,6 +162,7 @@ async function start(
     components.add(
       startController(quorum, ports, {
         ...controllerOptions(config, peers?.connect),
+        localBroker: () => broker,
         clusterId,
         featureLevelMax,
         onStorageFailure,

@@ -29,6 +29,7 @@ export function peerApi(
       probeLink: async (padding) => padding,
       healthFindings: async (signal) => (controllerBudget ?? requireRole(broker, "broker")).healthFindings(signal),
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
+      committedBounds: async (...call) => requireRole(broker, "broker").committedBounds(...call),
       logSizes: async (ids) => requireRole(broker, "broker").logSizes(ids),
       producerState: async (query) => requireRole(broker, "broker").producerState(query),
       checkRemoteSegment: async (...call) => requireRole(broker, "broker").checkRemoteSegment(...call),

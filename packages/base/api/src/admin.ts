@@ -3,6 +3,7 @@
 import type {
   AclResource,
   DemotionCause,
+  Growth,
   NodeId,
   Offset,
   PartitionId,
@@ -214,6 +215,8 @@ export interface TopicDescription {
   readonly name: string;
   readonly topicId: TopicId;
   readonly partitions: readonly PartitionDescription[];
+  /** The topic's growths that retention has not passed, oldest first. Omitted if there are none. */
+  readonly growths?: readonly Growth[] | undefined;
   /** The stream-processing pipeline that owns the topic, if it is a changelog or a repartition topic. */
   readonly pipeline?: PipelineTopic | undefined;
 }

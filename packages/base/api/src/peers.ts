@@ -219,6 +219,11 @@ export interface NodeApi extends MirrorPeerApi {
    */
   logBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
   /**
+   * Like `logBounds`, but the node first applies all committed metadata, and then waits until the records that it
+   * has appended are committed.
+   */
+  committedBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
+  /**
    * Returns how far local logs reach, for an election. It is served even before the broker registers, and omits
    * logs that are missing, offline or corrupt. It fsyncs the logs first, but responds without the fsyncs of a slow
    * disk.

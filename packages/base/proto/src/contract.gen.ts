@@ -1380,6 +1380,20 @@ export interface ExportedTopic {
   _stagedSince?: "stagedSince" | undefined;
 }
 
+export interface GrowthInput {
+  /**
+   * For each partition that the topic had, its first offset after the growth.
+   */
+  points?: readonly number[] | undefined;
+}
+
+export interface Growth {
+  /**
+   * For each partition that the topic had, its first offset after the growth.
+   */
+  points: readonly number[];
+}
+
 export interface HealthFindingInput {
   /**
    * A stable name for programs, such as "disk-full".
@@ -2728,6 +2742,10 @@ export interface TopicDescriptionInput {
   topicId?: Uint8Array | undefined;
   partitions?: readonly PartitionDescriptionInput[] | undefined;
   pipeline?: PipelineTopicInput | null | undefined;
+  /**
+   * The increases of the partition count that retention has not passed, oldest first.
+   */
+  growths?: readonly GrowthInput[] | undefined;
 }
 
 export interface TopicDescription {
@@ -2736,6 +2754,10 @@ export interface TopicDescription {
   topicId: Uint8Array;
   partitions: readonly PartitionDescription[];
   pipeline: PipelineTopic | null;
+  /**
+   * The increases of the partition count that retention has not passed, oldest first.
+   */
+  growths: readonly Growth[];
 }
 
 export interface TopicSummaryInput {
@@ -3278,6 +3300,26 @@ export interface CheckRemoteSegmentResponseInput {
 }
 
 export interface CheckRemoteSegmentResponse {
+}
+
+/**
+ * Waits until the node has applied all committed metadata, and has committed the records that it has appended.
+ */
+export interface CommittedBoundsRequestInput {
+  /**
+   * At most 1,000.
+   */
+  partitions?: readonly LogBoundsPartitionInput[] | undefined;
+}
+
+/**
+ * Waits until the node has applied all committed metadata, and has committed the records that it has appended.
+ */
+export interface CommittedBoundsRequest {
+  /**
+   * At most 1,000.
+   */
+  partitions: readonly LogBoundsPartition[];
 }
 
 export interface CommittedIndexRequestInput {
@@ -9274,6 +9316,36 @@ export interface Generation {
   salt: number;
 }
 
+/**
+ * Replaces what is known of a topic's growths.
+ */
+export interface GrowthRecordInput {
+  topicId?: Uint8Array | undefined;
+  /**
+   * Oldest first.
+   */
+  growths?: readonly StoredGrowthInput[] | undefined;
+  /**
+   * While the points of a new growth are collected, the count that it leads to; otherwise 0.
+   */
+  growingTo?: number | undefined;
+}
+
+/**
+ * Replaces what is known of a topic's growths.
+ */
+export interface GrowthRecord {
+  topicId: Uint8Array;
+  /**
+   * Oldest first.
+   */
+  growths: readonly StoredGrowth[];
+  /**
+   * While the points of a new growth are collected, the count that it leads to; otherwise 0.
+   */
+  growingTo: number;
+}
+
 export interface MetadataRecordInput {
   cluster?: ClusterRecordInput | null | undefined;
   broker?: BrokerRecordInput | null | undefined;
@@ -9308,7 +9380,11 @@ export interface MetadataRecordInput {
    */
   balancePlan?: BalancePlanRecordInput | null | undefined;
   retiredBroker?: RetiredBrokerRecordInput | null | undefined;
-  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel"|"user"|"removeUser"|"acl"|"removeAcl"|"quota"|"setting"|"balancePlan"|"retiredBroker" | undefined;
+  /**
+   * Needs feature level 9.
+   */
+  growth?: GrowthRecordInput | null | undefined;
+  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel"|"user"|"removeUser"|"acl"|"removeAcl"|"quota"|"setting"|"balancePlan"|"retiredBroker"|"growth" | undefined;
 }
 
 export interface MetadataRecord {
@@ -9345,7 +9421,11 @@ export interface MetadataRecord {
    */
   balancePlan?: BalancePlanRecord | null | undefined;
   retiredBroker?: RetiredBrokerRecord | null | undefined;
-  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel"|"user"|"removeUser"|"acl"|"removeAcl"|"quota"|"setting"|"balancePlan"|"retiredBroker" | undefined;
+  /**
+   * Needs feature level 9.
+   */
+  growth?: GrowthRecord | null | undefined;
+  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel"|"user"|"removeUser"|"acl"|"removeAcl"|"quota"|"setting"|"balancePlan"|"retiredBroker"|"growth" | undefined;
 }
 
 /**
@@ -9714,6 +9794,20 @@ export interface StoredCredential {
   iterations: number;
   storedKey: Uint8Array;
   serverKey: Uint8Array;
+}
+
+export interface StoredGrowthInput {
+  /**
+   * For each partition that the topic had, its first offset after the growth.
+   */
+  points?: readonly number[] | undefined;
+}
+
+export interface StoredGrowth {
+  /**
+   * For each partition that the topic had, its first offset after the growth.
+   */
+  points: readonly number[];
 }
 
 /**

@@ -1071,6 +1071,7 @@ return MetadataVersion;
 v1.TopicDescription = (function() {
 function TopicDescription(p) {
 this.partitions = [];
+this.growths = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -1081,6 +1082,7 @@ TopicDescription.prototype.name = "";
 TopicDescription.prototype.topicId = $util.newBuffer([]);
 TopicDescription.prototype.partitions = $util.emptyArray;
 TopicDescription.prototype.pipeline = null;
+TopicDescription.prototype.growths = $util.emptyArray;
 TopicDescription.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -1100,6 +1102,10 @@ $root.varve.v1.PartitionDescription.encode(m.partitions[i], w.uint32(34).fork(),
 }
 if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline"))
 $root.varve.v1.PipelineTopic.encode(m.pipeline, w.uint32(42).fork(), q + 1).ldelim();
+if (m.growths != null && m.growths.length) {
+for (var i = 0; i < m.growths.length; ++i)
+$root.varve.v1.Growth.encode(m.growths[i], w.uint32(50).fork(), q + 1).ldelim();
+}
 return w;
 };
 TopicDescription.decode = function decode(r, l, e, n) {
@@ -1137,6 +1143,12 @@ case 5: {
 m.pipeline = $root.varve.v1.PipelineTopic.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
+case 6: {
+if (!(m.growths && m.growths.length))
+m.growths = [];
+m.growths.push($root.varve.v1.Growth.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -1154,6 +1166,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.partitions = [];
+d.growths = [];
 }
 if (o.defaults) {
 d.error = null;
@@ -1185,9 +1198,96 @@ d.partitions[j] = $root.varve.v1.PartitionDescription.toObject(m.partitions[j], 
 if (m.pipeline != null && Object.hasOwnProperty.call(m, "pipeline")) {
 d.pipeline = $root.varve.v1.PipelineTopic.toObject(m.pipeline, o, q + 1);
 }
+if (m.growths && m.growths.length) {
+d.growths = [];
+for (var j = 0; j < m.growths.length; ++j) {
+d.growths[j] = $root.varve.v1.Growth.toObject(m.growths[j], o, q + 1);
+}
+}
 return d;
 };
 return TopicDescription;
+})();
+v1.Growth = (function() {
+function Growth(p) {
+this.points = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Growth.prototype.points = $util.emptyArray;
+Growth.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.points != null && m.points.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.points.length; ++i)
+w.int64(m.points[i]);
+w.ldelim();
+}
+return w;
+};
+Growth.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Growth();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.points && m.points.length))
+m.points = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.points.push(r.int64());
+} else
+m.points.push(r.int64());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Growth.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.points = [];
+}
+if (m.points && m.points.length) {
+d.points = [];
+for (var j = 0; j < m.points.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.points[j] = typeof m.points[j] === "number" ? BigInt(m.points[j]) : $util.Long.fromBits(m.points[j].low >>> 0, m.points[j].high >>> 0, false).toBigInt();
+else if (typeof m.points[j] === "number")
+d.points[j] = o.longs === String ? String(m.points[j]) : m.points[j];
+else
+d.points[j] = o.longs === String ? $util.Long.prototype.toString.call(m.points[j]) : o.longs === Number ? new $util.LongBits(m.points[j].low >>> 0, m.points[j].high >>> 0).toNumber() : m.points[j];
+}
+}
+return d;
+};
+return Growth;
 })();
 v1.PartitionDescription = (function() {
 function PartitionDescription(p) {
@@ -18736,6 +18836,75 @@ return d;
 };
 return LogBoundsResult;
 })();
+v1.CommittedBoundsRequest = (function() {
+function CommittedBoundsRequest(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommittedBoundsRequest.prototype.partitions = $util.emptyArray;
+CommittedBoundsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.LogBoundsPartition.encode(m.partitions[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CommittedBoundsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedBoundsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.LogBoundsPartition.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommittedBoundsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.LogBoundsPartition.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+return CommittedBoundsRequest;
+})();
 v1.LogSizesRequest = (function() {
 function LogSizesRequest(p) {
 this.partitions = [];
@@ -30355,9 +30524,10 @@ MetadataRecord.prototype.quota = null;
 MetadataRecord.prototype.setting = null;
 MetadataRecord.prototype.balancePlan = null;
 MetadataRecord.prototype.retiredBroker = null;
+MetadataRecord.prototype.growth = null;
 var $oneOfFields;
 Object.defineProperty(MetadataRecord.prototype, "kind", {
-get: $util.oneOfGetter($oneOfFields = ["cluster", "broker", "topic", "partition", "partitionChange", "removeTopic", "topicConfig", "producerIds", "removedTopic", "removeBroker", "brokerEpochs", "controllers", "featureLevel", "user", "removeUser", "acl", "removeAcl", "quota", "setting", "balancePlan", "retiredBroker"]),
+get: $util.oneOfGetter($oneOfFields = ["cluster", "broker", "topic", "partition", "partitionChange", "removeTopic", "topicConfig", "producerIds", "removedTopic", "removeBroker", "brokerEpochs", "controllers", "featureLevel", "user", "removeUser", "acl", "removeAcl", "quota", "setting", "balancePlan", "retiredBroker", "growth"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 MetadataRecord.encode = function encode(m, w, q) {
@@ -30409,6 +30579,8 @@ if (m.balancePlan != null && Object.hasOwnProperty.call(m, "balancePlan"))
 $root.varve.v1.BalancePlanRecord.encode(m.balancePlan, w.uint32(162).fork(), q + 1).ldelim();
 if (m.retiredBroker != null && Object.hasOwnProperty.call(m, "retiredBroker"))
 $root.varve.v1.RetiredBrokerRecord.encode(m.retiredBroker, w.uint32(170).fork(), q + 1).ldelim();
+if (m.growth != null && Object.hasOwnProperty.call(m, "growth"))
+$root.varve.v1.GrowthRecord.encode(m.growth, w.uint32(178).fork(), q + 1).ldelim();
 return w;
 };
 MetadataRecord.decode = function decode(r, l, e, n) {
@@ -30506,6 +30678,10 @@ break;
 }
 case 21: {
 m.retiredBroker = $root.varve.v1.RetiredBrokerRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 22: {
+m.growth = $root.varve.v1.GrowthRecord.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
 default:
@@ -30627,6 +30803,11 @@ if (m.retiredBroker != null && Object.hasOwnProperty.call(m, "retiredBroker")) {
 d.retiredBroker = $root.varve.v1.RetiredBrokerRecord.toObject(m.retiredBroker, o, q + 1);
 if (o.oneofs)
 d.kind = "retiredBroker";
+}
+if (m.growth != null && Object.hasOwnProperty.call(m, "growth")) {
+d.growth = $root.varve.v1.GrowthRecord.toObject(m.growth, o, q + 1);
+if (o.oneofs)
+d.kind = "growth";
 }
 return d;
 };
@@ -31643,6 +31824,186 @@ d.relaxedUntilEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.
 return d;
 };
 return TopicRecord;
+})();
+v1.GrowthRecord = (function() {
+function GrowthRecord(p) {
+this.growths = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+GrowthRecord.prototype.topicId = $util.newBuffer([]);
+GrowthRecord.prototype.growths = $util.emptyArray;
+GrowthRecord.prototype.growingTo = 0;
+GrowthRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.growths != null && m.growths.length) {
+for (var i = 0; i < m.growths.length; ++i)
+$root.varve.v1.StoredGrowth.encode(m.growths[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+if (m.growingTo != null && Object.hasOwnProperty.call(m, "growingTo"))
+w.uint32(24).int32(m.growingTo);
+return w;
+};
+GrowthRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GrowthRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+if (!(m.growths && m.growths.length))
+m.growths = [];
+m.growths.push($root.varve.v1.StoredGrowth.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+m.growingTo = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+GrowthRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.growths = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.growingTo = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.growths && m.growths.length) {
+d.growths = [];
+for (var j = 0; j < m.growths.length; ++j) {
+d.growths[j] = $root.varve.v1.StoredGrowth.toObject(m.growths[j], o, q + 1);
+}
+}
+if (m.growingTo != null && Object.hasOwnProperty.call(m, "growingTo")) {
+d.growingTo = m.growingTo;
+}
+return d;
+};
+return GrowthRecord;
+})();
+v1.StoredGrowth = (function() {
+function StoredGrowth(p) {
+this.points = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StoredGrowth.prototype.points = $util.emptyArray;
+StoredGrowth.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.points != null && m.points.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.points.length; ++i)
+w.int64(m.points[i]);
+w.ldelim();
+}
+return w;
+};
+StoredGrowth.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoredGrowth();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.points && m.points.length))
+m.points = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.points.push(r.int64());
+} else
+m.points.push(r.int64());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StoredGrowth.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.points = [];
+}
+if (m.points && m.points.length) {
+d.points = [];
+for (var j = 0; j < m.points.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.points[j] = typeof m.points[j] === "number" ? BigInt(m.points[j]) : $util.Long.fromBits(m.points[j].low >>> 0, m.points[j].high >>> 0, false).toBigInt();
+else if (typeof m.points[j] === "number")
+d.points[j] = o.longs === String ? String(m.points[j]) : m.points[j];
+else
+d.points[j] = o.longs === String ? $util.Long.prototype.toString.call(m.points[j]) : o.longs === Number ? new $util.LongBits(m.points[j].low >>> 0, m.points[j].high >>> 0).toNumber() : m.points[j];
+}
+}
+return d;
+};
+return StoredGrowth;
 })();
 v1.PartitionRecord = (function() {
 function PartitionRecord(p) {

@@ -173,12 +173,13 @@ function summarize(topic: TopicImage): TopicSummary {
 }
 
 function describe(topic: TopicImage): TopicDescription {
-  const { name, topicId, partitions } = topic;
+  const { name, topicId, partitions, growths } = topic;
   const pipeline = pipelineTopicOf(topic);
   return {
     name,
     topicId,
     ...(pipeline && { pipeline }),
+    ...(growths && { growths }),
     partitions: [...partitions].map(
       ([partition, { leader, leaderEpoch, replicas, inSyncReplicas, targetReplicas }]) => ({
         partition,

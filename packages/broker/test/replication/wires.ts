@@ -106,6 +106,7 @@ export class Wires {
         node: {
           describeNode: unused,
           logBounds: unused,
+          committedBounds: unused,
           producerState: unused,
           readIntactBatches: unused,
           verifyLog: unused,

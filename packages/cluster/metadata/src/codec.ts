@@ -1,7 +1,7 @@
 // Converts metadata records to and from protobuf (proto/varve/v1/metadata.proto). Both directions
 // validate against record-rules.ts, so an unreadable record is never written.
 
-import type { Demotion, TopicId } from "@varve/model";
+import type { Demotion, Offset, TopicId } from "@varve/model";
 import {
   ClusterError,
   InvariantError,
@@ -81,6 +81,8 @@ function toMessage(record: MetadataRecord): contract.MetadataRecordInput {
       return { controllers: { controllers: record.controllers } };
     case "topic":
       return { topic: { ...record, topicId: uuidFromText(record.topicId) } };
+    case "growth":
+      return { growth: { ...record, topicId: uuidFromText(record.topicId) } };
     case "partition":
       return { partition: partitionMessage(record) };
     case "partition-change":
@@ -147,6 +149,11 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
   if (message.topic != null) {
     const { topicId: id, name, relaxedUntilEpoch } = message.topic;
     return { kind: "topic", topicId: topicId(id), name, ...(relaxedUntilEpoch === 0 ? {} : { relaxedUntilEpoch }) };
+  }
+  if (message.growth != null) {
+    const { topicId: id, growingTo } = message.growth;
+    const growths = message.growth.growths.map(({ points }) => ({ points: points as Offset[] }));
+    return { kind: "growth", topicId: topicId(id), growths, ...(growingTo !== 0 && { growingTo }) };
   }
   if (message.partition != null) return { kind: "partition", ...partitionOf(message.partition) };
   if (message.partitionChange != null) return { kind: "partition-change", ...partitionOf(message.partitionChange) };

@@ -7,6 +7,7 @@ import {
   defaults,
   featureLevels,
   type Generation,
+  type Growth,
   type ListenerId,
   type NamedListener,
   type NodeId,
@@ -80,6 +81,13 @@ export interface TopicImage {
    * Brokers registered up to this epoch may have acknowledged unsynced records.
    */
   readonly relaxedUntilEpoch: number;
+  /** The topic's growths that retention has not passed, oldest first. Omitted if there are none. */
+  readonly growths?: readonly Growth[];
+  /**
+   * While the controller collects the points of a new growth, the partition count that it leads to. Leaders then
+   * append no batch that the SDK placed by key.
+   */
+  readonly growingTo?: number;
 }
 
 export interface MetadataImage {

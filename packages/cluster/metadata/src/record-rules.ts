@@ -7,6 +7,7 @@ import {
   configValueLengthMax,
   demotionCauses,
   evidenceLengthMax,
+  growthPointsMax,
   hostOf,
   mirrorValueLengthMax,
   type NamedListener,
@@ -23,6 +24,7 @@ import { balanceRecordProblem } from "./balance-records.ts";
 import type {
   BrokerRecord,
   ControllersRecord,
+  GrowthRecord,
   MetadataRecord,
   PartitionChangeRecord,
   PartitionRecord,
@@ -67,6 +69,8 @@ export function recordProblem(record: MetadataRecord): string | undefined {
         thrownBy("name", () => validateTopicName(record.name)) ??
         (record.relaxedUntilEpoch === undefined ? undefined : positive("relaxed_until_epoch", record.relaxedUntilEpoch))
       );
+    case "growth":
+      return growthProblem(record);
     case "partition":
     case "partition-change":
       return partitionProblem(record);
@@ -209,6 +213,15 @@ function addressProblem({ controllers }: ControllersRecord): string | undefined 
     if (problem !== undefined) return problem;
   }
   return undefined;
+}
+
+function growthProblem({ growths, growingTo = 0 }: GrowthRecord): string | undefined {
+  if (growths.some(({ points }, at) => points.length <= (growths[at - 1]?.points.length ?? 0)))
+    return "each of growths must have more points than the one before it";
+  const points = growths.flatMap((growth) => growth.points);
+  if (points.length > growthPointsMax) return `growths have ${points.length} points, the limit is ${growthPointsMax}`;
+  if (!points.every((point) => Number.isSafeInteger(point) && point >= 0)) return "points must be offsets";
+  return int32("growing_to", growingTo);
 }
 
 function partitionProblem(record: PartitionRecord | PartitionChangeRecord): string | undefined {

@@ -5,6 +5,7 @@ import type {
   Acl,
   Demotion,
   Generation,
+  Growth,
   NamedListener,
   NodeId,
   QuotaEntity,
@@ -106,6 +107,16 @@ export interface TopicRecord {
    * snapshots, and is omitted when 0.
    */
   readonly relaxedUntilEpoch?: number;
+}
+
+/** Replaces what is known of a topic's growths. Written only from feature level 9. */
+export interface GrowthRecord {
+  readonly kind: "growth";
+  readonly topicId: TopicId;
+  /** See `TopicImage.growths`. */
+  readonly growths: readonly Growth[];
+  /** See `TopicImage.growingTo`. */
+  readonly growingTo?: number;
 }
 
 /** A partition's replicas, ISR and leader. */
@@ -254,6 +265,7 @@ export type MetadataRecord =
   | BrokerEpochsRecord
   | ControllersRecord
   | TopicRecord
+  | GrowthRecord
   | PartitionRecord
   | PartitionChangeRecord
   | RemoveTopicRecord

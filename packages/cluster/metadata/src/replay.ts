@@ -9,6 +9,7 @@ import type {
   BrokerEpochsRecord,
   BrokerRecord,
   ClusterRecord,
+  GrowthRecord,
   MetadataRecord,
   PartitionChangeRecord,
   PartitionRecord,
@@ -48,6 +49,8 @@ export function replay(image: MetadataImage, record: MetadataRecord): MetadataIm
       return { ...image, controllers: record.controllers };
     case "topic":
       return replayTopic(image, record);
+    case "growth":
+      return replayGrowth(image, record);
     case "partition":
       return replayPartition(image, record);
     case "partition-change":
@@ -148,6 +151,13 @@ function replayTopic(image: MetadataImage, { topicId, name, relaxedUntilEpoch = 
     topicIds: image.topicIds.set(name, topicId),
     collidingNames: canCollide(name) ? image.collidingNames.set(unifiedName(name), name) : image.collidingNames,
   };
+}
+
+function replayGrowth(image: MetadataImage, { topicId, kind, growths, growingTo }: GrowthRecord): MetadataImage {
+  const { growths: _, growingTo: __, ...topic } = requireTopic(image, topicId, kind);
+  const formerCount = growths.at(-1)?.points.length ?? 0;
+  invariant(formerCount < topic.partitions.size, `${topic.name} has not grown beyond ${formerCount} partitions`);
+  return withTopic(image, { ...topic, ...(growths.length > 0 && { growths }), ...(growingTo && { growingTo }) });
 }
 
 function replayPartition(image: MetadataImage, record: PartitionRecord): MetadataImage {

@@ -22,7 +22,8 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
     for (const [resourceName, texts] of image.settings[resourceType])
       for (const [key, value] of texts) yield { kind: "setting", resourceType, resourceName, key, value };
   }
-  for (const { topicId, name, configTexts, partitions, formerReplicas, relaxedUntilEpoch } of image.topics.values()) {
+  for (const topic of image.topics.values()) {
+    const { topicId, name, configTexts, partitions, formerReplicas, relaxedUntilEpoch, growths, growingTo } = topic;
     yield { kind: "topic", topicId, name, ...(relaxedUntilEpoch === 0 ? {} : { relaxedUntilEpoch }) };
     for (const [key, value] of configTexts) yield { kind: "topic-config", topicId, key, value };
     for (const [partition, state] of partitions) {
@@ -37,6 +38,8 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
       yield { kind: "partition", topicId, partition, ...before };
       yield { kind: "partition-change", topicId, partition, ...state };
     }
+    if (growths || growingTo)
+      yield { kind: "growth", topicId, growths: growths ?? [], ...(growingTo && { growingTo }) };
   }
   for (const [topicId, holders] of image.removedTopics) yield { kind: "removed-topic", topicId, holders };
   if (image.balancePlan !== undefined) yield { kind: "balance-plan", plan: image.balancePlan };

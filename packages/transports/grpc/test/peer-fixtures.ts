@@ -127,6 +127,7 @@ export class PlayedNode {
       node: {
         describeNode: () => Promise.reject(new Error("not played")),
         logBounds: async () => [],
+        committedBounds: async () => [],
         producerState: async ({ offset }) => ({ offset }),
         verifyLog: async ({ fromOffset }) => ({ nextOffset: fromOffset, logEnd: fromOffset }),
         locateNode: async () => [],

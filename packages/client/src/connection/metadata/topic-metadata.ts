@@ -2,7 +2,7 @@
 // partition keeps the newest leader state seen.
 
 import type { RecordLimits, TopicDescription, TopicOutcome } from "@varve/api";
-import type { Failure, NodeId, TopicId } from "@varve/model";
+import type { Failure, Growth, NodeId, TopicId } from "@varve/model";
 
 export interface PartitionMetadata {
   /** The partition's leader. Undefined if it has none. */
@@ -16,6 +16,8 @@ export interface TopicMetadata {
   readonly topicId: TopicId;
   /** The metadata of each partition. The array stays the same object while no partition changes. */
   readonly partitions: readonly PartitionMetadata[];
+  /** The growths that led to `partitions`, and that retention has not passed. Undefined if there are none. */
+  readonly growths?: readonly Growth[] | undefined;
   /** The limits as of `fetchedAtMs`. Undefined if the broker runs 0.5.0. */
   readonly recordLimits?: RecordLimits | undefined;
   /** The monotonic time at which a broker last confirmed this topic's metadata. */
@@ -57,10 +59,20 @@ export function mergeTopic(
     };
   }
   const { topicId, partitions: described } = response.value;
-  const before = known?.kind === "known" && known.topicId === topicId ? known.partitions : [];
+  const same = known?.kind === "known" && known.topicId === topicId ? known : undefined;
+  const before = same?.partitions ?? [];
+  const { growths } = described.length < before.length ? same! : response.value;
   const partitions = newestOf(before, described);
   return {
-    topic: { kind: "known", name, topicId, partitions, recordLimits: response.recordLimits, fetchedAtMs: nowMs },
+    topic: {
+      kind: "known",
+      name,
+      topicId,
+      partitions,
+      growths,
+      recordLimits: response.recordLimits,
+      fetchedAtMs: nowMs,
+    },
     hasChanged: partitions !== before,
   };
 }

@@ -125,6 +125,14 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
     resultBounds: { results: entriesMax },
     send: async (call, partitions) => (await inChunks(partitions, call)).flat(),
   },
+  committedBounds: {
+    route: "leader",
+    request: ["partitions"],
+    bounds: { partitions: entriesMax },
+    result: "results",
+    resultBounds: { results: entriesMax },
+    send: async (call, partitions) => (await inChunks(partitions, call)).flat(),
+  },
   logPositions: {
     route: "any",
     request: ["queries"],

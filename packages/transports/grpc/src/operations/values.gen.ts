@@ -10,7 +10,7 @@ import { type Bounds, type Rpc, rpc, type ValueCodec, withinBound } from "./rpc.
 export interface AdminService {
   readonly describeCluster: Rpc<ValueCodec<DescribeClusterRequestInput, DescribeClusterRequest, never>, ValueCodec<DescribeClusterResponseInput, DescribeClusterResponse, "brokers">>;
   readonly listTopics: Rpc<ValueCodec<ListTopicsRequestInput, ListTopicsRequest, never>, ValueCodec<ListTopicsResponseInput, ListTopicsResponse, "topics">>;
-  readonly describeTopics: Rpc<ValueCodec<DescribeTopicsRequestInput, DescribeTopicsRequest, "names" | "topicIds">, ValueCodec<DescribeTopicsResponseInput, DescribeTopicsResponse, "topics" | "recordLimits" | "partitions" | "replicas" | "inSyncReplicas" | "targetReplicas">>;
+  readonly describeTopics: Rpc<ValueCodec<DescribeTopicsRequestInput, DescribeTopicsRequest, "names" | "topicIds">, ValueCodec<DescribeTopicsResponseInput, DescribeTopicsResponse, "topics" | "recordLimits" | "partitions" | "growths" | "replicas" | "inSyncReplicas" | "targetReplicas" | "points">>;
   readonly createTopics: Rpc<ValueCodec<CreateTopicsRequestInput, CreateTopicsRequest, "topics" | "assignments" | "replicas">, ValueCodec<CreateTopicsResponseInput, CreateTopicsResponse, "topics">>;
   readonly deleteTopics: Rpc<ValueCodec<DeleteTopicsRequestInput, DeleteTopicsRequest, "names" | "topicIds">, ValueCodec<DeleteTopicsResponseInput, DeleteTopicsResponse, "topics">>;
   readonly createPartitions: Rpc<ValueCodec<CreatePartitionsRequestInput, CreatePartitionsRequest, "assignments" | "replicas">, ValueCodec<CreatePartitionsResponseInput, CreatePartitionsResponse, never>>;
@@ -346,6 +346,7 @@ export interface ClusterService {
   readonly describeNode: Rpc<ValueCodec<DescribeNodeRequestInput, DescribeNodeRequest, never>, ValueCodec<DescribeNodeResponseInput, DescribeNodeResponse, never>>;
   readonly probeLink: Rpc<ValueCodec<ProbeLinkRequestInput, ProbeLinkRequest, never>, ValueCodec<ProbeLinkResponseInput, ProbeLinkResponse, never>>;
   readonly logBounds: Rpc<ValueCodec<LogBoundsRequestInput, LogBoundsRequest, "partitions">, ValueCodec<LogBoundsResponseInput, LogBoundsResponse, "results">>;
+  readonly committedBounds: Rpc<ValueCodec<CommittedBoundsRequestInput, CommittedBoundsRequest, "partitions">, ValueCodec<LogBoundsResponseInput, LogBoundsResponse, "results">>;
   readonly logPositions: Rpc<ValueCodec<LogPositionsRequestInput, LogPositionsRequest, "queries">, ValueCodec<LogPositionsResponseInput, LogPositionsResponse, "positions">>;
   readonly logSizes: Rpc<ValueCodec<LogSizesRequestInput, LogSizesRequest, "partitions">, ValueCodec<LogSizesResponseInput, LogSizesResponse, "sizes">>;
   readonly producerState: Rpc<ValueCodec<ProducerStateRequestInput, ProducerStateRequest, never>, ValueCodec<ProducerStateResponseInput, ProducerStateResponse, never>>;
@@ -401,6 +402,7 @@ return {
   describeNode: rpc(proto.clusterMethods.DescribeNode, toDescribeNodeRequest, fromDescribeNodeRequest, toDescribeNodeResponse, fromDescribeNodeResponse),
   probeLink: rpc(proto.clusterMethods.ProbeLink, toProbeLinkRequest, fromProbeLinkRequest, toProbeLinkResponse, fromProbeLinkResponse),
   logBounds: rpc(proto.clusterMethods.LogBounds, toLogBoundsRequest, fromLogBoundsRequest, toLogBoundsResponse, fromLogBoundsResponse),
+  committedBounds: rpc(proto.clusterMethods.CommittedBounds, toCommittedBoundsRequest, fromCommittedBoundsRequest, toLogBoundsResponse, fromLogBoundsResponse),
   logPositions: rpc(proto.clusterMethods.LogPositions, toLogPositionsRequest, fromLogPositionsRequest, toLogPositionsResponse, fromLogPositionsResponse),
   logSizes: rpc(proto.clusterMethods.LogSizes, toLogSizesRequest, fromLogSizesRequest, toLogSizesResponse, fromLogSizesResponse),
   producerState: rpc(proto.clusterMethods.ProducerState, toProducerStateRequest, fromProducerStateRequest, toProducerStateResponse, fromProducerStateResponse),
@@ -685,12 +687,14 @@ export type TopicDescription = api.Outcome<{
   readonly topicId: TopicId;
   readonly partitions: readonly PartitionDescription[];
   readonly pipeline?: PipelineTopic;
+  readonly growths?: readonly Growth[];
 }>;
 export type TopicDescriptionInput = api.Outcome<{
   readonly name?: string | undefined;
   readonly topicId?: TopicId | undefined;
   readonly partitions?: readonly PartitionDescriptionInput[] | undefined;
   readonly pipeline?: PipelineTopicInput | undefined;
+  readonly growths?: readonly GrowthInput[] | undefined;
 }>;
 export function toTopicDescription(message: contract.TopicDescription, bounds: Bounds): TopicDescription {
 return toOutcome(message, () => ({
@@ -698,6 +702,7 @@ return toOutcome(message, () => ({
   topicId: toTopicId(message.topicId, "topic_id"),
   partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toPartitionDescription(item, bounds)),
   ...(message.pipeline != null && { pipeline: toPipelineTopic(message.pipeline, bounds) }),
+  ...(message.growths.length > 0 && { growths: withinBound(message.growths, "growths", bounds.growths).map((item) => toGrowth(item, bounds)) }),
 }));
 }
 export function fromTopicDescription(value: TopicDescriptionInput): contract.TopicDescriptionInput {
@@ -706,6 +711,7 @@ return fromOutcome(value, (value) => ({
   topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionDescription(item)),
   pipeline: value.pipeline === undefined ? undefined : fromPipelineTopic(value.pipeline),
+  growths: value.growths === undefined ? undefined : value.growths.map((item) => fromGrowth(item)),
 }));
 }
 
@@ -743,6 +749,23 @@ return {
   replicas: value.replicas,
   inSyncReplicas: value.inSyncReplicas,
   targetReplicas: value.targetReplicas,
+};
+}
+
+export type Growth = {
+  readonly points: readonly Offset[];
+};
+export type GrowthInput = {
+  readonly points?: readonly number[] | undefined;
+};
+export function toGrowth(message: contract.Growth, bounds: Bounds): Growth {
+return {
+  points: withinBound(message.points, "points", bounds.points).map((item) => toOffset(item, "points")),
+};
+}
+export function fromGrowth(value: GrowthInput): contract.GrowthInput {
+return {
+  points: value.points,
 };
 }
 
@@ -10647,6 +10670,23 @@ return {
 };
 }
 export function fromLogBoundsRequest(value: LogBoundsRequestInput): contract.LogBoundsRequestInput {
+return {
+  partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionId(item)),
+};
+}
+
+export type CommittedBoundsRequest = {
+  readonly partitions: readonly PartitionId[];
+};
+export type CommittedBoundsRequestInput = {
+  readonly partitions?: readonly PartitionId[] | undefined;
+};
+export function toCommittedBoundsRequest(message: contract.CommittedBoundsRequest, bounds: Bounds): CommittedBoundsRequest {
+return {
+  partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toPartitionId(item)),
+};
+}
+export function fromCommittedBoundsRequest(value: CommittedBoundsRequestInput): contract.CommittedBoundsRequestInput {
 return {
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionId(item)),
 };
