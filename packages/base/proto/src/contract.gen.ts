@@ -3322,6 +3322,20 @@ export interface CommittedBoundsRequest {
   partitions: readonly LogBoundsPartition[];
 }
 
+export interface CommittedBoundsResponseInput {
+  /**
+   * Only partitions that the node leads, and whose records were committed in time.
+   */
+  results?: readonly LogBoundsResultInput[] | undefined;
+}
+
+export interface CommittedBoundsResponse {
+  /**
+   * Only partitions that the node leads, and whose records were committed in time.
+   */
+  results: readonly LogBoundsResult[];
+}
+
 export interface CommittedIndexRequestInput {
 }
 

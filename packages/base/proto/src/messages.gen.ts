@@ -18905,6 +18905,75 @@ return d;
 };
 return CommittedBoundsRequest;
 })();
+v1.CommittedBoundsResponse = (function() {
+function CommittedBoundsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommittedBoundsResponse.prototype.results = $util.emptyArray;
+CommittedBoundsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.LogBoundsResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CommittedBoundsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedBoundsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.LogBoundsResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommittedBoundsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.LogBoundsResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+return CommittedBoundsResponse;
+})();
 v1.LogSizesRequest = (function() {
 function LogSizesRequest(p) {
 this.partitions = [];

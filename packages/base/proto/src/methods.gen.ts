@@ -316,7 +316,7 @@ export const clusterMethods: {
   readonly DescribeNode: MethodCodec<contract.DescribeNodeRequestInput, contract.DescribeNodeRequest, contract.DescribeNodeResponseInput, contract.DescribeNodeResponse>;
   readonly ProbeLink: MethodCodec<contract.ProbeLinkRequestInput, contract.ProbeLinkRequest, contract.ProbeLinkResponseInput, contract.ProbeLinkResponse>;
   readonly LogBounds: MethodCodec<contract.LogBoundsRequestInput, contract.LogBoundsRequest, contract.LogBoundsResponseInput, contract.LogBoundsResponse>;
-  readonly CommittedBounds: MethodCodec<contract.CommittedBoundsRequestInput, contract.CommittedBoundsRequest, contract.LogBoundsResponseInput, contract.LogBoundsResponse>;
+  readonly CommittedBounds: MethodCodec<contract.CommittedBoundsRequestInput, contract.CommittedBoundsRequest, contract.CommittedBoundsResponseInput, contract.CommittedBoundsResponse>;
   readonly LogPositions: MethodCodec<contract.LogPositionsRequestInput, contract.LogPositionsRequest, contract.LogPositionsResponseInput, contract.LogPositionsResponse>;
   readonly LogSizes: MethodCodec<contract.LogSizesRequestInput, contract.LogSizesRequest, contract.LogSizesResponseInput, contract.LogSizesResponse>;
   readonly ProducerState: MethodCodec<contract.ProducerStateRequestInput, contract.ProducerStateRequest, contract.ProducerStateResponseInput, contract.ProducerStateResponse>;
@@ -370,7 +370,7 @@ export const clusterMethods: {
   DescribeNode: ["DescribeNodeRequest", "DescribeNodeResponse"],
   ProbeLink: ["ProbeLinkRequest", "ProbeLinkResponse"],
   LogBounds: ["LogBoundsRequest", "LogBoundsResponse"],
-  CommittedBounds: ["CommittedBoundsRequest", "LogBoundsResponse"],
+  CommittedBounds: ["CommittedBoundsRequest", "CommittedBoundsResponse"],
   LogPositions: ["LogPositionsRequest", "LogPositionsResponse"],
   LogSizes: ["LogSizesRequest", "LogSizesResponse"],
   ProducerState: ["ProducerStateRequest", "ProducerStateResponse"],

@@ -346,7 +346,7 @@ export interface ClusterService {
   readonly describeNode: Rpc<ValueCodec<DescribeNodeRequestInput, DescribeNodeRequest, never>, ValueCodec<DescribeNodeResponseInput, DescribeNodeResponse, never>>;
   readonly probeLink: Rpc<ValueCodec<ProbeLinkRequestInput, ProbeLinkRequest, never>, ValueCodec<ProbeLinkResponseInput, ProbeLinkResponse, never>>;
   readonly logBounds: Rpc<ValueCodec<LogBoundsRequestInput, LogBoundsRequest, "partitions">, ValueCodec<LogBoundsResponseInput, LogBoundsResponse, "results">>;
-  readonly committedBounds: Rpc<ValueCodec<CommittedBoundsRequestInput, CommittedBoundsRequest, "partitions">, ValueCodec<LogBoundsResponseInput, LogBoundsResponse, "results">>;
+  readonly committedBounds: Rpc<ValueCodec<CommittedBoundsRequestInput, CommittedBoundsRequest, "partitions">, ValueCodec<CommittedBoundsResponseInput, CommittedBoundsResponse, "results">>;
   readonly logPositions: Rpc<ValueCodec<LogPositionsRequestInput, LogPositionsRequest, "queries">, ValueCodec<LogPositionsResponseInput, LogPositionsResponse, "positions">>;
   readonly logSizes: Rpc<ValueCodec<LogSizesRequestInput, LogSizesRequest, "partitions">, ValueCodec<LogSizesResponseInput, LogSizesResponse, "sizes">>;
   readonly producerState: Rpc<ValueCodec<ProducerStateRequestInput, ProducerStateRequest, never>, ValueCodec<ProducerStateResponseInput, ProducerStateResponse, never>>;
@@ -402,7 +402,7 @@ return {
   describeNode: rpc(proto.clusterMethods.DescribeNode, toDescribeNodeRequest, fromDescribeNodeRequest, toDescribeNodeResponse, fromDescribeNodeResponse),
   probeLink: rpc(proto.clusterMethods.ProbeLink, toProbeLinkRequest, fromProbeLinkRequest, toProbeLinkResponse, fromProbeLinkResponse),
   logBounds: rpc(proto.clusterMethods.LogBounds, toLogBoundsRequest, fromLogBoundsRequest, toLogBoundsResponse, fromLogBoundsResponse),
-  committedBounds: rpc(proto.clusterMethods.CommittedBounds, toCommittedBoundsRequest, fromCommittedBoundsRequest, toLogBoundsResponse, fromLogBoundsResponse),
+  committedBounds: rpc(proto.clusterMethods.CommittedBounds, toCommittedBoundsRequest, fromCommittedBoundsRequest, toCommittedBoundsResponse, fromCommittedBoundsResponse),
   logPositions: rpc(proto.clusterMethods.LogPositions, toLogPositionsRequest, fromLogPositionsRequest, toLogPositionsResponse, fromLogPositionsResponse),
   logSizes: rpc(proto.clusterMethods.LogSizes, toLogSizesRequest, fromLogSizesRequest, toLogSizesResponse, fromLogSizesResponse),
   producerState: rpc(proto.clusterMethods.ProducerState, toProducerStateRequest, fromProducerStateRequest, toProducerStateResponse, fromProducerStateResponse),
@@ -10672,6 +10672,23 @@ return {
 export function fromLogBoundsRequest(value: LogBoundsRequestInput): contract.LogBoundsRequestInput {
 return {
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionId(item)),
+};
+}
+
+export type CommittedBoundsResponse = {
+  readonly results: readonly LogBoundsResult[];
+};
+export type CommittedBoundsResponseInput = {
+  readonly results?: readonly LogBoundsResultInput[] | undefined;
+};
+export function toCommittedBoundsResponse(message: contract.CommittedBoundsResponse, bounds: Bounds): CommittedBoundsResponse {
+return {
+  results: withinBound(message.results, "results", bounds.results).map((item) => toLogBoundsResult(item, bounds)),
+};
+}
+export function fromCommittedBoundsResponse(value: CommittedBoundsResponseInput): contract.CommittedBoundsResponseInput {
+return {
+  results: value.results === undefined ? undefined : value.results.map((item) => fromLogBoundsResult(item)),
 };
 }
 
