@@ -23,6 +23,11 @@ export interface ProduceEntry {
   /** One record batch with base offset 0. The broker takes ownership and modifies it in place. */
   readonly batch: Uint8Array;
   /**
+   * The partition count under which the client placed the batch's records by their keys. If the topic is growing or
+   * has more partitions, the leader only acks a retry of a stored batch. Undefined if no record was placed by key.
+   */
+  readonly placedUnder?: number | undefined;
+  /**
    * Whether the producer's first batch was rejected, so that this one must fail unless the log has that batch by
    * now. Never sent over gRPC.
    */

@@ -14,6 +14,10 @@ export type ErrorReason =
   | "min.insync.replicas"
   /** The leader rejected the batch before appending it. Other storage errors can follow an append. */
   | "disk-full"
+  /** The topic is about to grow. The batch was not appended, and must be retried as it is. */
+  | "topic-growing"
+  /** The batch's records were placed under a former partition count. No attempt was or will be stored. */
+  | "topic-grown"
   /**
    * The member that holds a group instance id has sent no heartbeat to this coordinator, so its session may yet
    * time out.

@@ -6780,6 +6780,13 @@ export interface ProduceEntryInput {
    * One record batch with base offset 0.
    */
   batch?: Uint8Array | undefined;
+  /**
+   * The partition count under which the client placed records of the batch by their keys; 0 if it
+   * placed none. Unless the batch is a retry of a stored one, it then fails with the reason
+   * "topic-growing" while the topic grows (retry it as it is), and with "topic-grown" once the topic
+   * has more partitions (it is not stored: place its records again). Ignored with ACKS_NONE.
+   */
+  placedUnder?: number | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
 
@@ -6797,6 +6804,13 @@ export interface ProduceEntry {
    * One record batch with base offset 0.
    */
   batch: Uint8Array;
+  /**
+   * The partition count under which the client placed records of the batch by their keys; 0 if it
+   * placed none. Unless the batch is a retry of a stored one, it then fails with the reason
+   * "topic-growing" while the topic grows (retry it as it is), and with "topic-grown" once the topic
+   * has more partitions (it is not stored: place its records again). Ignored with ACKS_NONE.
+   */
+  placedUnder: number;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
 

@@ -21,6 +21,7 @@ import { internalTopicFailure, isInternal } from "../coordinators/internal-topic
 import { confirmReadOnly, readOnlyFailure } from "../local-logs/read-only.ts";
 import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
 import { classOfBatch } from "../write-class.ts";
+import { growthFailure } from "./growth-check.ts";
 import { PendingProduce, stuckCommitFailure } from "./pending-produce.ts";
 import { delayWrite, hasDelayedWrite } from "./produce-order.ts";
 
@@ -48,9 +49,10 @@ const mixedProducers: Failure = {
  */
 export function produce(
   context: BrokerContext,
-  request: ProduceRequest,
+  received: ProduceRequest,
   gate?: WriteGate,
 ): Promise<readonly ProduceResult[]> {
+  const request = received.acks === "none" ? withoutFences(received) : received;
   return new Promise((resolve, reject) => {
     const pending = new PendingProduce(context, request, resolve);
     const { acks, entries } = request;
@@ -77,6 +79,12 @@ export function produce(
     }
     pending.markSubmitted();
   });
+}
+
+/** With acks "none" no response tells the client that its metadata is stale, so a rejection would only lose records. */
+function withoutFences(request: ProduceRequest): ProduceRequest {
+  const entries = request.entries.map((entry) => ({ ...entry, leaderEpoch: undefined, placedUnder: undefined }));
+  return { ...request, entries };
 }
 
 function isBehindDelayedWrite(target: Failure | Target): boolean {
@@ -275,7 +283,8 @@ function append(
     readOnlyFailure(context.metadata.image, partition) ??
     (acks === "all" ? leadership.tooFewInSync : undefined) ??
     (acks === "all" && !isIdempotent ? stuckCommitFailure(leadership) : undefined) ??
-    check?.(partition, leadership);
+    check?.(partition, leadership) ??
+    growthFailure(context.metadata.image, partition, entry);
   if (failure !== undefined) return pending.fail(index, failure);
   if (entry.awaitsFirstBatch && !knowsProducer(partition, entry.batch)) return pending.fail(index, beforeFirstBatch);
   const result = leadership.append(entry.batch, context.clock.wallMs(), writeClassOf(context, entry));

@@ -67,6 +67,10 @@ export class LogInMemory implements PartitionLog {
     return { kind: "appended", baseOffset, lastOffset: baseOffset, appendTimeMs: nowMs };
   }
 
+  isNewBatch(): boolean {
+    return true;
+  }
+
   appendAsFollower(batches: Uint8Array): void {
     for (let at = 0; at < batches.length; at += batchSize(batches, at)) {
       if (baseOffsetOf(batches, at) !== this.logEnd)

@@ -136,6 +136,9 @@ export interface PartitionLog {
    */
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass?: WriteClass): AppendResult;
 
+  /** Whether `appendAsLeader` would find the batch neither a duplicate nor out of its producer's sequence. */
+  isNewBatch(batch: Uint8Array): boolean;
+
   /**
    * Appends batches stamped by the leader, which are borrowed as in `appendAsLeader`.
    * @throws {ClusterError} CORRUPT_MESSAGE unless they are valid, start at `logEnd` and do not

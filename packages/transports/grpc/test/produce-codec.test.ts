@@ -33,10 +33,13 @@ const requests = fc.record({
   correlation: uint32s,
   acks: fc.nat(2),
   timeoutMs: fc.integer({ min: 1, max: 300_000 }),
-  entries: fc.uniqueArray(fc.record({ topicId: topicIds, partition: int32s, leaderEpoch: epochs, batch: batchBytes }), {
-    maxLength: 4,
-    selector: (entry) => `${textOf(entry.topicId)}-${entry.partition}`,
-  }),
+  entries: fc.uniqueArray(
+    fc.record({ topicId: topicIds, partition: int32s, leaderEpoch: epochs, batch: batchBytes, placedUnder: fc.nat(3) }),
+    {
+      maxLength: 4,
+      selector: (entry) => `${textOf(entry.topicId)}-${entry.partition}`,
+    },
+  ),
 });
 type DrawnRequest = typeof requests extends fc.Arbitrary<infer T> ? T : never;
 
@@ -48,6 +51,7 @@ function toRequest(drawn: DrawnRequest): ProduceRequest {
       id: { topicId: textOf(entry.topicId), partition: entry.partition },
       leaderEpoch: entry.leaderEpoch,
       batch: plain(entry.batch),
+      placedUnder: entry.placedUnder || undefined,
     })),
   };
 }

@@ -41,6 +41,7 @@ export interface Destination {
   readonly topicId: TopicId;
   readonly leader: string;
   readonly leaderEpoch: number;
+  readonly partitionCount: number;
 }
 
 export class Accumulator implements QueueOwner, RecordBuffer {
@@ -102,7 +103,14 @@ export class Accumulator implements QueueOwner, RecordBuffer {
     const partition = metadata?.partitions[queue.partition];
     if (metadata === undefined || partition?.leader === undefined) return undefined;
     const leader = this.#options.brokers.addressOf(partition.leader);
-    return leader === undefined ? undefined : { topicId: metadata.topicId, leader, leaderEpoch: partition.leaderEpoch };
+    if (leader === undefined) return undefined;
+    const { topicId, partitions } = metadata;
+    return { topicId, leader, leaderEpoch: partition.leaderEpoch, partitionCount: partitions.length };
+  }
+
+  /** See {@link TopicUpdates.placeOutgrown}. */
+  placeOutgrown(queue: BatchQueue): void {
+    this.#updates.placeOutgrown(queue);
   }
 
   /**

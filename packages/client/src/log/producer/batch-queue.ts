@@ -30,6 +30,11 @@ export class BatchQueue {
   readonly topic: string;
   readonly partition: number;
   readonly splitter: BatchSplitter;
+  /**
+   * Whether the topic has grown since records were placed here by key. The queue then only retries what it has sent,
+   * and its other batches wait for `evictOutgrown`.
+   */
+  isOutgrown = false;
   readonly #options: QueueOptions;
   readonly #owner: QueueOwner;
   readonly #batches: UnsettledBatches;
@@ -82,6 +87,11 @@ export class BatchQueue {
   /** Whether the partition has batches, and its last attempt has failed. */
   get isStuck(): boolean {
     return this.lastFailure !== undefined && this.isActive;
+  }
+
+  /** Whether an unsettled batch has a record that was placed by key. */
+  get hasKeyedBatch(): boolean {
+    return this.#batches.sent.some(isPlacedByKey) || this.#batches.waiting.some(isPlacedByKey);
   }
 
   get isDrained(): boolean {
@@ -151,7 +161,7 @@ export class BatchQueue {
     const neededBytes = this.#options.builders.heldBytes(builder);
     if (neededBytes > batch.chargedBytes) this.#batches.charge(batch, neededBytes);
     if (batch.format !== format) batch.format = joinedFormat(batch.format, format);
-    batch.trackRecord(timestamp, record.settled, record.ticket);
+    batch.trackRecord(timestamp, record.settled, record.ticket, key !== null);
     this.#wholeBytes = 0;
   }
 
@@ -210,6 +220,7 @@ export class BatchQueue {
       return undefined;
     const resend = this.#batches.sent.find(isResend);
     if (resend !== undefined) return this.#batches.startAttempt(nowMs, resend, attempt);
+    if (this.isOutgrown) return undefined;
     if (acks !== "none" && !this.#ensureRun(topicId, producer)) return undefined;
     const batch = this.#batches.waiting[0];
     if (batch === undefined || isDoomed(batch) || !this.#isDue(batch, nowMs)) return undefined;
@@ -277,7 +288,7 @@ export class BatchQueue {
   /** Handles an attempt whose stream closed or whose request timed out before a response arrived. */
   lost(nowMs: number, batch: PendingBatch, failure: Failure, attempt: Attempt): void {
     if (!this.#batches.endAttempt(batch, attempt)) return;
-    batch.isInDoubt = true;
+    batch.doubt();
     this.suspectLeader(nowMs);
     this.#retries.retry(nowMs, batch, failure);
   }
@@ -317,7 +328,7 @@ export class BatchQueue {
     for (const batch of this.#batches.sent.filter(({ state }) => state === "in-flight")) {
       // The batch may have failed along with an earlier one in this loop.
       if (!this.#batches.endAttempt(batch, batch.attempt)) continue;
-      batch.isInDoubt = true;
+      batch.doubt();
       batch.isBufferShared = true;
       this.#retries.retry(nowMs, batch, failure);
     }
@@ -359,17 +370,22 @@ export class BatchQueue {
    * @returns those batches, encoded and in order. The caller must assign their records to partitions again.
    */
   evict(nowMs: number, topicId: TopicId): readonly PendingBatch[] {
+    this.isOutgrown = false;
     this.leaderChanged(nowMs);
     if (this.#batches.run !== undefined && this.#batches.run.topicId !== topicId)
       this.#batches.changeTopicId(this.#batches.run.topicId, topicId);
     this.#batches.failInDoubt(topicId);
-    const evicted = this.#batches.waiting.filter(({ stoppedBy }) => stoppedBy === undefined);
-    this.#batches.waiting = this.#batches.waiting.filter(({ stoppedBy }) => stoppedBy !== undefined);
-    for (const batch of evicted) {
-      this.#batches.seal(batch, undefined, "none");
-      this.#batches.bytes -= batch.chargedBytes;
-    }
-    return evicted;
+    return this.#batches.evictWaiting();
+  }
+
+  /**
+   * Removes the unsent batches of a queue that `isOutgrown`, as `evict` does.
+   * @returns undefined while a batch with keyed records may yet be stored, since they must not overtake it.
+   */
+  evictOutgrown(): readonly PendingBatch[] | undefined {
+    if (this.#batches.sent.some(isPlacedByKey)) return undefined;
+    this.isOutgrown = false;
+    return this.#batches.evictWaiting();
   }
 
   /**
@@ -456,6 +472,10 @@ export class BatchQueue {
 
 function isResend({ state }: PendingBatch): boolean {
   return state === "resend";
+}
+
+function isPlacedByKey(batch: PendingBatch): boolean {
+  return batch.isPlacedByKey;
 }
 
 function ignoreOutcome(): void {}

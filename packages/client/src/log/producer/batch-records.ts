@@ -11,19 +11,6 @@ interface BatchRecord extends LogRecord {
 }
 
 /**
- * Encodes two facts about a record as one number, its ticket: its send order within its topic, and whether the
- * caller chose its partition. Both are needed to assign partitions again if the topic is recreated. Tickets sort
- * in send order.
- */
-export function ticketOf(position: number, namesPartition: boolean): number {
-  return 2 * position + (namesPartition ? 1 : 0);
-}
-
-export function namesPartition(ticket: number): boolean {
-  return ticket % 2 === 1;
-}
-
-/**
  * Records that must stay in one batch when a batch is split: a single record, or all jobs of one tree of parent
  * and child jobs.
  */

@@ -15,6 +15,7 @@ import type { UnsettledBatches } from "./unsettled-batches.ts";
  */
 interface RetryingQueue {
   readonly splitter: BatchSplitter;
+  readonly isOutgrown: boolean;
   expire(nowMs: number): void;
   suspectLeader(sinceMs: number): void;
 }
@@ -40,8 +41,12 @@ export class BatchRetries {
   onError(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const { code } = failure;
     const isDiskFull = failure.details?.reason === "disk-full";
-    if (!isNotAppended(code) && !isDiskFull) batch.isInDoubt = true;
-    if (isSequenceGap(code)) this.#onSequenceGap(nowMs, batch, failure);
+    if (!isNotAppended(code) && !isDiskFull) batch.doubt();
+    // A growth ends within moments, so the backoff must not lengthen.
+    if (failure.details?.reason === "topic-growing") this.#batches.retry.reset();
+    // Until a lookup shows the new partitions, the batch is retried like any other after stale metadata.
+    if (failure.details?.reason === "topic-grown" && this.#queue.isOutgrown) this.#onOutgrown(batch);
+    else if (isSequenceGap(code)) this.#onSequenceGap(nowMs, batch, failure);
     else if (code === "INVALID_PRODUCER_EPOCH") this.#owner.failed(failure);
     else if (isDiskFull && nowMs - batch.createdMs >= this.#options.fullDiskTimeoutMs)
       this.#batches.fail(batch, failure);
@@ -51,6 +56,21 @@ export class BatchRetries {
       this.retry(nowMs, batch, failure);
     } else if (blamesRecords(failure)) this.#onRecordsRejected(batch, failure);
     else this.#batches.fail(batch, failure);
+  }
+
+  /** Frees the sequence numbers of a batch that was placed under a former partition count, and of those behind it. */
+  #onOutgrown(batch: PendingBatch): void {
+    for (const later of this.#batches.sent.slice(this.#batches.sent.indexOf(batch))) {
+      if (!later.isInDoubt) continue;
+      // Without a sequence number, the leader cannot tell whether an earlier attempt was stored.
+      if (later.number === undefined) later.inDoubtTopicIds ??= [];
+      // The leader rejects these attempts if they still arrive, so they need no epoch bump, which would abort a
+      // transaction.
+      if (later.isPlacedByKey || later.doubtEpoch < batch.leaderEpoch!) later.isInDoubt = false;
+    }
+    this.#batches.confirmedOn = undefined;
+    this.#batches.requeue(batch);
+    this.#batches.requeueAfterBreak();
   }
 
   #onRecordsRejected(batch: PendingBatch, failure: Failure): void {

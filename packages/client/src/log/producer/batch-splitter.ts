@@ -138,7 +138,7 @@ function hasSpace(builder: BatchBuilder, unit: Unit, bytesMax: number): boolean 
 function appendUnit(batch: PendingBatch, unit: Unit): boolean {
   for (const { timestamp, key, value, headers, settled, ticket } of unit) {
     if (!batch.builder!.append(timestamp, key, value, headers)) return false;
-    batch.trackRecord(timestamp, settled, ticket);
+    batch.trackRecord(timestamp, settled, ticket, key !== null);
   }
   batch.joinLast(unit.length);
   return true;

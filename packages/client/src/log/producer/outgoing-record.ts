@@ -12,8 +12,9 @@ import {
   type ProducerRecord,
 } from "../../base/records/producer-record.ts";
 import type { BatchFormat } from "./batch-format.ts";
-import { namesPartition, unitsOf } from "./batch-records.ts";
+import { unitsOf } from "./batch-records.ts";
 import type { PendingBatch } from "./pending-batch.ts";
+import { namesPartition } from "./ticket.ts";
 import { bytesBoundOf, type WholeBatch } from "./whole-batch.ts";
 
 /** A validated record. It uses the caller's buffers until `own` is called, and is a class for the reason given at `Waiter`. */
@@ -70,8 +71,8 @@ export class OutgoingRecord {
 }
 
 /**
- * Decodes a batch back into records, after their topic was recreated. Only records whose sender chose the partition
- * keep it.
+ * Decodes a batch back into records, after their topic grew or was recreated. Only records whose sender chose the
+ * partition keep it.
  */
 export function outgoingRecordsOf(batch: PendingBatch, partition: number, compression: Compression): OutgoingRecord[] {
   return unitsOf(batch, compression).map((unit) => {

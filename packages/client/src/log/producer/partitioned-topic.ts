@@ -22,6 +22,11 @@ export class PartitionedTopic {
   callCount = 0;
   /** The position of the call whose failure is `stoppedBy`. */
   #stoppedAt = Number.POSITIVE_INFINITY;
+  /**
+   * By former partition count, oldest first: the partitions that still have records which were placed by key under
+   * that count. Later records of their keys join them, so that they cannot overtake them.
+   */
+  readonly #formerHomes = new Map<number, Set<number>>();
   readonly #stopOnError: boolean;
   readonly #isAvailable: (partition: number) => boolean;
 
@@ -56,8 +61,22 @@ export class PartitionedTopic {
     if (this.metadata === undefined) return undefined;
     const { partitions } = this.metadata;
     if (partition !== undefined) return partition < partitions.length ? partition : undefined;
-    if (key !== null) return partitionOfKey(key, partitions.length);
+    if (key !== null) return this.#formerHomeOf(key) ?? partitionOfKey(key, partitions.length);
     return this.sticky.choose(value === null ? 0 : value.length, partitions.length, this.#isAvailable);
+  }
+
+  /** Keeps the keys of each partition with unsettled keyed records there, after the topic has grown. */
+  holdKeys(formerCount: number): void {
+    // With `stopOnError`, the keys of a stopped partition must go on failing.
+    const held = this.queues.filter((queue) => queue?.hasKeyedBatch || queue?.isStopped);
+    for (const queue of held) queue.isOutgrown = true;
+    if (held.length > 0) this.#formerHomes.set(formerCount, new Set(held.map(({ partition }) => partition)));
+  }
+
+  /** Lets the keys that `holdKeys` kept in a partition follow the current count. */
+  releaseKeys(partition: number): void {
+    for (const [count, partitions] of this.#formerHomes)
+      if (partitions.delete(partition) && partitions.size === 0) this.#formerHomes.delete(count);
   }
 
   /**
@@ -72,5 +91,14 @@ export class PartitionedTopic {
 
   isStoppedAt(position: number): boolean {
     return position >= this.#stoppedAt;
+  }
+
+  #formerHomeOf(key: Uint8Array | string): number | undefined {
+    if (this.#formerHomes.size === 0) return undefined;
+    for (const [count, partitions] of this.#formerHomes) {
+      const partition = partitionOfKey(key, count);
+      if (partitions.has(partition)) return partition;
+    }
+    return undefined;
   }
 }

@@ -4,6 +4,7 @@ import type { Codec, Compression, Failure, TopicId } from "@varve/model";
 import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
 import type { Settled } from "../../base/errors/errors.ts";
 import type { BatchFormat } from "./batch-format.ts";
+import { namesPartition } from "./ticket.ts";
 
 /**
  * The delivery callback of one record in a batch, with the record's index and timestamp. This is a class rather
@@ -68,6 +69,12 @@ export class PendingBatch {
   number: BatchSequence | undefined;
   /** Whether an attempt ended with an unknown outcome, so that the batch may be stored. */
   isInDoubt = false;
+  /** The leader epoch that was sent with the latest such attempt. */
+  doubtEpoch = -1;
+  /** Whether a record's key chose its partition. */
+  isPlacedByKey = false;
+  /** If so, the topic's partition count at the first attempt. Every retry carries the same. */
+  placedUnder: number | undefined;
   /**
    * Earlier ids of the topic, from before it was recreated, under which a send of this batch had an unknown
    * outcome. The batch may be stored there.
@@ -96,7 +103,7 @@ export class PendingBatch {
   noCallbackCount = 0;
   /**
    * For each record, one number that encodes its send order and whether the caller chose its partition. Both are
-   * needed to assign partitions again if the topic is recreated.
+   * needed to assign partitions again if the topic grows or is recreated.
    */
   readonly tickets: number[] = [];
   /**
@@ -173,7 +180,8 @@ export class PendingBatch {
   }
 
   /** Registers the record just appended, and its callback if it has one. */
-  trackRecord(timestamp: number, settled: Settled | undefined, ticket: number): void {
+  trackRecord(timestamp: number, settled: Settled | undefined, ticket: number, hasKey: boolean): void {
+    this.isPlacedByKey ||= hasKey && !namesPartition(ticket);
     this.tickets.push(ticket);
     if (settled === undefined) {
       this.noCallbackCount += 1;
@@ -221,6 +229,12 @@ export class PendingBatch {
     this.attempt = attempt;
     this.sentMs = nowMs;
     this.isOvertaken = false;
+  }
+
+  /** Notes that the latest attempt has ended with an unknown outcome. */
+  doubt(): void {
+    this.isInDoubt = true;
+    this.doubtEpoch = this.leaderEpoch ?? -1;
   }
 
   /** Marks the batch as done (acknowledged, failed or replaced), and drops its buffers and callbacks. */

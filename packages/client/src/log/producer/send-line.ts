@@ -6,13 +6,13 @@
 import { ClusterError, type Failure, toFailure } from "@varve/model";
 import type { DeliveryError } from "../../base/errors/errors.ts";
 import type { TopicMetadata } from "../../connection/metadata/topic-metadata.ts";
-import { ticketOf } from "./batch-records.ts";
 import { findFault, noPartition, type RecordFault } from "./list-checks.ts";
 import type { OutgoingRecord } from "./outgoing-record.ts";
 import type { PartitionedTopic } from "./partitioned-topic.ts";
 import type { SendCall } from "./send-call.ts";
 import type { BufferShare, SendLines, WaitingLine } from "./send-lines.ts";
 import { skippedError, unplacedError } from "./settlement.ts";
+import { ticketOf } from "./ticket.ts";
 
 /** The records that wait for one partition, in order, each with its call. */
 type Lane = Map<OutgoingRecord, SendCall>;
@@ -192,10 +192,12 @@ export class SendLine implements BufferShare, WaitingLine {
 
   /**
    * Chooses partitions again for the records of these calls and of the lanes, in their call order, after the topic
-   * was recreated with another partition count.
+   * has got another partition count.
+   * @param only the partition whose lane is affected. By default all are.
    */
-  placeAgain(evicted: readonly SendCall[]): void {
-    const waiting = [...this.#lanes.values()].flatMap((lane) =>
+  placeAgain(evicted: readonly SendCall[], only?: number): void {
+    const lanes = only === undefined ? [...this.#lanes.values()] : [this.#lanes.get(only) ?? []];
+    const waiting = lanes.flatMap((lane) =>
       [...lane].map(([record, call]) => {
         this.#takeFromLane(record, call);
         return { record, call };
@@ -207,6 +209,7 @@ export class SendLine implements BufferShare, WaitingLine {
     for (const { record, call } of all) this.#placeRecord(record, call, true);
     this.#isMoving = false;
     for (const { call } of waiting) this.#lines.endWait(this, call);
+    if (this.#calls.size > 0) this.#scheduleAdvance();
   }
 
   /**

@@ -163,6 +163,7 @@ export class Sender {
     if (this.#isClosed) return;
     const { accumulator, clock, producerId } = this.#options;
     const nowMs = clock.monotonicMs();
+    for (const queue of this.#ready) if (queue.isOutgrown) accumulator.placeOutgrown(queue);
     for (const queue of this.#ready) {
       this.#track(queue, nowMs);
       if (!queue.isActive) continue;
@@ -296,10 +297,12 @@ export class Sender {
         queues.add(queue);
         request.acks ??= batch.format.acks;
         batch.leaderEpoch = destination.leaderEpoch;
+        if (batch.isPlacedByKey) batch.placedUnder ??= destination.partitionCount;
         entries.push({
           id: { topicId: destination.topicId, partition: queue.partition },
           leaderEpoch: destination.leaderEpoch,
           batch: batch.bytes!,
+          placedUnder: batch.placedUnder,
         });
         request.batches.push(batch);
         request.queues.push(queue);

@@ -1,5 +1,5 @@
 // Applies metadata lookups to a producer's topics. Waiting records proceed or fail, and batches follow their topic
-// when it is recreated or changes leaders.
+// when it grows, is recreated or changes leaders.
 
 import { ClusterError, type Failure } from "@varve/model";
 import { isAccessError } from "@varve/transport-grpc";
@@ -8,6 +8,7 @@ import type { TopicMetadata } from "../../connection/metadata/topic-metadata.ts"
 import type { BatchQueue } from "./batch-queue.ts";
 import { noPartition } from "./list-checks.ts";
 import { outgoingRecordsOf } from "./outgoing-record.ts";
+import type { PendingBatch } from "./pending-batch.ts";
 import type { ProducerTopic } from "./producer-topic.ts";
 import type { QueueOwner } from "./queue-owner.ts";
 import { SendCall } from "./send-call.ts";
@@ -18,6 +19,11 @@ export interface UpdateOwner {
   ready(queue: BatchQueue): void;
   /** Called when the partition's leader or leader epoch has changed. */
   leaderChanged(queue: BatchQueue): void;
+}
+
+interface EvictedBatch {
+  readonly batch: PendingBatch;
+  readonly partition: number;
 }
 
 export class TopicUpdates {
@@ -52,6 +58,17 @@ export class TopicUpdates {
     for (const stop of this.#stopListening) stop();
   }
 
+  /** Places the records of a queue that `isOutgrown` under the current count, if none of them is in doubt any more. */
+  placeOutgrown(queue: BatchQueue): void {
+    const topic = this.#topics.get(queue.topic);
+    const batches = topic?.metadata && queue.evictOutgrown();
+    if (topic === undefined || batches === undefined) return;
+    const { partition } = queue;
+    if (!queue.isStopped) topic.releaseKeys(partition);
+    const evicted = batches.map((batch) => ({ batch, partition }));
+    this.#placeAgain(topic, evicted, partition);
+  }
+
   #onMetadata(name: string): void {
     const topic = this.#topics.get(name);
     if (topic === undefined) return;
@@ -68,14 +85,7 @@ export class TopicUpdates {
       topic.metadata = undefined;
       failAll(topic, { code: "UNKNOWN_TOPIC_ID", message: `topic ${name} was deleted and created again` });
     } else if (found?.kind === "known") {
-      const before = topic.placedBy;
-      if (before?.topicId !== found.topicId && before?.partitions.length !== found.partitions.length)
-        this.#repartition(topic, found);
-      topic.metadata = topic.placedBy = found;
-      // The topic was recreated with fewer partitions.
-      for (const queue of topic.queues.slice(found.partitions.length))
-        queue?.failAll(noPartition(name, queue.partition));
-      this.#notifyLeaderChanges(topic.queues, before, found);
+      this.#follow(topic, found);
     } else if (found?.kind === "missing" && metadata.isGone(found)) {
       failAll(topic, found.failure);
     } else if (lastError instanceof ClusterError && !isTransient(lastError)) {
@@ -85,23 +95,49 @@ export class TopicUpdates {
     for (const queue of topic.queues) if (queue?.isActive) this.#owner.ready(queue);
   }
 
+  #follow(topic: ProducerTopic, found: TopicMetadata): void {
+    const before = topic.placedBy;
+    const [formerCount, count] = [before?.partitions.length ?? 0, found.partitions.length];
+    const isSame = before?.topicId === found.topicId;
+    if (isSame && count < formerCount) {
+      // A topic never loses partitions, so the response is from before a growth.
+      topic.metadata = before;
+      return;
+    }
+    if (!isSame && count !== formerCount) this.#repartition(topic, found);
+    topic.metadata = topic.placedBy = found;
+    if (isSame && count > formerCount) {
+      topic.holdKeys(formerCount);
+      topic.line.placeAgain([]);
+    }
+    // The topic was recreated with fewer partitions.
+    for (const queue of topic.queues.slice(count)) queue?.failAll(noPartition(topic.name, queue.partition));
+    this.#notifyLeaderChanges(topic.queues, before, found);
+  }
+
   /** Takes the records of a recreated topic out of their batches, since keys now map to other partitions. */
   #repartition(topic: ProducerTopic, found: TopicMetadata): void {
-    const { clock, compression } = this.#options;
+    const nowMs = this.#options.clock.monotonicMs();
     // Records that callbacks send in the meantime wait behind these.
     topic.metadata = undefined;
-    const evicted = topic.queues.flatMap((queue) =>
-      queue.evict(clock.monotonicMs(), found.topicId).map((batch) => ({ batch, partition: queue.partition })),
-    );
+    const evicted = topic.queues.flatMap((queue) => {
+      topic.releaseKeys(queue.partition);
+      return queue.evict(nowMs, found.topicId).map((batch) => ({ batch, partition: queue.partition }));
+    });
+    topic.metadata = topic.placedBy = found;
+    this.#placeAgain(topic, evicted);
+  }
+
+  /** @param only as in `SendLine.placeAgain`. */
+  #placeAgain(topic: ProducerTopic, evicted: readonly EvictedBatch[], only?: number): void {
     const calls = evicted.map(({ batch, partition }) => {
       // They were accepted before any failure that may have stopped the topic.
       const call = new SendCall(-1, batch.generation, batch.createdMs, batch.deadlineMs);
-      call.records = outgoingRecordsOf(batch, partition, compression);
+      call.records = outgoingRecordsOf(batch, partition, this.#options.compression);
       call.isBuffered = true;
       return call;
     });
-    topic.metadata = topic.placedBy = found;
-    topic.line.placeAgain(calls);
+    topic.line.placeAgain(calls, only);
     for (const { batch } of evicted) {
       batch.release();
       this.#buffer.split(batch, []);

@@ -159,6 +159,21 @@ export class UnsettledBatches {
     this.waiting.splice(at, 0, batch);
   }
 
+  /** Removes the waiting batches that are not stopped, and returns them encoded and in order. */
+  evictWaiting(): readonly PendingBatch[] {
+    const evicted = this.waiting.filter(({ stoppedBy }) => stoppedBy === undefined);
+    this.waiting = this.waiting.filter(({ stoppedBy }) => stoppedBy !== undefined);
+    for (const batch of evicted) {
+      this.seal(batch, undefined, "none");
+      this.bytes -= batch.chargedBytes;
+    }
+    if (this.isActive) return evicted;
+    // With nothing left to send, no ack would ever clear the retry state.
+    this.retry.reset();
+    this.lastFailure = this.#wait = undefined;
+    return evicted;
+  }
+
   removeSent(batch: PendingBatch): void {
     const at = this.sent.indexOf(batch);
     if (at >= 0) this.sent.splice(at, 1);

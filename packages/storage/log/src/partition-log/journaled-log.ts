@@ -160,6 +160,10 @@ export class JournaledLog implements PartitionLog {
     return this.#appender.appendAsLeader(batch, leaderEpoch, nowMs, writeClass);
   }
 
+  isNewBatch(batch: Uint8Array): boolean {
+    return this.#appender.isNewBatch(batch);
+  }
+
   appendAsFollower(received: Uint8Array, writeClass: WriteClass = "user"): void {
     this.#appender.appendAsFollower(received, writeClass);
   }

@@ -75,6 +75,10 @@ export class LogAppender {
     return { kind: "appended", baseOffset, lastOffset: (this.#segments.logEnd - 1) as Offset, appendTimeMs: nowMs };
   }
 
+  isNewBatch(batch: Uint8Array): boolean {
+    return this.#segments.checkProducer(batch, this.#options.clock.monotonicMs()).kind === "new";
+  }
+
   appendAsFollower(received: Uint8Array, writeClass: WriteClass): void {
     const rejection = this.#changes.rejection(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);

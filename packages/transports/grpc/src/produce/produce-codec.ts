@@ -38,7 +38,7 @@ const requestTag = {
   transactionalId: 42,
   transactionProtocol: 48,
 } as const;
-const entryTag = { topicId: 10, partition: 16, leaderEpoch: 24, batch: 34 } as const;
+const entryTag = { topicId: 10, partition: 16, leaderEpoch: 24, batch: 34, placedUnder: 40 } as const;
 /**
  * Decodes a produce request, and takes ownership of `message`: the batches are views into it.
  * @throws {ClusterError} INVALID_REQUEST if malformed or over `entriesMax` entries.
@@ -108,6 +108,7 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): ProduceEntry {
   let partition = 0;
   let leaderEpoch: number | undefined;
   let batch: Uint8Array = noBytes;
+  let placedUnder: number | undefined;
   while (reader.more) {
     const tag = reader.tag();
     switch (tag) {
@@ -123,11 +124,14 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): ProduceEntry {
       case entryTag.batch:
         batch = reader.bytes();
         break;
+      case entryTag.placedUnder:
+        placedUnder = reader.uint32() || undefined;
+        break;
       default:
         reader.skip(tag);
     }
   }
-  return { id: { topicId: topicId ?? invalidTopicId, partition }, leaderEpoch, batch };
+  return { id: { topicId: topicId ?? invalidTopicId, partition }, leaderEpoch, batch, placedUnder };
 }
 
 /**
@@ -144,12 +148,13 @@ export function encodeProduceRequest(correlation: number, request: ProduceReques
     writer.text(requestTag.transactionalId, transaction.transactionalId);
     writer.uint32(requestTag.transactionProtocol, transaction.protocol);
   }
-  for (const { id, leaderEpoch, batch } of request.entries) {
+  for (const { id, leaderEpoch, batch, placedUnder } of request.entries) {
     const start = writer.enter(requestTag.entries);
     writer.bytes(entryTag.topicId, topicIds.bytes(id.topicId));
     writer.int64(entryTag.partition, id.partition);
     if (leaderEpoch !== undefined) writer.int64(entryTag.leaderEpoch, leaderEpoch);
     writer.attach(entryTag.batch, [acks === "none" ? new Uint8Array(batch) : batch]);
+    if (placedUnder !== undefined) writer.uint32(entryTag.placedUnder, placedUnder);
     writer.leave(start);
   }
   return writer.finish();
