@@ -12,6 +12,8 @@ import { ScriptedLog } from "./scripted-log.ts";
 const options = {
   nodeId: 0,
   connect: undefined,
+  // From level 9 a growth takes several entries, which topic-growth.test.ts covers.
+  featureLevelMax: 8,
   // These tests send no heartbeats.
   sessionTimeoutMs: 600_000,
   clusterId,

@@ -14,7 +14,7 @@ test("queued requests are decided in order and appended as one batch", () =>
     const responses = Promise.all([
       create(controller, "a"),
       create(controller, "a"),
-      controller.api.createPartitions("a", 3, false, patient),
+      create(controller, "b"),
       controller.api.alterConfigs(
         { topicName: "a", set: new Map([["retention.ms", "1"]]), unset: [], validateOnly: false },
         patient,
