@@ -89,12 +89,16 @@ test("a slow restore shows until it ends, and is no stall", async () => {
   await stop(pipeline);
 });
 
-test("adding partitions warns of a compacted topic and of a pipeline's input, in the SDK and the log", async () => {
+test("adding partitions to a compacted topic or a pipeline's input needs force, and warns", async () => {
   const { cluster, admin, warnings } = await startCounted();
   await cluster.run(admin.createTopic({ name: "users", partitions: 1, config: { "cleanup.policy": "compact" } }));
   await cluster.pass(6_000);
-  for (const name of ["plain", "users", "clicks"]) await cluster.run(admin.createPartitions(name, 4));
-  await cluster.run(admin.createPartitions("users", 5, { warn: false }));
+  await cluster.run(admin.createPartitions("plain", 4));
+  for (const name of ["users", "clicks"]) {
+    await expect(cluster.run(admin.createPartitions(name, 4))).rejects.toMatchObject({ code: "POLICY_VIOLATION" });
+    await cluster.run(admin.createPartitions(name, 4, { force: true }));
+  }
+  await cluster.run(admin.createPartitions("users", 5, { force: true, warn: false }));
   expect(await cluster.run(admin.partitionWarnings("__consumer_offsets"))).toEqual([]);
   expect(warnings).toEqual([
     expect.stringMatching(/users is compacted.*tombstone/),

@@ -46,3 +46,14 @@ export function topicGrowthWarning(
 export function inputGrowthWarning(name: string, pipelineId: string): string {
   return `adding partitions moves keys, and pipeline ${pipelineId} keeps state for ${name}: it stops, unless that input is repartitioned (\`repartition: true\`, or \`groupBy\`)`;
 }
+
+/** Starts the metadata of the offsets that a pipeline with state commits. See docs/formats/changelog.md. */
+export const notePrefix = "varve-state ";
+
+/**
+ * Whether a committed offset's metadata belongs to an input that its pipeline repartitions. Only such inputs have a
+ * stream time in their metadata.
+ */
+export function isSourceNote(metadata: string): boolean {
+  return metadata.startsWith(notePrefix) && metadata.includes('"timeMs":');
+}

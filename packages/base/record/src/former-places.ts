@@ -23,7 +23,7 @@ export function formerPlaces(topic: GrownTopic, partition: number, offset: numbe
   const passed = growthsPassed(topic.growths, partition, offset);
   if (passed === 0) return [];
   const hash = murmur2(key) & 0x7fff_ffff;
-  if (hash % (topic.growths[passed]?.points.length ?? topic.partitionCount) !== partition) return [];
+  if (hash % partitionCountAt(topic, partition, offset) !== partition) return [];
   const places: FormerPlace[] = [];
   for (let at = 0; at < passed; at += 1) {
     const { points } = topic.growths[at]!;
@@ -31,6 +31,11 @@ export function formerPlaces(topic: GrownTopic, partition: number, offset: numbe
     if (former !== partition) places.push({ partition: former, end: points[former]! });
   }
   return places;
+}
+
+/** The partition count that the topic had when a record was written. */
+export function partitionCountAt({ growths, partitionCount }: GrownTopic, partition: number, offset: number): number {
+  return growths[growthsPassed(growths, partition, offset)]?.points.length ?? partitionCount;
 }
 
 /** Counts the growths that happened before a record was written. */

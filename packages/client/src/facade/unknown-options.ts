@@ -106,7 +106,7 @@ const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByP
   jobOptions: jobOptionNames,
   consume: { ...reading, ...names("partitions") },
   assignment: names("topic", "partition", "from"),
-  "group consume": { ...member, ...names("commit", "positionsIn") },
+  "group consume": { ...member, ...names("commit", "positionsIn", "readPositions") },
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
   retry: { ...retryBounds, ...names("when") },
   work: worker,

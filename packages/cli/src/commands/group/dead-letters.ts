@@ -3,8 +3,8 @@
 
 import { ClusterError, type ClusterHealth, type GroupSummary, type HealthFinding, type Varve } from "@varve/client";
 import { commandAdvice } from "@varve/model";
-import { anySignal } from "@varve/runtime";
 import type { Invocation } from "../../definition/command.ts";
+import { inTime } from "../../queries/in-time.ts";
 import { counted } from "../../terminal/table.ts";
 
 export interface GroupLetters {
@@ -33,7 +33,7 @@ const findingsMax = 20;
 export async function lettersOf(varve: Varve, group: Group, signal: AbortSignal): Promise<GroupLetters | undefined> {
   const { deadLetterTopic: topic } = group;
   if (topic === undefined) return undefined;
-  const found = await inTime(varve, signal, (within) => countInGroup(varve, group, within));
+  const found = await inTime(varve, countingMsMax, signal, (within) => countInGroup(varve, group, within));
   return found ?? { topic, count: null, isExact: false };
 }
 
@@ -54,6 +54,7 @@ export async function deadLetterFindings(
   const countAll = (noun: "group" | "queue") =>
     inTime(
       varve,
+      countingMsMax,
       signal,
       async (within) => {
         const owners = (await (noun === "group" ? groups : queues).list({ signal: within })).values();
@@ -112,24 +113,4 @@ async function countInQueue({ admin }: Varve, queue: Group, signal: AbortSignal)
 /** A count is unknown if the topic is gone, or the caller may not read the progress in it. */
 function asUnknown(error: unknown, signal: AbortSignal): undefined {
   if (signal.aborted || !(error instanceof ClusterError)) throw error;
-}
-
-/** Runs `work` with the time limit `countingMsMax`. Returns undefined on a timeout or a `ClusterError`. */
-async function inTime<T>(
-  varve: Varve,
-  signal: AbortSignal,
-  work: (signal: AbortSignal) => Promise<T>,
-  onLate?: () => void,
-): Promise<T | undefined> {
-  const late = new AbortController();
-  const timer = varve.raw.ports.clock.setTimer(countingMsMax, () => late.abort());
-  try {
-    return await work(anySignal([signal, late.signal]));
-  } catch (error) {
-    if (signal.aborted || !(late.signal.aborted || error instanceof ClusterError)) throw error;
-    if (late.signal.aborted) onLate?.();
-    return undefined;
-  } finally {
-    timer.cancel();
-  }
 }

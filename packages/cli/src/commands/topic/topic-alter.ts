@@ -1,12 +1,13 @@
 // `varve topic alter`: changes a topic's settings, key by key, and adds partitions.
 
-import { topicConfigTable } from "@varve/model";
+import { ClusterError, topicConfigTable } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { missingUnitWarnings } from "../../parsing/missing-units.ts";
 import { parseTopicSettings } from "../../parsing/topic-settings.ts";
 import { plainCounted } from "../../terminal/table.ts";
+import { type GrowthWait, growthWaits, growthWaitText } from "./growth-waits.ts";
 import type { topicAlterFlags } from "./topic-flags.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicAlterFlags;
@@ -20,18 +21,35 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (!hasSettings && partitions === undefined) throw new UsageError(["give --set or --unset, or --partitions"]);
   for (const warning of missingUnitWarnings(topicConfigTable, set)) say(warning);
   const warnings: string[] = [];
-  await withCluster(invocation, async ({ admin }) => {
+  let waits: readonly GrowthWait[] = [];
+  await withCluster(invocation, async (varve) => {
+    const { admin } = varve;
+    const checked = { force: true, warn: false, signal };
     // Checked first, so that a bad count changes no setting. Added last, since that cannot be undone.
     if (partitions !== undefined) {
-      await admin.createPartitions(name, partitions, { validateOnly: true, warn: false, signal });
+      await admin.createPartitions(name, partitions, { ...checked, validateOnly: true });
       warnings.push(...(await admin.partitionWarnings(name, { signal })));
-      if (flags.format !== "json") for (const warning of warnings) say(`varve: warning: ${warning}`);
+      if (warnings.length > 0 && !flags.force)
+        throw new ClusterError("POLICY_VIOLATION", `${warnings.join("; ")}. To add partitions anyway, pass --force`);
+      waits = await growthWaits(varve, name, signal);
+      if (flags.format !== "json") {
+        for (const warning of warnings) say(`varve: warning: ${warning}`);
+        for (const wait of waits) say(growthWaitText(wait));
+      }
     }
     if (hasSettings) await admin.alterConfigs(name, { set, unset }, { validateOnly: isDryRun, signal });
-    if (partitions !== undefined && !isDryRun) await admin.createPartitions(name, partitions, { warn: false, signal });
+    if (partitions !== undefined && !isDryRun) await admin.createPartitions(name, partitions, checked);
   });
   if (flags.format === "json")
-    output.json({ name, changed: !isDryRun, set, unset, partitions, ...(warnings.length > 0 && { warnings }) });
+    output.json({
+      name,
+      changed: !isDryRun,
+      set,
+      unset,
+      partitions,
+      ...(warnings.length > 0 && { warnings }),
+      ...(waits.length > 0 && { waits }),
+    });
   else {
     const changes = [
       ...(partitions === undefined ? [] : [plainCounted(partitions, "partition")]),

@@ -31,7 +31,11 @@ export const topicAlterFlags = {
     value: "n",
     min: 1,
     max: 10_000,
-    about: "Add partitions up to this total; most keys then map to another partition",
+    about: "Add partitions up to this total; the SDK keeps each key in order",
+  },
+  force: {
+    kind: "switch",
+    about: "Add partitions even to a compacted topic, or to the input of a pipeline with state",
   },
   set: {
     kind: "text",

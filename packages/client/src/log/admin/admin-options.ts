@@ -16,6 +16,11 @@ export interface WarnOptions extends CallOptions {
   readonly warn?: boolean | undefined;
 }
 
+export interface GrowthOptions extends ChangeOptions, WarnOptions {
+  /** Adds partitions even to a compacted topic, or to one by whose partitions a pipeline keeps state. */
+  readonly force?: boolean | undefined;
+}
+
 export interface BalanceOptions extends ChangeOptions {
   /**
    * Limits the bytes per second that each broker sends, and that each receives, to move replicas; 0 for no limit.

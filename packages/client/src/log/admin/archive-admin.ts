@@ -18,7 +18,7 @@ import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { PartitionOffset } from "../../connection/routing/list-positions.ts";
 import type { TopicSpec } from "../topic-setup/topic-spec.ts";
-import type { ConfigChanges, WarnOptions } from "./admin-options.ts";
+import type { ConfigChanges, GrowthOptions } from "./admin-options.ts";
 
 export type { ArchiveDescription, ArchivedPartition, ArchivedTopic, ArchiveSource };
 
@@ -45,7 +45,7 @@ export interface RestoredTopic {
 interface TopicCalls {
   createTopic(topic: TopicSpec, options: CallOptions): Promise<TopicSummary>;
   describeTopic(name: string, options: CallOptions): Promise<TopicDescription>;
-  createPartitions(name: string, count: number, options: WarnOptions): Promise<void>;
+  createPartitions(name: string, count: number, options: GrowthOptions): Promise<void>;
   describeConfigs(name: string, options: CallOptions): Promise<readonly ConfigEntry[]>;
   alterConfigs(name: string, changes: ConfigChanges, options: CallOptions): Promise<void>;
   listOffsets(
@@ -174,7 +174,7 @@ export class ArchiveAdmin {
       throw new ClusterError("TOPIC_ALREADY_EXISTS", `topic ${name} exists, and has no unfinished restore`);
     const existing = await this.#admin.describeTopic(name, { signal });
     if (existing.partitions.length < partitions)
-      await this.#admin.createPartitions(name, partitions, { warn: false, signal });
+      await this.#admin.createPartitions(name, partitions, { force: true, warn: false, signal });
     return existing.topicId;
   }
 

@@ -17,6 +17,7 @@ import type {
   ChangeOptions,
   ConfigChanges,
   CreateTopicOptions,
+  GrowthOptions,
   RecordsBefore,
   TopicToCreate,
   WarnOptions,
@@ -129,29 +130,28 @@ export class TopicAdmin {
   }
 
   /**
-   * Says what adding partitions would do to a compacted topic, and to the pipelines that keep state for it.
-   * Leaves out what the user may not describe, or what takes over two seconds to look up.
+   * Says why adding partitions needs `force`: the topic is compacted, or a pipeline keeps state by its partitions.
+   * Leaves out the pipelines that the user may not describe.
    */
   partitionWarnings(topic: TopicRef, options: CallOptions = {}): Promise<readonly string[]> {
     return this.#warnings.ofGrowth(topicName(topic), options.signal);
   }
 
   /**
-   * Adds partitions to a topic. It first warns if that would harm a compacted topic or a pipeline's state, also
-   * with `validateOnly`.
+   * Adds partitions to a topic. The SDK's readers and writers keep each key in order.
    * @param partitions the new total.
+   * @throws {ClusterError} POLICY_VIOLATION while a partition cannot be written, or without `force` if there are
+   * {@link partitionWarnings}. Both also apply with `validateOnly`.
    */
-  async createPartitions(
-    nameOrTopic: TopicRef,
-    partitions: number,
-    options: ChangeOptions & WarnOptions = {},
-  ): Promise<void> {
+  async createPartitions(nameOrTopic: TopicRef, partitions: number, options: GrowthOptions = {}): Promise<void> {
     const topic = topicName(nameOrTopic);
-    const { warn, ...others } = options;
+    const { warn, force, ...others } = options;
     this.#context.unknownOptions.check("admin", others);
     const { validateOnly = false, signal } = options;
-    for (const warning of warn === false ? [] : await this.#warnings.ofGrowth(topic, signal))
-      this.#context.warn(warning, { event: "topic.moving-keys", topic });
+    const warnings = force && warn === false ? [] : await this.#warnings.ofGrowth(topic, signal);
+    if (!force && warnings.length > 0)
+      throw new ClusterError("POLICY_VIOLATION", `${warnings.join("; ")}. To add partitions anyway, force the change`);
+    for (const warning of warnings) this.#context.warn(warning, { event: "topic.moving-keys", topic });
     await this.#context.brokers.change(
       `adding partitions to ${topic}`,
       ({ admin }, within) => admin.createPartitions(topic, partitions, validateOnly, within),

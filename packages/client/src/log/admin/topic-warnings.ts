@@ -5,6 +5,7 @@ import {
   ClusterError,
   inputGrowthWarning,
   internalTopicNames,
+  isSourceNote,
   type PipelineTopic,
   parsePipelineTopic,
   pipelineDeletionWarning,
@@ -13,7 +14,7 @@ import {
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { listGroups } from "../group-admin/queries.ts";
+import { fetchOffsets, listGroups } from "../group-admin/queries.ts";
 
 const lookupMsMax = 2_000;
 
@@ -32,20 +33,31 @@ export class TopicWarnings {
     this.#topics = topics;
   }
 
-  async ofGrowth(name: string, outer: AbortSignal | undefined): Promise<string[]> {
+  /**
+   * Lists the reasons for which a topic cannot grow without harm.
+   * @throws {ClusterError} if that cannot be looked up.
+   */
+  async ofGrowth(name: string, signal: AbortSignal | undefined): Promise<string[]> {
     // The broker rejects the change.
     if (internalTopicNames.includes(name)) return [];
-    const [owners, config, groups] = await Promise.all([
-      this.#ownersOf([name], outer),
-      this.#lookUp(outer, (signal) => this.#topics.describeConfigs(name, { signal })),
-      this.#lookUp(outer, (signal) => listGroups(this.#context, signal)),
+    const context = this.#context;
+    const [owners, { recordLimits }, groups] = await Promise.all([
+      this.#ownersOf([name], signal),
+      context.metadata.resolveFresh(name, signal),
+      listGroups(context, signal),
     ]);
-    const isCompacted = config.some(({ key, value }) => key === "cleanup.policy" && value.includes("compact"));
-    const readers = groups.filter(({ pipeline }) => pipeline?.inputs.includes(name));
-    return [
-      topicGrowthWarning(name, owners.get(name), isCompacted) ?? [],
-      readers.map(({ groupId }) => inputGrowthWarning(name, groupId)),
-    ].flat();
+    const isCompacted =
+      recordLimits?.needsKey ??
+      (await this.#lookUp(signal, (within) => this.#topics.describeConfigs(name, { signal: within }))).some(
+        ({ key, value }) => key === "cleanup.policy" && value.includes("compact"),
+      );
+    const warnings = [topicGrowthWarning(name, owners.get(name), isCompacted) ?? []].flat();
+    for (const { groupId } of groups.filter(({ pipeline }) => pipeline?.inputs.includes(name))) {
+      const offsets = await fetchOffsets(context, groupId, signal);
+      if (!offsets.some(({ topic, metadata }) => topic === name && isSourceNote(metadata)))
+        warnings.push(inputGrowthWarning(name, groupId));
+    }
+    return warnings;
   }
 
   async ofDeletion(names: readonly string[], signal: AbortSignal | undefined): Promise<string[]> {

@@ -54,6 +54,14 @@ export function checkBatches(
   return { bytes, nextOffset, leaderEpoch, corruption: undefined };
 }
 
+/** Cuts verified batches off at `nextOffset`. The last one that is kept may hold later records too. */
+export function batchesBelow(bytes: Uint8Array, nextOffset: Offset): CheckedBatches {
+  let at = 0;
+  while (at < bytes.length && baseOffsetOf(bytes, at) < nextOffset) at += batchSize(bytes, at);
+  const leaderEpoch = epochAt(bytes, (nextOffset - 1) as Offset);
+  return { bytes: bytes.subarray(0, at), nextOffset, leaderEpoch, corruption: undefined };
+}
+
 /** The leader epoch of the batch that covers `offset`, if any. `bytes` must hold complete batches. */
 export function epochAt(bytes: Uint8Array, offset: Offset): number | undefined {
   for (let at = 0; at < bytes.length && baseOffsetOf(bytes, at) <= offset; at += batchSize(bytes, at))

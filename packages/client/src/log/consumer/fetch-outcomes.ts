@@ -6,7 +6,7 @@ import { ClusterError, type Compression, type Failure, type Offset } from "@varv
 import { messageWithTopic } from "../../base/errors/topic-name.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import { isStaleMetadataError } from "../../connection/metadata/stale-metadata.ts";
-import { type CheckedBatches, checkBatches, concatChunks, epochAt } from "./checked-batches.ts";
+import { batchesBelow, type CheckedBatches, checkBatches, concatChunks, epochAt } from "./checked-batches.ts";
 import type { PartitionPosition } from "./position.ts";
 import type { ResponseLease } from "./response-lease.ts";
 
@@ -17,6 +17,12 @@ export interface LogRange {
 }
 
 export interface OutcomeOwner {
+  /** Returns the offset of the first of these records that must not be delivered yet, if there is one. */
+  firstHeld(
+    position: PartitionPosition,
+    batches: CheckedBatches,
+    aborted: readonly AbortedTransaction[] | undefined,
+  ): Offset | undefined;
   /**
    * Called with the verified batches that a fetch returned for one partition. They start at `position.fetchFrom`,
    * which advances after this call. The callee must call `held.release` once, when they are consumed.
@@ -85,14 +91,19 @@ export class FetchOutcomes {
     position.logStart = result.logStart;
     if (result.byteLength === 0) return;
     const { fetchFrom } = position;
-    const checked = checkBatches(concatChunks(result.chunks), fetchFrom, position.readableEnd, this.#compression);
+    let checked = checkBatches(concatChunks(result.chunks), fetchFrom, position.readableEnd, this.#compression);
     if (isValidating && !this.#validatePosition(position, entry, checked, result)) return;
+    const heldFrom = this.#owner.firstHeld(position, checked, result.aborted);
+    if (heldFrom === fetchFrom) return;
+    if (heldFrom !== undefined) checked = batchesBelow(checked.bytes, heldFrom);
     if (checked.nextOffset > fetchFrom) {
       position.lastRecordsMs = nowMs;
       held.hold();
       this.#owner.fetched(position, checked, held, result.aborted);
       position.fetchFrom = checked.nextOffset;
-      position.lastFetched = { offset: (checked.nextOffset - 1) as Offset, leaderEpoch: checked.leaderEpoch! };
+      const { nextOffset, leaderEpoch } = checked;
+      position.lastFetched =
+        leaderEpoch === undefined ? undefined : { offset: (nextOffset - 1) as Offset, leaderEpoch };
       position.validatedEpoch = entry.leaderEpoch;
     }
     const { corruption } = checked;

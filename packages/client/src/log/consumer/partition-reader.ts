@@ -11,10 +11,11 @@ import type { ClientContext, Heap } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { assign, type ResolvedAssignment, resolveAssignments, startIndependently } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
-import { ConsumedBatch } from "./consumed-batch.ts";
+import { ConsumedBatch, type OnDamage } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import { Fetcher } from "./fetcher.ts";
+import { GrowthGate, ownProgress } from "./growth-gate.ts";
 import { endLookup, type Located, locate, locateStarts, type Place, type PlacedPartition } from "./locator.ts";
 import { awaitEnd } from "./pending-end.ts";
 import { type Resolved, resolveRange } from "./places.ts";
@@ -51,6 +52,7 @@ export class PartitionReader implements BatchSource {
   readonly #group: GroupControl | undefined;
   readonly #backoff: Backoff;
   readonly #fetcher: Fetcher;
+  readonly #gate: GrowthGate;
   readonly #recovery: PositionRecovery;
   readonly #queue: DeliveryQueue;
   readonly #ending = new AbortController();
@@ -101,9 +103,13 @@ export class PartitionReader implements BatchSource {
       scheduleFetch: () => this.#fetcher.schedule(),
       failed: (error) => this.#end({ kind: "failed", error }),
     });
+    const progress = this.#group?.progress ?? ownProgress(this.positions);
+    this.#gate = new GrowthGate(context, progress, this.#ending.signal, () => this.#fetcher.schedule());
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
       isolation: this.#isolation,
+      firstHeld: (position, batches, aborted) =>
+        this.#gate.firstHeld(position, batches.nextOffset, () => this.#batchOf(position, batches, aborted, () => {})),
       fetched: (position, batches, held, aborted) => this.#fetched(position, batches, held, aborted),
       corrupt: (position, message, resumeAt) => this.#recovery.onCorruption(position, message, resumeAt),
       outOfRange: (position, failure, range) => this.#recovery.outOfRange(position, failure, range),
@@ -169,6 +175,7 @@ export class PartitionReader implements BatchSource {
   }
 
   async seek(position: PartitionPosition, place: Place): Promise<void> {
+    this.#gate.reset();
     this.#queue.drop(position);
     this.#wake();
     if (typeof place === "object" && "offset" in place) {
@@ -256,6 +263,7 @@ export class PartitionReader implements BatchSource {
   #newPosition(topic: string, partition: number): PartitionPosition {
     const position = new PartitionPosition(topic, partition, new RetryState(this.#backoff));
     this.positions.push(position);
+    this.#gate.reset();
     return position;
   }
 
@@ -301,31 +309,38 @@ export class PartitionReader implements BatchSource {
     held: ResponseLease,
     aborted?: readonly AbortedTransaction[],
   ): void {
-    const { topic, partition, fetchFrom, end, highWatermark, logStart } = position;
-    const nextOffset = end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset);
-    const batch = new ConsumedBatch({
+    const batch = this.#batchOf(position, batches, aborted, (error) => {
+      if (!this.#recovery.shouldSkip(error)) throw error;
+    });
+    position.bufferedBytes += batch.byteLength;
+    this.#queue.push({ position, batch, held, fetchedBefore: position.lastFetched });
+    if (position.end !== undefined && batches.nextOffset >= position.end) {
+      position.fetchFrom = batches.nextOffset;
+      this.#checkDone();
+    }
+  }
+
+  #batchOf(
+    { topic, topicId, partition, fetchFrom, end, highWatermark, logStart }: PartitionPosition,
+    batches: CheckedBatches,
+    aborted: readonly AbortedTransaction[] | undefined,
+    onDamage: OnDamage,
+  ): ConsumedBatch {
+    return new ConsumedBatch({
       heap: this.#heap,
       topic,
-      topicId: position.topicId,
+      topicId,
       partition,
       from: fetchFrom,
-      nextOffset,
+      nextOffset: end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset),
       highWatermark: highWatermark!,
       logStart: logStart!,
       bytes: batches.bytes,
       aborted,
-      skipRedrivenIn: this.#group && position.topicId && { groupId: this.#group.groupId, topicId: position.topicId },
+      skipRedrivenIn: this.#group && topicId && { groupId: this.#group.groupId, topicId },
       compression: this.#context.ports.compression,
-      onDamage: (error) => {
-        if (!this.#recovery.shouldSkip(error)) throw error;
-      },
+      onDamage,
     });
-    position.bufferedBytes += batch.byteLength;
-    this.#queue.push({ position, batch, held, fetchedBefore: position.lastFetched });
-    if (end !== undefined && batches.nextOffset >= end) {
-      position.fetchFrom = batches.nextOffset;
-      this.#checkDone();
-    }
   }
 
   #skipTo(position: PartitionPosition, nextOffset: Offset): void {
@@ -418,6 +433,7 @@ export class PartitionReader implements BatchSource {
     if (this.#queue.isAwaited) return;
     for (const position of this.positions) this.#queue.rewind(position);
     this.#fetcher.suspend();
+    this.#gate.releaseAll();
     this.#stopWatching?.();
     this.#stopWatching = undefined;
   }
@@ -446,6 +462,7 @@ export class PartitionReader implements BatchSource {
     this.#stopListening();
     this.#stopWatching?.();
     this.#fetcher.close();
+    this.#gate.releaseAll();
     if (discardQueued) this.#queue.abandon(ending);
     else this.#queue.end(ending);
     this.#onClosed();

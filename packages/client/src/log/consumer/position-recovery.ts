@@ -6,6 +6,7 @@ import { ClusterError, type Failure, type Offset } from "@varve/model";
 import { DamagedRecordsError } from "../../base/errors/errors.ts";
 import type { ConsumerOptions } from "./consumer-options.ts";
 import type { LogRange } from "./fetch-outcomes.ts";
+import type { ReadProgress } from "./growth-gate.ts";
 import { isPendingEndError, type Located, type Place, type PlacedPartition } from "./locator.ts";
 import type { PartitionPosition } from "./position.ts";
 
@@ -16,6 +17,7 @@ import type { PartitionPosition } from "./position.ts";
  */
 export interface GroupControl {
   readonly groupId: string;
+  readonly progress: ReadProgress;
   /** Called when the log does not hold `position.fetchFrom`, so that reading continues at `offset`. */
   reset(position: PartitionPosition, offset: Offset): void;
 }

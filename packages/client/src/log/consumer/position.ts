@@ -30,6 +30,8 @@ export class PartitionPosition {
   topicId: TopicId | undefined;
   state: PositionState = "locating";
   isPaused = false;
+  /** Whether the record at `fetchFrom` waits for its key's former partition. See `GrowthGate`. */
+  isHeld = false;
   /** The fetch in flight. Responses to any other are ignored. */
   fetching: FetchEntry | undefined;
   /** When the last fetch was sent (monotonic). */
@@ -91,13 +93,20 @@ export class PartitionPosition {
     return this.state === "reading" && this.end !== undefined && this.fetchFrom >= this.end;
   }
 
+  /** Whether the application has consumed all the records below `offset` that this consumer will ever get. */
+  hasDelivered(offset: Offset): boolean {
+    if (this.state !== "reading") return false;
+    const end = Math.min(offset, this.end ?? offset);
+    return this.next >= offset || (this.fetchFrom >= end && this.bufferedBytes === 0);
+  }
+
   /**
    * Whether the partition is due for a fetch.
    * @param bufferedBytesMax no fetch is sent while more is buffered.
    */
   wantsFetch(nowMs: number, bufferedBytesMax: number): boolean {
     const isFree = this.state === "reading" && !this.isPaused && this.fetching === undefined && !this.isAtEnd;
-    return isFree && nowMs >= this.retry.retryAtMs && this.bufferedBytes <= bufferedBytesMax;
+    return isFree && !this.isHeld && nowMs >= this.retry.retryAtMs && this.bufferedBytes <= bufferedBytesMax;
   }
 
   /**
@@ -125,6 +134,7 @@ export class PartitionPosition {
    */
   restartAt(offset: Offset, lastFetched?: OffsetAndEpoch): void {
     this.generation += 1;
+    this.isHeld = false;
     this.abandonFetch();
     this.fetchFrom = offset;
     this.lastFetched = lastFetched;

@@ -95,6 +95,11 @@ export interface GroupConsumerOptions extends GroupOptions {
    * carry a mark as their metadata, for which a seek of the group is rejected.
    */
   readonly positionsIn?: "database" | undefined;
+  /**
+   * With `positionsIn`, returns the stored offsets. After a topic has grown, they tell when other members have
+   * finished a key's former partition. Default: the group's committed offsets.
+   */
+  readonly readPositions?: (() => Promise<readonly (TopicPartition & { readonly offset: number })[]>) | undefined;
 }
 
 export type GroupTimeouts = Values<typeof groupBounds>;

@@ -17,6 +17,7 @@ import { type Resolved, resolveRange } from "../consumer/places.ts";
 import type { GroupControl } from "../consumer/position-recovery.ts";
 import { FirstOffsets } from "./first-offsets.ts";
 import { type GroupConsumerOptions, type GroupTimeouts, memberSettings, type Subscription } from "./group-options.ts";
+import { GrowthProgress } from "./growth-progress.ts";
 import type { OwnedPartition } from "./owned-partition.ts";
 import { Ownership, type OwnershipHost } from "./ownership.ts";
 import { isFencing } from "./session.ts";
@@ -51,6 +52,8 @@ export interface MemberExtension {
    * subscribes to the input topics, and so gets all their partitions.
    */
   readonly lockTopic: string | undefined;
+  /** The topics in which a moved key waits for its former partition. In the others it could block a merge by time. */
+  readonly keyOrderedTopics: readonly string[];
   /** Topics that start at their oldest record, whatever `from` says. */
   readonly wholeTopics: readonly string[];
   /**
@@ -131,6 +134,7 @@ export class Member implements OwnershipHost {
     this.settings = { ...settings, topicNames: extension?.lockTopic ? extension.ownTopics : this.#allTopics };
     const control: GroupControl = {
       groupId: options.group,
+      progress: new GrowthProgress(this),
       reset: ({ topic, partition, fetchFrom: from }, to) => {
         if (options.onReset !== undefined)
           return void this.notify(() => options.onReset?.({ topic, partition, from, to }));

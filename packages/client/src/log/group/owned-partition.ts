@@ -34,6 +34,8 @@ export class OwnedPartition {
   /** Metadata of the committed offset at which reading started. */
   startMetadata = "";
   isPaused = false;
+  /** Returns the offset below which all records are finished. `run` replaces it, since it does not advance `next`. */
+  finishedBelow: () => Offset = () => this.next!;
   /** A seek that was requested before the start position was known. */
   pendingSeek: Place | undefined;
   /**

@@ -101,6 +101,7 @@ class Dispatcher {
       },
     });
     this.#queues.set(partition, queue);
+    partition.finishedBelow = () => queue.finishedBelow;
     partition.signal.addEventListener("abort", () => {
       this.#queues.delete(partition);
       queue.dispose();

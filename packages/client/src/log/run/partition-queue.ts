@@ -100,10 +100,15 @@ export class PartitionQueue {
     else if (keyHash !== undefined) this.#lastOfKey.delete(keyHash);
   }
 
+  /** The first unfinished offset. */
+  get finishedBelow(): Offset {
+    return this.#pending.values().next().value?.record.offset ?? this.#cursor;
+  }
+
   /** Returns what to commit: the first unfinished offset, with the finished offsets above it as metadata. */
   readonly checkpoint = (): Checkpoint => {
     const first = this.#pending.values().next().value;
-    const offset = first?.record.offset ?? this.#cursor;
+    const offset = this.finishedBelow;
     const inherited = this.#inherited;
     const metadata = encodeFinished(offset, {
       end: Math.max(this.#cursor, inherited?.end ?? 0),

@@ -7,6 +7,8 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 interface Write {
   readonly partition: number;
   readonly timestamp: number;
+  /** The partition count that the topic had when the record was written, as far as its growth points tell. */
+  readonly placedUnder: number;
   /**
    * Whether the record was written after the table began to load. If so, it counts as newer than all records that
    * existed then, whatever their timestamps.
@@ -45,9 +47,11 @@ export class LatestWrites {
    * Notes a record of a key. Each partition's records must come in order.
    * @returns the key's latest write.
    */
-  add(key: string, { partition, offset, timestamp }: ConsumerRecord, row: unknown): Write {
+  add(key: string, { partition, offset, timestamp }: ConsumerRecord, row: unknown, placedUnder: number): Write {
     this.#partitionCount = Math.max(this.#partitionCount, partition + 1);
-    const writes: Write[] = [{ partition, timestamp, isLive: offset >= (this.#ends[partition] ?? 0), row }];
+    const writes: Write[] = [
+      { partition, timestamp, placedUnder, isLive: offset >= (this.#ends[partition] ?? 0), row },
+    ];
     for (const other of this.#byKey.get(key) ?? []) if (other.partition !== partition) writes.push(other);
     if (writes.length > 1) writes.sort(latestFirst(this.#partitioner(key, this.#partitionCount)));
     this.#byKey.set(key, writes);
@@ -100,6 +104,7 @@ function hasValue({ row }: Write): boolean {
  */
 function latestFirst(expected: number): (one: Write, other: Write) => number {
   return (one, other) =>
+    other.placedUnder - one.placedUnder ||
     Number(other.isLive) - Number(one.isLive) ||
     other.timestamp - one.timestamp ||
     Number(other.partition === expected) - Number(one.partition === expected) ||

@@ -1,5 +1,6 @@
 // The rows of `varve.table`: decodes records, and reports invalid and misplaced ones.
 
+import { partitionCountAt } from "@varve/record";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { invalidConfig } from "../../base/errors/state-errors.ts";
@@ -23,6 +24,8 @@ export class TopicSource implements RowSource {
   /** The kinds of warning that this table has already emitted. Each is emitted only once. */
   readonly #reported = new Set<string>();
   #isOpen = false;
+  /** The highest partition count seen, which outlasts the cached metadata. */
+  #partitionCount = 0;
 
   constructor(host: RowSourceHost, topic: TopicRef, options: TableOptions) {
     this.#host = host;
@@ -60,7 +63,12 @@ export class TopicSource implements RowSource {
   }
 
   #write(key: string, record: ConsumerRecord, row: unknown): void {
-    const latest = this.#writes.add(key, record, row);
+    const known = this.#host.context.metadata.get(record.topic);
+    const { growths = [], partitions = [] } = known?.kind === "known" ? known : {};
+    const partitionCount = Math.max(partitions.length, this.#partitionCount);
+    this.#partitionCount = partitionCount;
+    const placedUnder = partitionCountAt({ growths, partitionCount }, record.partition, record.offset);
+    const latest = this.#writes.add(key, record, row, placedUnder);
     // While the table opens, a later record may still correct either problem.
     if (this.#isOpen) {
       if (latest.row instanceof FailedRow) this.#reportInvalid(latest.row.error);

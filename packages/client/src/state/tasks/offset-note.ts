@@ -1,5 +1,6 @@
 // What a pipeline with state commits as the metadata of an input's offset. See docs/formats/changelog.md.
 
+import { notePrefix } from "@varve/model";
 import { type EventClock, unsetClock } from "../time/event-clock.ts";
 
 export interface OffsetNote extends EventClock {
@@ -42,18 +43,8 @@ export interface TaskStatus {
   readonly hasMisplacedKeys: true | undefined;
 }
 
-const prefix = "varve-state ";
-
 export function formatNote(note: Partial<OffsetNote>): string {
-  return prefix + JSON.stringify(note);
-}
-
-/**
- * Whether a committed offset's metadata belongs to an input that its pipeline repartitions. Only such
- * inputs have a stream time in their metadata.
- */
-export function isSourceNote(metadata: string): boolean {
-  return metadata.startsWith(prefix) && "timeMs" in (JSON.parse(metadata.slice(prefix.length)) as object);
+  return notePrefix + JSON.stringify(note);
 }
 
 /**
@@ -61,6 +52,6 @@ export function isSourceNote(metadata: string): boolean {
  * stateless pipeline has committed.
  */
 export function parseNote(metadata: string | undefined): OffsetNote {
-  const note = metadata?.startsWith(prefix) ? (JSON.parse(metadata.slice(prefix.length)) as object) : undefined;
+  const note = metadata?.startsWith(notePrefix) ? (JSON.parse(metadata.slice(notePrefix.length)) as object) : undefined;
   return { ...unsetClock, ...note };
 }

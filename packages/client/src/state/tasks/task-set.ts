@@ -1,6 +1,6 @@
 // Turns a member's partitions into tasks, and restores their state.
 
-import { discardedStateNote, partitionKey } from "@varve/model";
+import { discardedStateNote, isSourceNote, partitionKey } from "@varve/model";
 import { anySignal, Semaphore } from "@varve/runtime";
 import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
 import type { Member } from "../../log/group/member.ts";
@@ -8,7 +8,7 @@ import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import type { Store, Stores } from "../stores/store.ts";
 import { InputQueue } from "./input-queue.ts";
 import { sourcePartitions } from "./merged-source.ts";
-import { isSourceNote, parseNote } from "./offset-note.ts";
+import { parseNote } from "./offset-note.ts";
 import { findOvertakenRecord } from "./overtaken-record.ts";
 import { formatVersions, PartitionState } from "./partition-state.ts";
 import { alignPromotedInput, checkPromotedSources, checkSourceOffset, promotionError } from "./promoted-input.ts";

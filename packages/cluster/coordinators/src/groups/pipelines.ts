@@ -3,12 +3,11 @@
 
 import type { PartitionRestore, PipelinePartition, PipelineStatus, StateFigures } from "@varve/api";
 import { pipelineTopicOf } from "@varve/metadata";
-import { parsePipelineTopic } from "@varve/model";
+import { notePrefix, parsePipelineTopic } from "@varve/model";
 import { offsetsOf } from "./queries.ts";
 import type { Group } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
-export const notePrefix = "varve-state ";
 /** The last time that a `Date` can hold. */
 const timeMsMax = 8.64e15;
 

@@ -4,6 +4,7 @@ import type { PartitionDescription, Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import {
   array,
+  boolean,
   int32Max,
   integer,
   noContent,
@@ -137,7 +138,7 @@ export function topicRoutes(app: App, context: AppContext): void {
     {
       schema: {
         operationId: "getPartitionWarnings",
-        summary: "Say what adding partitions would do to a compacted topic, or to pipelines with state",
+        summary: "Say why adding partitions needs force: the topic is compacted, or a pipeline keeps state for it",
         tags,
         params: topicParams,
         response: responses({ 200: object({ warnings: array(text()) }) }),
@@ -155,16 +156,23 @@ export function topicRoutes(app: App, context: AppContext): void {
     {
       schema: {
         operationId: "addPartitions",
-        summary: "Add partitions, which changes the partition of most keys",
+        summary: "Add partitions; the SDK keeps each key in order",
         tags,
         params: topicParams,
-        body: object({ partitions: integer("The new total.", count) }),
+        body: object(
+          { partitions: integer("The new total.", count) },
+          { force: boolean("Add them despite the partition warnings.") },
+        ),
         response: responses({ 204: noContent }),
       },
     },
     async ({ caller, params, body }, reply) => {
       const { admin } = await caller.client();
-      await admin.createPartitions(params.topic, body.partitions, { warn: false, signal: caller.signal });
+      await admin.createPartitions(params.topic, body.partitions, {
+        force: body.force,
+        warn: false,
+        signal: caller.signal,
+      });
       return reply.code(204).send();
     },
   );

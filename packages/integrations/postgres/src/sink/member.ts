@@ -71,6 +71,12 @@ class Member {
       clientId,
       from: "earliest",
       positionsIn: "database",
+      // The group's offsets lag behind a rewind. `#watch` deals with the database's errors.
+      readPositions: () =>
+        context.positions.read(scope.signal).then(
+          (stored) => Array.from(stored.values(), ({ topic, partition, next }) => ({ topic, partition, offset: next })),
+          () => [],
+        ),
       onOutOfRange: "throw",
       sessionTimeoutMs,
       commitIntervalMs: 100,

@@ -3,6 +3,7 @@
 import type { GroupRewind, LogBounds, NamedOffset } from "@varve/api";
 import {
   discardedStateNote,
+  notePrefix,
   type Offset,
   offsetZero,
   type PartitionId,
@@ -11,7 +12,6 @@ import {
 } from "@varve/model";
 import { outputWritersMax } from "../limits.ts";
 import type { GroupOffset } from "../offset-table.ts";
-import { notePrefix } from "../pipelines.ts";
 import type { Group, Groups } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
 import { outputOf } from "./output-starts.ts";

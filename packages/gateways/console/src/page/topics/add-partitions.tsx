@@ -1,6 +1,6 @@
 // The dialog that raises a topic's number of partitions.
 
-import type { Topic } from "@varve/rest-api";
+import type { Topic, TopicConsumers } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
@@ -19,8 +19,15 @@ export function AddPartitions({ topic, onDone, onClose }: { topic: Topic; onDone
   const { data, problem } = useResource<{ warnings: readonly string[] }>(url`/topics/${topic.name}/partition-warnings`);
   const isChecking = data === undefined && problem === undefined;
   const warnings = data?.warnings ?? [];
+  const { data: consumers } = useResource<TopicConsumers>(url`/topics/${topic.name}/consumers`);
+  const behind = (consumers?.groups ?? [])
+    .filter(({ lag }) => lag > 0)
+    .map(({ groupId, lag }) => `${groupId} (${plural(lag, "record")})`);
   const add = async () => {
-    await request("POST", url`/topics/${topic.name}/partitions`, { partitions: Number(total) });
+    await request("POST", url`/topics/${topic.name}/partitions`, {
+      partitions: Number(total),
+      force: warnings.length > 0,
+    });
     showToast(`Added ${plural(added, "partition")}`);
     onDone();
   };
@@ -42,9 +49,10 @@ export function AddPartitions({ topic, onDone, onClose }: { topic: Topic; onDone
         onChange={setTotal}
       />
       <Notice tone="warn">
-        Most keys move to another partition, so their new records can overtake their old ones. Partitions cannot be
-        removed.
+        Most keys move to another partition. Groups and ordered queues first finish a moved key's old partition, but
+        Kafka's clients do not. Partitions cannot be removed.
       </Notice>
+      {behind.length > 0 && <Notice tone="warn">These groups will wait for their backlog: {behind.join(", ")}.</Notice>}
       {warnings.map((warning) => (
         <Notice key={warning} tone="bad">
           <Prose text={warning} />

@@ -1,0 +1,181 @@
+// Keeps each key in order across a topic's growth: stops reading a partition at a record whose key has moved there,
+// until the key's former partition is finished up to its growth point.
+
+import { ClusterError, type Growth, type Offset, rethrowInvariantError, type TopicId } from "@varve/model";
+import { formerPlaces, growthsPassed } from "@varve/record";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { Alarm } from "../../base/retries/alarm.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { listPositions } from "../../connection/routing/list-positions.ts";
+import type { ConsumedBatch } from "./consumed-batch.ts";
+import type { PartitionPosition } from "./position.ts";
+
+/** A held partition is checked again after a tenth of its wait so far, within these bounds. */
+const checkMsMin = 10;
+const checkMsMax = 500;
+/** After this long, a partition that still waits looks up the end of the former one. */
+const endCheckMs = 3_000;
+
+/** An old partition's records from before one growth. */
+export interface TopicPlace extends TopicPartition {
+  readonly point: Offset;
+  /** The growth point, or the end of the log if an unclean election has left it shorter. */
+  end: Offset;
+}
+
+interface Hold {
+  readonly place: TopicPlace;
+  readonly sinceMs: number;
+  endCheckAtMs: number;
+}
+
+/** Tells how far a reader, or its group, has got in the partitions of a topic that has grown. */
+export interface ReadProgress {
+  /** Whether the place's records need no more handling. It may start a lookup, and return false until that ends. */
+  isFinished(place: TopicPlace): boolean;
+  /** Whether the application has taken the order into its own hands, so that no record waits for the place now. */
+  isExempt?(place: TopicPlace): boolean;
+  /** Called repeatedly while a partition waits for a place, and once without a place when that ends. */
+  onWait?(position: PartitionPosition, place?: TopicPlace): void;
+  /** Forgets what was finished, since a partition may be read again. */
+  reset?(): void;
+}
+
+export class GrowthGate {
+  readonly #context: ClientContext;
+  readonly #progress: ReadProgress;
+  readonly #closing: AbortSignal;
+  readonly #onReleased: () => void;
+  readonly #alarm: Alarm;
+  /** By topic, the places that were not finished at the last check. */
+  readonly #unfinished = new Map<TopicId, { readonly partitionCount: number; places: readonly TopicPlace[] }>();
+  readonly #holds = new Map<PartitionPosition, Hold>();
+
+  /** @param onReleased called when a held partition may be fetched again. */
+  constructor(context: ClientContext, progress: ReadProgress, closing: AbortSignal, onReleased: () => void) {
+    this.#closing = closing;
+    this.#context = context;
+    this.#progress = progress;
+    this.#onReleased = onReleased;
+    this.#alarm = new Alarm(context.ports.clock, () => this.#checkHolds());
+  }
+
+  /**
+   * Finds the first fetched record that must wait, and holds the partition until it need not.
+   * @param decode returns the fetched records.
+   * @returns that record's offset, from which the caller must fetch again. Undefined if none waits.
+   */
+  firstHeld(position: PartitionPosition, nextOffset: Offset, decode: () => ConsumedBatch): Offset | undefined {
+    const known = this.#context.metadata.get(position.topic);
+    if (known?.kind !== "known" || known.growths === undefined) return undefined;
+    const { topicId, growths, partitions } = known;
+    const { partition, topic } = position;
+    if (growthsPassed(growths, partition, nextOffset - 1) === 0) return undefined;
+    const places = this.#unfinishedPlaces(topic, topicId, growths, partitions.length).filter(
+      (place) => place.partition !== partition && !this.#progress.isExempt?.(place),
+    );
+    if (places.length === 0) return undefined;
+    const awaited = Map.groupBy(places, (place) => place.partition);
+    const grown = { growths, partitionCount: partitions.length };
+    for (const { key, offset } of decodable(decode())) {
+      for (const former of key === null ? [] : formerPlaces(grown, partition, offset, key)) {
+        const place = awaited.get(former.partition)?.find(({ point }) => point === former.end);
+        if (place === undefined) continue;
+        const sinceMs = this.#context.ports.clock.monotonicMs();
+        this.#holds.set(position, { place, sinceMs, endCheckAtMs: sinceMs + endCheckMs });
+        position.isHeld = true;
+        this.#alarm.at(sinceMs + checkMsMin);
+        return offset;
+      }
+    }
+    return undefined;
+  }
+
+  /** Forgets which places were finished. Call it when a partition is added or moved. */
+  reset(): void {
+    this.#unfinished.clear();
+    this.#progress.reset?.();
+  }
+
+  /** Ends all holds. Their records are checked again when they are fetched again. */
+  releaseAll(): void {
+    this.#alarm.cancel();
+    for (const position of this.#holds.keys()) this.#release(position);
+  }
+
+  #unfinishedPlaces(
+    topic: string,
+    topicId: TopicId,
+    growths: readonly Growth[],
+    partitionCount: number,
+  ): readonly TopicPlace[] {
+    let entry = this.#unfinished.get(topicId);
+    if (entry?.partitionCount !== partitionCount) {
+      const all = growths.flatMap(({ points }) =>
+        points.map((end, partition) => ({ topic, partition, point: end, end })),
+      );
+      entry = { partitionCount, places: all.filter(({ end }) => end > 0) };
+      this.#unfinished.set(topicId, entry);
+    }
+    if (entry.places.length > 0) entry.places = entry.places.filter((place) => !this.#progress.isFinished(place));
+    return entry.places;
+  }
+
+  #checkHolds(): void {
+    const nowMs = this.#context.ports.clock.monotonicMs();
+    const progress = this.#progress;
+    for (const [position, hold] of this.#holds) {
+      const { place, sinceMs } = hold;
+      if (position.isHeld && !progress.isFinished(place) && !progress.isExempt?.(place)) {
+        progress.onWait?.(position, place);
+        if (nowMs >= hold.endCheckAtMs) void this.#checkEnd(hold);
+        this.#alarm.at(nowMs + Math.min(checkMsMax, Math.max(checkMsMin, (nowMs - sinceMs) / 10)));
+      } else {
+        this.#release(position);
+        this.#onReleased();
+      }
+    }
+  }
+
+  async #checkEnd(hold: Hold): Promise<void> {
+    const { place } = hold;
+    hold.endCheckAtMs = Number.POSITIVE_INFINITY;
+    try {
+      const query = { topic: place.topic, partition: place.partition, position: "latest" as const };
+      const [latest] = await listPositions(this.#context, [query], this.#closing);
+      place.end = Math.min(place.end, latest!.offset!) as Offset;
+    } catch (error) {
+      rethrowInvariantError(error);
+      hold.endCheckAtMs = this.#context.ports.clock.monotonicMs() + endCheckMs;
+    }
+  }
+
+  #release(position: PartitionPosition): void {
+    this.#holds.delete(position);
+    position.isHeld = false;
+    this.#progress.onWait?.(position);
+  }
+}
+
+/** Yields the records that this process can decode. The application gets the error for the rest. */
+function* decodable(batch: ConsumedBatch): Iterable<ConsumerRecord> {
+  try {
+    yield* batch;
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
+  }
+}
+
+/** The progress of a consumer without a group. It waits only for the partitions that it reads, and has not paused. */
+export function ownProgress(positions: readonly PartitionPosition[]): ReadProgress {
+  const find = ({ topic, partition }: TopicPlace) =>
+    positions.find((position) => position.partition === partition && position.topic === topic);
+  return {
+    isFinished(place) {
+      const position = find(place);
+      return position === undefined || position.hasDelivered(place.end);
+    },
+    isExempt: (place) => find(place)?.isPaused === true,
+  };
+}
