@@ -31,15 +31,17 @@ function limitAppends(limit: (topic: string, below: number) => number): void {
  * The source runs a pipeline that counts the records of each key, and has counted one `a` and one `b`. An expected
  * total is that, plus what the test sends, plus one `a` and one `b` for each `resume` or `failOver`.
  */
-async function counting({ groupBy = undefined, compacts = false, nodes = 1 }) {
+async function counting({ groupBy = undefined, compacts = false, nodes = 1, onOutOfRange = undefined }) {
   const sites = twoSiteWorld();
   const { run, world } = sites;
   const [source, target] = [await sites.site("a", { config }), await sites.site("b", { config, nodes })];
   for (const name of ["in", "out"]) await run(source.admin.createTopic({ name, partitions: 1 }));
   if (compacts) await run(source.admin.createTopic({ name: "count.changelog", partitions: 1, config: eager }));
   const start = ({ varve }) =>
-    aggregate(varve, { id: "count", topics: "in", groupBy, initial: 0, add: (sum) => sum + 1 }, (total, tx) =>
-      tx.send("out", { key: total.key, value: `${total.value}` }),
+    aggregate(
+      varve,
+      { id: "count", topics: "in", groupBy, onOutOfRange, initial: 0, add: (sum) => sum + 1 },
+      (total, tx) => tx.send("out", { key: total.key, value: `${total.value}` }),
     );
   /** Sends a record for each letter, slowly enough that the pipeline commits each by itself. */
   async function send({ varve }, keys: string) {
@@ -134,9 +136,9 @@ test("a groupBy pipeline whose state includes records that its paused input lack
 });
 
 test.each(pipelineKinds)(
-  "a $kind pipeline whose input has expired beyond its state stops until a seek",
+  "a $kind pipeline whose input has expired beyond its state stops until a seek, also if it may skip input",
   async ({ groupBy }) => {
-    using m = await counting({ groupBy });
+    using m = await counting({ groupBy, onOutOfRange: "earliest" });
     await m.follow();
     limitAppends((topic, below) => (topic === "count.changelog" ? 0 : below));
     await m.run(m.target.mirrors.pause("dr"));

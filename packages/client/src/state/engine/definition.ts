@@ -73,7 +73,7 @@ function attach(
   const topics = new StateTopics(context, id, operator);
   const stopAtGap: PipelineOptions["onReset"] = ({ topic, partition, from, to }) => {
     const problem = `${topic}-${partition} has lost its unread offsets ${from} to ${to - 1}, as by retention, so the state would lack their records`;
-    const advice = 'to go on without them, run once with onOutOfRange: "earliest"';
+    const advice = `to go on without them, seek the group to ${to} there, or run once with onOutOfRange: "earliest"`;
     member.fail(new StateError(id, "input", `${problem}; ${advice}`));
   };
   const maySkip = given.onOutOfRange !== undefined || given.onReset !== undefined || operator.onMerged !== undefined;
