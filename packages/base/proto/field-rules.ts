@@ -21,6 +21,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "AlterMirrorRequest.promotion": { displayedAs: 'api.MirrorChange["promotion"]' },
   "AlterMirrorRequest.topic_ids": { name: "deletions" },
   "AlterQueueConfigRequest.worker_id": { isOptional: true },
+  "AppendTicksRequest.placed_under": { isOptional: true },
   "AwaitJobsRequest.until_read": { isOptional: true },
   "BalanceStatus.goal": { displayedAs: 'api.BalanceStatus["goal"]' },
   "BalanceStatus.state": { displayedAs: 'api.BalanceStatus["state"]' },

@@ -156,6 +156,8 @@ export interface TickBatch {
   readonly batch: Uint8Array;
   /** Whether this batch may have been sent before. */
   readonly isRetry: boolean;
+  /** As in `ProduceEntry`. Once the topic has more partitions, the batch is rejected with FENCED_LEADER_EPOCH. */
+  readonly placedUnder?: number | undefined;
 }
 
 export interface TickQuery {

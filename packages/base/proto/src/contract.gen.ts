@@ -5550,6 +5550,11 @@ export interface AppendTicksRequestInput {
    * It may have been sent before.
    */
   isRetry?: boolean | undefined;
+  /**
+   * As in ProduceEntry.
+   */
+  placedUnder?: number | undefined;
+  _placedUnder?: "placedUnder" | undefined;
 }
 
 export interface AppendTicksRequest {
@@ -5563,6 +5568,11 @@ export interface AppendTicksRequest {
    * It may have been sent before.
    */
   isRetry: boolean;
+  /**
+   * As in ProduceEntry.
+   */
+  placedUnder?: number | undefined;
+  _placedUnder?: "placedUnder" | undefined;
 }
 
 export interface AppendTicksResponseInput {

@@ -41814,6 +41814,13 @@ AppendTicksRequest.prototype.topicId = $util.newBuffer([]);
 AppendTicksRequest.prototype.partition = 0;
 AppendTicksRequest.prototype.batch = $util.newBuffer([]);
 AppendTicksRequest.prototype.isRetry = false;
+AppendTicksRequest.prototype.placedUnder = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AppendTicksRequest.prototype, "_placedUnder", {
+get: $util.oneOfGetter($oneOfFields = ["placedUnder"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 AppendTicksRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -41829,6 +41836,8 @@ if (m.batch != null && Object.hasOwnProperty.call(m, "batch"))
 w.uint32(26).bytes(m.batch);
 if (m.isRetry != null && Object.hasOwnProperty.call(m, "isRetry"))
 w.uint32(32).bool(m.isRetry);
+if (m.placedUnder != null && Object.hasOwnProperty.call(m, "placedUnder"))
+w.uint32(40).uint32(m.placedUnder);
 return w;
 };
 AppendTicksRequest.decode = function decode(r, l, e, n) {
@@ -41858,6 +41867,10 @@ break;
 }
 case 4: {
 m.isRetry = r.bool();
+break;
+}
+case 5: {
+m.placedUnder = r.uint32();
 break;
 }
 default:
@@ -41904,6 +41917,11 @@ d.batch = o.bytes === String ? $util.base64.encode(m.batch, 0, m.batch.length) :
 }
 if (m.isRetry != null && Object.hasOwnProperty.call(m, "isRetry")) {
 d.isRetry = m.isRetry;
+}
+if (m.placedUnder != null && Object.hasOwnProperty.call(m, "placedUnder")) {
+d.placedUnder = m.placedUnder;
+if (o.oneofs)
+d._placedUnder = "placedUnder";
 }
 return d;
 };

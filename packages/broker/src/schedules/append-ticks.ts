@@ -44,6 +44,8 @@ const rejectionCodes: readonly ErrorCode[] = [
   "MESSAGE_TOO_LARGE",
   "RECORD_LIST_TOO_LARGE",
   "INVALID_RECORD",
+  // These writes carry no leader epoch, so the topic has grown.
+  "FENCED_LEADER_EPOCH",
 ];
 /**
  * The errors which prove that a batch of scheduled records was not appended. After any other failure, it may still
@@ -81,7 +83,7 @@ export function callTickLeader<Result>(
  */
 export async function appendTicks(
   broker: BrokerContext,
-  { id, batch: borrowed, isRetry }: TickBatch,
+  { id, batch: borrowed, isRetry, placedUnder }: TickBatch,
   signal: AbortSignal,
 ): Promise<Outcome<Offset>> {
   // An append stamps its batch, and the log keeps it.
@@ -94,7 +96,7 @@ export async function appendTicks(
     const offset = await search(broker, id, batch, signal);
     if (offset !== undefined) return { kind: "ok", value: offset };
   }
-  const entries = [{ id, leaderEpoch: undefined, batch }];
+  const entries = [{ id, leaderEpoch: undefined, batch, placedUnder }];
   const result = (await produce(broker, { acks: "all", timeoutMs: produceTimeoutMs, entries }))[0]!;
   if (result.kind === "stored") return { kind: "ok", value: result.baseOffset };
   const { code, message } = result.failure;

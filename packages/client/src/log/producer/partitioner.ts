@@ -22,6 +22,7 @@ const prefixes: Uint8Array[] = Array.from({ length: scratchBytes + 1 }, (_, leng
  * @param partitionCount at least 1.
  */
 export function partitionOfKey(key: Uint8Array | string, partitionCount: number): number {
+  if (partitionCount === 1) return 0;
   return partitionForKey(typeof key === "string" ? utf8(key) : key, partitionCount);
 }
 

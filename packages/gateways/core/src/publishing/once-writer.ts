@@ -25,6 +25,8 @@ import { headersOf } from "./message-fields.ts";
 export interface WriteTicket {
   readonly topicId: TopicId;
   readonly partition: number;
+  /** The partition count under which the key chose `partition`. A ticket of 0.5.0 has none. */
+  readonly placedUnder?: number | undefined;
   readonly producerId: number;
   readonly sequence: number;
   /** The record's timestamp. A partition that has forgotten the producer searches its log from this time. */
@@ -77,10 +79,15 @@ interface Lanes {
 const lanesMax = 128;
 const [firstBackoffMs, backoffMsMax] = [10, 200];
 /**
- * The errors which mean that the partition lacks the record, and would accept it under a new producer id and
- * sequence.
+ * The errors which mean that the partition lacks the record, and would accept it under a new ticket. The last
+ * one means that the topic has grown.
  */
-const staleCodes: readonly ErrorCode[] = ["UNKNOWN_PRODUCER_ID", "OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_TOPIC_ID"];
+const staleCodes: readonly ErrorCode[] = [
+  "UNKNOWN_PRODUCER_ID",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "UNKNOWN_TOPIC_ID",
+  "FENCED_LEADER_EPOCH",
+];
 /**
  * The size limits of a single-record batch. They are generous, since the topic's own limit is checked before the
  * batch is built.
@@ -129,24 +136,25 @@ export class OnceWriter {
     for (;;) {
       const rejection = cluster.writeRejection(name);
       if (rejection !== undefined) return cannotStore(name, rejection);
-      const { topicId, partitionCount, config } = await ensure(name);
-      const problem = new RecordRules(config, () => clock.wallMs()).check(draft);
+      const topic = await ensure(name);
+      const problem = new RecordRules(topic.config, () => clock.wallMs()).check(draft);
       if (problem !== undefined) return cannotStore(name, problem);
-      const failure = await this.#writeNew(topicId, partitionForKey(draft.key, partitionCount), draft, options);
+      const failure = await this.#writeNew(topic, draft, options);
       if (failure === undefined || !staleCodes.includes(failure.code)) return failure;
       await sleep(clock, firstBackoffMs, signal);
     }
   }
 
-  async #writeNew(topicId: TopicId, partition: number, draft: Draft, { store, signal }: OnceOptions) {
+  async #writeNew({ topicId, partitionCount: placedUnder }: KnownTopic, draft: Draft, { store, signal }: OnceOptions) {
     const { ports, cluster } = this.#options;
+    const partition = partitionForKey(draft.key, placedUnder);
     const key = `${topicId}-${partition}`;
     const lanes = this.#lanes.get(key) ?? { idle: [], busy: 0, waiting: new Set() };
     this.#lanes.set(key, lanes);
     await enter(lanes, signal);
     try {
       const lane = lanes.idle.pop() ?? { producerId: await cluster.appender.producerId(signal), sequence: 0 };
-      const ticket = { topicId, partition, ...lane, timestamp: ports.clock.wallMs() };
+      const ticket = { topicId, partition, placedUnder, ...lane, timestamp: ports.clock.wallMs() };
       await store(ticket);
       const failure = await this.#append(ticket, draft, false, signal);
       if (failure === undefined) lanes.idle.push({ ...lane, sequence: sequencePlus(lane.sequence, 1) });
@@ -163,13 +171,14 @@ export class OnceWriter {
   async #append(ticket: WriteTicket, draft: Draft, isRetry: boolean, signal: AbortSignal) {
     const { ports, cluster } = this.#options;
     const { clock, compression } = ports;
-    const { topicId, partition, producerId, sequence, timestamp } = ticket;
+    const { topicId, partition, placedUnder, producerId, sequence, timestamp } = ticket;
     const builder = new BatchBuilder(batchLimits, compression);
     const headers = draft.headers.map(([key, value]) => ({ key, value }));
     builder.append(timestamp, draft.key, draft.value, headers);
     const batch = builder.finish({ producer: { id: producerId, epoch: 0, baseSequence: sequence } });
+    const id = { topicId, partition };
     const append = (failures: number) =>
-      cluster.appender.append({ id: { topicId, partition }, batch, isRetry: isRetry || failures > 0 }, signal);
+      cluster.appender.append({ id, batch, placedUnder, isRetry: isRetry || failures > 0 }, signal);
     // Also after a timeout: only the partition can tell that it lacks the record.
     const shouldRetry = (error: unknown) => {
       signal.throwIfAborted();

@@ -19,6 +19,8 @@ export interface LaneHost {
   /** Returns the topic's metadata, as this node last knew it. */
   current(): KnownTopic;
   ensure(): Promise<KnownTopic>;
+  /** Chooses lanes again for the messages that a lane has `held`. */
+  placeAgain(messages: readonly PendingMessage[]): void;
 }
 
 const missingTopic: readonly ErrorCode[] = ["UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID"];
@@ -27,6 +29,8 @@ const retriesMax = 3;
 export class PartitionLane {
   /** The estimated memory of the partition's messages that are neither stored nor failed yet. */
   bytes = 0;
+  /** After the topic has grown: the messages that wait until this lane's earlier ones have settled. */
+  held: PendingMessage[] | undefined;
   readonly #host: LaneHost;
   readonly #slot: ProducerSlot;
   /** The producer that has this partition's messages in flight. */
@@ -49,6 +53,10 @@ export class PartitionLane {
   /** Why the messages in flight are being retried, if they are. */
   get retryCause(): Failure | undefined {
     return this.#inFlight > 0 ? this.#producer?.retryCauseOf(this.#host.name) : undefined;
+  }
+
+  get isIdle(): boolean {
+    return this.#inFlight === 0 && this.#backlog === undefined;
   }
 
   write(message: PendingMessage): void {
@@ -77,6 +85,7 @@ export class PartitionLane {
     }
     // An idle lane must not keep a replaced producer, with all its topics, in memory.
     if (this.#inFlight === 0) this.#producer = undefined;
+    this.#releaseHeld();
     if (this.#inFlight > 0 || this.#backlog === undefined || this.#isResuming) return;
     this.#isResuming = true;
     this.#host.clock.defer(() => void this.#resume());
@@ -101,7 +110,7 @@ export class PartitionLane {
     } catch (error) {
       failure = this.#failureOf(error, false);
     }
-    const messages = this.#backlog!.sort((one, other) => one.sequence - other.sequence);
+    const messages = this.#backlog!.sort(bySequence);
     this.#backlog = undefined;
     this.#last = undefined;
     this.#isResuming = false;
@@ -109,6 +118,14 @@ export class PartitionLane {
       if (failure === undefined) this.write(message);
       else message.owner.failed(message, failure, false);
     }
+    this.#releaseHeld();
+  }
+
+  #releaseHeld(): void {
+    const { held } = this;
+    if (held === undefined || !this.isIdle) return;
+    this.held = undefined;
+    this.#host.placeAgain(held.sort(bySequence));
   }
 
   #failureOf(error: unknown, isUnknown: boolean): PublishFailure {
@@ -117,4 +134,8 @@ export class PartitionLane {
     this.#last = { error, failure: publishFailure(toFailure(error), isUnknown) };
     return this.#last.failure;
   }
+}
+
+function bySequence(one: PendingMessage, other: PendingMessage): number {
+  return one.sequence - other.sequence;
 }

@@ -37,6 +37,9 @@ export interface WriterHost {
   slot(): ProducerSlot;
 }
 
+/** The range of a key's hash. */
+const keyHashes = 2 ** 31;
+
 export class TopicWriter implements LaneHost {
   readonly name: string;
   readonly pinnedId: TopicId | undefined;
@@ -46,6 +49,8 @@ export class TopicWriter implements LaneHost {
   bytes = 0;
   readonly #host: WriterHost;
   readonly #lanes: PartitionLane[] = [];
+  /** The topic's earlier partition counts, for as long as a lane has messages from before a growth. */
+  #formerCounts: number[] = [];
   /** The messages that wait for the topic. Set only while it is being created. */
   #waiting: PendingMessage[] | undefined;
   #metadataVersion: number | undefined;
@@ -91,6 +96,15 @@ export class TopicWriter implements LaneHost {
     return this.#host.ensure(this.name);
   }
 
+  placeAgain(messages: readonly PendingMessage[]): void {
+    if (!this.#lanes.some(({ held }) => held !== undefined)) this.#formerCounts = [];
+    for (const message of messages) {
+      message.partitionBacklog!.bytes -= message.bytes;
+      message.partitionBacklog = undefined;
+      this.#place(message);
+    }
+  }
+
   /**
    * Reloads the topic if the metadata has changed.
    * @returns whether the topic exists.
@@ -106,6 +120,12 @@ export class TopicWriter implements LaneHost {
   }
 
   #use(topic: KnownTopic): void {
+    const formerCount = this.#known?.topic.partitionCount ?? topic.partitionCount;
+    if (formerCount !== topic.partitionCount) {
+      const busy = this.#lanes.filter(({ isIdle }) => !isIdle);
+      for (const lane of busy) lane.held ??= [];
+      if (busy.length > 0) this.#formerCounts.push(formerCount);
+    }
     this.#known = { topic, rules: new RecordRules(topic.config, () => this.clock.wallMs()) };
   }
 
@@ -142,14 +162,23 @@ export class TopicWriter implements LaneHost {
     }
     const { partitionCount } = topic;
     const affinity = this.isDirect && record.key !== null ? undefined : owner.affinity;
-    let partition = record.partition ?? 0;
-    if (partitionCount > 1 && record.partition === undefined)
-      partition = affinity === undefined ? partitionOfKey(record.key ?? "", partitionCount) : affinity % partitionCount;
-    record.partition = partition;
+    const isHashed = record.partition === undefined && (partitionCount > 1 || this.#formerCounts.length > 0);
+    const hash = isHashed ? (affinity ?? partitionOfKey(record.key ?? "", keyHashes)) : undefined;
+    const partition = record.partition ?? (hash ?? 0) % partitionCount;
     this.#lanes[partition] ??= new PartitionLane(this, this.#host.slot());
-    const lane = this.#lanes[partition]!;
+    const lane = this.#formerLaneOf(hash) ?? this.#lanes[partition]!;
     message.partitionBacklog = lane;
     lane.bytes += message.bytes;
+    if (lane.held !== undefined) return void lane.held.push(message);
+    // The producer places a keyed record itself, so that the leader can reject it after a growth.
+    if (affinity !== undefined || record.key === null) record.partition = partition;
     lane.write(message);
+  }
+
+  /** The lane that may still have earlier messages of a key or connection from before a growth, if there is one. */
+  #formerLaneOf(hash: number | undefined): PartitionLane | undefined {
+    if (hash === undefined) return undefined;
+    for (const count of this.#formerCounts) if (this.#lanes[hash % count]?.held) return this.#lanes[hash % count];
+    return undefined;
   }
 }

@@ -12751,17 +12751,20 @@ export type AppendTicksRequest = {
   readonly id: PartitionId;
   readonly batch: Uint8Array;
   readonly isRetry: boolean;
+  readonly placedUnder?: number;
 };
 export type AppendTicksRequestInput = {
   readonly id: PartitionId;
   readonly batch?: Uint8Array | undefined;
   readonly isRetry?: boolean | undefined;
+  readonly placedUnder?: number | undefined;
 };
 export function toAppendTicksRequest(message: contract.AppendTicksRequest, _bounds: Bounds): AppendTicksRequest {
 return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   batch: toBytes(message.batch),
   isRetry: message.isRetry,
+  ...(message.placedUnder != null && { placedUnder: message.placedUnder }),
 };
 }
 export function fromAppendTicksRequest(value: AppendTicksRequestInput): contract.AppendTicksRequestInput {
@@ -12769,6 +12772,7 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   batch: value.batch,
   isRetry: value.isRetry,
+  placedUnder: value.placedUnder,
 };
 }
 
