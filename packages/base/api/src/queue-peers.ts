@@ -143,6 +143,24 @@ export interface StoredLetters {
   readonly searchedTo: number;
 }
 
+export interface HeldKeysQuery {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  /** A growth point of the partition. Only the jobs below it count. */
+  readonly end: Offset;
+  readonly keyHashes: readonly number[];
+}
+
+/** For how long from now no job below a growth point holds a key. 0 means that one does, or may. */
+export interface HeldKeys {
+  /** Whether all those jobs that have a key are finished, so that every key is free for good. */
+  readonly isFinished: boolean;
+  /** For every key, also those that the query did not name. */
+  readonly allFreeMs: number;
+  /** For each key of the query. Empty if the queue has not read up to the point. */
+  readonly freeMs: readonly number[];
+}
+
 /** The calls between brokers that queues need. Calls go to the group's coordinator, unless they say otherwise. */
 export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
@@ -212,6 +230,11 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
     fromOffset: Offset,
     signal: AbortSignal,
   ): Promise<void>;
+  /**
+   * Asks the leader of a partition from which keys have moved whether its earlier jobs still hold them. Responds
+   * once the queue's state is stored.
+   */
+  heldKeys(query: HeldKeysQuery, signal: AbortSignal): Promise<HeldKeys>;
   /**
    * Appends the records of schedule runs (ticks) with acks=all, unless the partition has them, and returns their
    * offset. A failed outcome means that the partition does not have the records and rejects them. Goes to the

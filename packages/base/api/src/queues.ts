@@ -52,6 +52,8 @@ export interface JobSummary {
   readonly priority: number;
   /** When the job expires, in Unix milliseconds; undefined if it never does. */
   readonly expiryTimeMs: number | undefined;
+  /** The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew. */
+  readonly awaitedPartition?: number | undefined;
 }
 
 /** How a job left its queue. */
@@ -187,6 +189,8 @@ export interface QueueProblem {
     | "paused"
     | "paused-keys"
     | "failed-children"
+    | "moved-keys"
+    | "moved-keys-overdue"
     | "no-handler"
     | "workers-disagree";
   /** What is wrong with the queue, as text for an operator. */

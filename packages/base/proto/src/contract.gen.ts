@@ -5671,6 +5671,64 @@ export interface FoundTick {
   tickMs: number;
 }
 
+/**
+ * Asks which keys that have moved away are still held by the partition's jobs below a growth point.
+ */
+export interface HeldKeysRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * The growth point.
+   */
+  end?: number | undefined;
+  keyHashes?: readonly number[] | undefined;
+}
+
+/**
+ * Asks which keys that have moved away are still held by the partition's jobs below a growth point.
+ */
+export interface HeldKeysRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * The growth point.
+   */
+  end: number;
+  keyHashes: readonly number[];
+}
+
+export interface HeldKeysResponseInput {
+  /**
+   * Every key is free for good.
+   */
+  isFinished?: boolean | undefined;
+  /**
+   * For how long every key is free.
+   */
+  allFreeMs?: number | undefined;
+  /**
+   * For how long each key of the request is free. Empty if the queue has not read up to the point.
+   */
+  freeMs?: readonly number[] | undefined;
+}
+
+export interface HeldKeysResponse {
+  /**
+   * Every key is free for good.
+   */
+  isFinished: boolean;
+  /**
+   * For how long every key is free.
+   */
+  allFreeMs: number;
+  /**
+   * For how long each key of the request is free. Empty if the queue has not read up to the point.
+   */
+  freeMs: readonly number[];
+}
+
 export interface JobChangeInput {
   offset?: number | undefined;
   /**
@@ -8819,6 +8877,10 @@ export interface JobDescriptionInput {
    * The partition's leader epoch before a DescribeJob with `checks_timestamp`, for `ChangeJobsRequest`.
    */
   leaderEpoch?: number | undefined;
+  /**
+   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   */
+  awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
   _priority?: "priority" | undefined;
@@ -8826,6 +8888,7 @@ export interface JobDescriptionInput {
   _admission?: "admission" | undefined;
   _log?: "log" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _awaitedPartition?: "awaitedPartition" | undefined;
 }
 
 export interface JobDescription {
@@ -8889,6 +8952,10 @@ export interface JobDescription {
    * The partition's leader epoch before a DescribeJob with `checks_timestamp`, for `ChangeJobsRequest`.
    */
   leaderEpoch?: number | undefined;
+  /**
+   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   */
+  awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
   _priority?: "priority" | undefined;
@@ -8896,6 +8963,7 @@ export interface JobDescription {
   _admission?: "admission" | undefined;
   _log?: "log" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _awaitedPartition?: "awaitedPartition" | undefined;
 }
 
 export interface JobPositionInput {
@@ -10933,8 +11001,13 @@ export interface JobSummaryInput {
    */
   priority?: number | undefined;
   expiryTimeMs?: number | undefined;
+  /**
+   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   */
+  awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
+  _awaitedPartition?: "awaitedPartition" | undefined;
 }
 
 export interface JobSummary {
@@ -10953,8 +11026,13 @@ export interface JobSummary {
    */
   priority: number;
   expiryTimeMs?: number | undefined;
+  /**
+   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   */
+  awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
+  _awaitedPartition?: "awaitedPartition" | undefined;
 }
 
 export interface ListJobsRequestInput {

@@ -41502,6 +41502,243 @@ return {};
 };
 return ReleaseReservationResponse;
 })();
+v1.HeldKeysRequest = (function() {
+function HeldKeysRequest(p) {
+this.keyHashes = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HeldKeysRequest.prototype.groupId = "";
+HeldKeysRequest.prototype.topicId = $util.newBuffer([]);
+HeldKeysRequest.prototype.partition = 0;
+HeldKeysRequest.prototype.end = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+HeldKeysRequest.prototype.keyHashes = $util.emptyArray;
+HeldKeysRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.end != null && Object.hasOwnProperty.call(m, "end"))
+w.uint32(32).int64(m.end);
+if (m.keyHashes != null && m.keyHashes.length) {
+w.uint32(42).fork();
+for (var i = 0; i < m.keyHashes.length; ++i)
+w.sint32(m.keyHashes[i]);
+w.ldelim();
+}
+return w;
+};
+HeldKeysRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HeldKeysRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.end = r.int64();
+break;
+}
+case 5: {
+if (!(m.keyHashes && m.keyHashes.length))
+m.keyHashes = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.keyHashes.push(r.sint32());
+} else
+m.keyHashes.push(r.sint32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HeldKeysRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.keyHashes = [];
+}
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.end = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.end = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.end != null && Object.hasOwnProperty.call(m, "end")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.end = typeof m.end === "number" ? BigInt(m.end) : $util.Long.fromBits(m.end.low >>> 0, m.end.high >>> 0, false).toBigInt();
+else if (typeof m.end === "number")
+d.end = o.longs === String ? String(m.end) : m.end;
+else
+d.end = o.longs === String ? $util.Long.prototype.toString.call(m.end) : o.longs === Number ? new $util.LongBits(m.end.low >>> 0, m.end.high >>> 0).toNumber() : m.end;
+}
+if (m.keyHashes && m.keyHashes.length) {
+d.keyHashes = [];
+for (var j = 0; j < m.keyHashes.length; ++j) {
+d.keyHashes[j] = m.keyHashes[j];
+}
+}
+return d;
+};
+return HeldKeysRequest;
+})();
+v1.HeldKeysResponse = (function() {
+function HeldKeysResponse(p) {
+this.freeMs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HeldKeysResponse.prototype.isFinished = false;
+HeldKeysResponse.prototype.allFreeMs = 0;
+HeldKeysResponse.prototype.freeMs = $util.emptyArray;
+HeldKeysResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.isFinished != null && Object.hasOwnProperty.call(m, "isFinished"))
+w.uint32(8).bool(m.isFinished);
+if (m.allFreeMs != null && Object.hasOwnProperty.call(m, "allFreeMs"))
+w.uint32(16).uint32(m.allFreeMs);
+if (m.freeMs != null && m.freeMs.length) {
+w.uint32(26).fork();
+for (var i = 0; i < m.freeMs.length; ++i)
+w.uint32(m.freeMs[i]);
+w.ldelim();
+}
+return w;
+};
+HeldKeysResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HeldKeysResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.isFinished = r.bool();
+break;
+}
+case 2: {
+m.allFreeMs = r.uint32();
+break;
+}
+case 3: {
+if (!(m.freeMs && m.freeMs.length))
+m.freeMs = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.freeMs.push(r.uint32());
+} else
+m.freeMs.push(r.uint32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HeldKeysResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.freeMs = [];
+}
+if (o.defaults) {
+d.isFinished = false;
+d.allFreeMs = 0;
+}
+if (m.isFinished != null && Object.hasOwnProperty.call(m, "isFinished")) {
+d.isFinished = m.isFinished;
+}
+if (m.allFreeMs != null && Object.hasOwnProperty.call(m, "allFreeMs")) {
+d.allFreeMs = m.allFreeMs;
+}
+if (m.freeMs && m.freeMs.length) {
+d.freeMs = [];
+for (var j = 0; j < m.freeMs.length; ++j) {
+d.freeMs[j] = m.freeMs[j];
+}
+}
+return d;
+};
+return HeldKeysResponse;
+})();
 v1.FindTicksRequest = (function() {
 function FindTicksRequest(p) {
 if (p)
@@ -44243,6 +44480,7 @@ JobSummary.prototype.deliveryCount = 0;
 JobSummary.prototype.dueTimeMs = null;
 JobSummary.prototype.priority = 0;
 JobSummary.prototype.expiryTimeMs = null;
+JobSummary.prototype.awaitedPartition = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobSummary.prototype, "_dueTimeMs", {
@@ -44252,6 +44490,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobSummary.prototype, "_expiryTimeMs", {
 get: $util.oneOfGetter($oneOfFields = ["expiryTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobSummary.prototype, "_awaitedPartition", {
+get: $util.oneOfGetter($oneOfFields = ["awaitedPartition"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 JobSummary.encode = function encode(m, w, q) {
@@ -44273,6 +44516,8 @@ if (m.priority != null && Object.hasOwnProperty.call(m, "priority"))
 w.uint32(40).int32(m.priority);
 if (m.expiryTimeMs != null && Object.hasOwnProperty.call(m, "expiryTimeMs"))
 w.uint32(48).int64(m.expiryTimeMs);
+if (m.awaitedPartition != null && Object.hasOwnProperty.call(m, "awaitedPartition"))
+w.uint32(56).int32(m.awaitedPartition);
 return w;
 };
 JobSummary.decode = function decode(r, l, e, n) {
@@ -44310,6 +44555,10 @@ break;
 }
 case 6: {
 m.expiryTimeMs = r.int64();
+break;
+}
+case 7: {
+m.awaitedPartition = r.int32();
 break;
 }
 default:
@@ -44373,6 +44622,11 @@ else
 d.expiryTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.expiryTimeMs) : o.longs === Number ? new $util.LongBits(m.expiryTimeMs.low >>> 0, m.expiryTimeMs.high >>> 0).toNumber() : m.expiryTimeMs;
 if (o.oneofs)
 d._expiryTimeMs = "expiryTimeMs";
+}
+if (m.awaitedPartition != null && Object.hasOwnProperty.call(m, "awaitedPartition")) {
+d.awaitedPartition = m.awaitedPartition;
+if (o.oneofs)
+d._awaitedPartition = "awaitedPartition";
 }
 return d;
 };
@@ -52066,6 +52320,7 @@ JobDescription.prototype.original = null;
 JobDescription.prototype.admission = null;
 JobDescription.prototype.log = null;
 JobDescription.prototype.leaderEpoch = null;
+JobDescription.prototype.awaitedPartition = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobDescription.prototype, "_dueTimeMs", {
@@ -52100,6 +52355,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobDescription.prototype, "_leaderEpoch", {
 get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobDescription.prototype, "_awaitedPartition", {
+get: $util.oneOfGetter($oneOfFields = ["awaitedPartition"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 JobDescription.encode = function encode(m, w, q) {
@@ -52141,6 +52401,8 @@ if (m.log != null && Object.hasOwnProperty.call(m, "log"))
 w.uint32(122).string(m.log);
 if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(128).int32(m.leaderEpoch);
+if (m.awaitedPartition != null && Object.hasOwnProperty.call(m, "awaitedPartition"))
+w.uint32(136).int32(m.awaitedPartition);
 return w;
 };
 JobDescription.decode = function decode(r, l, e, n) {
@@ -52218,6 +52480,10 @@ break;
 }
 case 16: {
 m.leaderEpoch = r.int32();
+break;
+}
+case 17: {
+m.awaitedPartition = r.int32();
 break;
 }
 default:
@@ -52337,6 +52603,11 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
 d.leaderEpoch = m.leaderEpoch;
 if (o.oneofs)
 d._leaderEpoch = "leaderEpoch";
+}
+if (m.awaitedPartition != null && Object.hasOwnProperty.call(m, "awaitedPartition")) {
+d.awaitedPartition = m.awaitedPartition;
+if (o.oneofs)
+d._awaitedPartition = "awaitedPartition";
 }
 return d;
 };

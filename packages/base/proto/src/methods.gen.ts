@@ -410,6 +410,7 @@ export const coordinationMethods: {
   readonly ResetQueue: MethodCodec<contract.ResetQueueRequestInput, contract.ResetQueueRequest, contract.ResetQueueResponseInput, contract.ResetQueueResponse>;
   readonly StoreDeadLetters: MethodCodec<contract.StoreDeadLettersRequestInput, contract.StoreDeadLettersRequest, contract.StoreDeadLettersResponseInput, contract.StoreDeadLettersResponse>;
   readonly ReleaseReservation: MethodCodec<contract.ReleaseReservationRequestInput, contract.ReleaseReservationRequest, contract.ReleaseReservationResponseInput, contract.ReleaseReservationResponse>;
+  readonly HeldKeys: MethodCodec<contract.HeldKeysRequestInput, contract.HeldKeysRequest, contract.HeldKeysResponseInput, contract.HeldKeysResponse>;
   readonly AppendTicks: MethodCodec<contract.AppendTicksRequestInput, contract.AppendTicksRequest, contract.AppendTicksResponseInput, contract.AppendTicksResponse>;
   readonly FindTicks: MethodCodec<contract.FindTicksRequestInput, contract.FindTicksRequest, contract.FindTicksResponseInput, contract.FindTicksResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Coordination", varveMessages, {
@@ -432,6 +433,7 @@ export const coordinationMethods: {
   ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
   StoreDeadLetters: ["StoreDeadLettersRequest", "StoreDeadLettersResponse"],
   ReleaseReservation: ["ReleaseReservationRequest", "ReleaseReservationResponse"],
+  HeldKeys: ["HeldKeysRequest", "HeldKeysResponse"],
   AppendTicks: ["AppendTicksRequest", "AppendTicksResponse"],
   FindTicks: ["FindTicksRequest", "FindTicksResponse"],
 });

@@ -133,7 +133,10 @@ export const jobStatusSchema = object(
     duplicateOf: nullable({ ...jobPositionSchema, description: "The job that ran in place of a deduplicated one." }),
     job: nullable({ ...jobSchema, description: "While the job is unfinished or an outstanding dead letter." }),
   },
-  { log: array(text(), "The lines that its handlers logged, if any.") },
+  {
+    log: array(text(), "The lines that its handlers logged, if any."),
+    awaitedPartition: integer("The partition that had a blocked job's key before the topic grew, and still holds it."),
+  },
 );
 
 export type DeadLetterErrors = Static<typeof deadLetterErrorsSchema>;

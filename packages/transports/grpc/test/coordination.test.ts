@@ -237,6 +237,12 @@ const peerRows: readonly Row[] = [
   ["queues", "listShardQueues", [3, "a"], { queues: [{ groupId: "g", memberCount: 0 }], more: false }],
   ["queues", "letterOwners", [3, id, true], [{ groupId: "g.redrive", startOffset: 2 ** 40 }]],
   ["queues", "queueStatus", ["g", [id, id]], [ok(status), failed]],
+  [
+    "queues",
+    "heldKeys",
+    [{ groupId: "g", id, end: 2 ** 40, keyHashes: Array(20_000).fill(-5) }],
+    { isFinished: false, allFreeMs: 7, freeMs: Array(20_000).fill(600_000) },
+  ],
   ["queues", "releaseReservation", ["g", id, 3, 2 ** 40], undefined],
   [
     "queues",

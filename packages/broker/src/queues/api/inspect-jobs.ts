@@ -82,7 +82,8 @@ async function readUpTo(
   }
   queue.advance();
   if (jobs.head.readOffset < end) return jobs.head.readOffset;
-  return { job: offset !== undefined && jobs.has(offset) ? jobs.peek(offset, 1)[0] : undefined, isRead: true };
+  const [job] = offset !== undefined && jobs.has(offset) ? jobs.peek(offset, 1, true, queue.movedKeys.awaitedBy) : [];
+  return { job, isRead: true };
 }
 
 /**

@@ -55,8 +55,8 @@ export async function listJobs(
     queue.advance();
     if (jobs.head.readOffset < aheadEnd && queue.canReadAhead) await queue.scan({ isAhead: true });
     else if (next < jobs.head.readOffset) {
-      const tracked =
-        states.length === 0 ? jobs.peek(next, wanted) : jobs.peek(next, listStepJobs, states.includes("delayed"));
+      const [limit, needsDelayed] = states.length === 0 ? [wanted, true] : [listStepJobs, states.includes("delayed")];
+      const tracked = jobs.peek(next, limit, needsDelayed, queue.movedKeys.awaitedBy);
       found.push(...tracked.filter(isListed));
       next = tracked.length === 0 ? jobs.head.readOffset : tracked.at(-1)!.offset + 1;
     } else {

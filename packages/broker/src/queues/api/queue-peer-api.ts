@@ -8,6 +8,7 @@ import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import { appendTicks } from "../../schedules/append-ticks.ts";
 import { findTicks } from "../../schedules/find-ticks.ts";
 import { LetterStore } from "../dead-letters/letter-store.ts";
+import { heldKeys } from "../growth/held-keys.ts";
 import type { QueueRegistry } from "../loaded/queue-registry.ts";
 import { noUnusedPermits } from "../loaded/throttle.ts";
 import type { QueueMonitor } from "../monitoring/queue-monitor.ts";
@@ -130,6 +131,7 @@ export function queuePeerApi(
     resetQueue: (groupId, id, to, ifOwner) => registry.use(groupId, id, "latest", (queue) => queue.reset(to), ifOwner),
     releaseReservation: (groupId, id, leaderEpoch, from) =>
       registry.use(groupId, id, undefined, (queue) => queue.handover.returnReserved(leaderEpoch, from)),
+    heldKeys: (query) => registry.use(query.groupId, query.id, undefined, (queue) => heldKeys(context, queue, query)),
     appendTicks: (ticks, signal) => appendTicks(broker, ticks, signal),
     findTicks: (query, signal) => findTicks(broker, query, signal),
     storeDeadLetters: (request, signal) => letters.store(request, signal),

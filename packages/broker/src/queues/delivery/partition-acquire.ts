@@ -211,13 +211,14 @@ export class PartitionAcquire {
    */
   *lockJobs(count: number, priorityMin: number, budget: AcquireBudget): Task<void> {
     const { queue, selection } = this;
-    const { jobs, source } = queue;
+    const { jobs, source, movedKeys } = queue;
     const { memberId, lockMs, concurrency } = this.#request;
     const lock = jobs.locker(memberId, selection, lockMs);
     const recordsLeft = Math.max(0, budget.records - count);
     for (let step = 0; step < stepsMax; step += 1) {
       const now = queue.advance();
       if (queue.isSuspended || this.#isSuperseded()) return;
+      const grown = movedKeys.topic;
       let job = jobs.next(now, selection);
       for (; job !== undefined; job = jobs.next(now, selection)) {
         if (job.priority < priorityMin) return;
@@ -227,6 +228,7 @@ export class PartitionAcquire {
           jobs.edits.change(job.offset, "cancel", now.wallMs);
           continue;
         }
+        if (grown !== undefined && movedKeys.parks(grown, job, cached, now.monotonicMs)) continue;
         if (this.#mayMissCancels && cached.rules.some(({ key }) => key === queueHeaders.jobId)) return;
         if (budget.acquired > 0 && this.#fitting(cached, job.offset, 1, budget) === 0) {
           // A few more jobs from another partition would not pay for its state write.

@@ -168,6 +168,6 @@ async function inspect(
 }
 
 function withSummary(job: JobDescription, summary: JobSummary): JobDescription {
-  const { state, deliveryCount, dueTimeMs, expiryTimeMs, priority } = summary;
-  return { ...job, state, deliveryCount, dueTimeMs, expiryTimeMs, priority };
+  const { state, deliveryCount, dueTimeMs, expiryTimeMs, priority, awaitedPartition } = summary;
+  return { ...job, state, deliveryCount, dueTimeMs, expiryTimeMs, priority, awaitedPartition };
 }

@@ -7,6 +7,7 @@ import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/m
 import { type Timer, turn } from "@varve/runtime";
 import { QueueCapacity } from "../capacity/queue-capacity.ts";
 import { DeadLetters } from "../dead-letters/dead-letters.ts";
+import { MovedKeys } from "../growth/moved-keys.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
 import { queueIdleMsMax, queueTickMs } from "../limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
@@ -77,6 +78,7 @@ export class LoadedQueue {
   readonly filters: FilterViews;
   readonly tracker: JobTracker;
   readonly handover: ReservationHandover;
+  readonly movedKeys: MovedKeys;
   readonly throttle: Throttle = new Throttle();
   /**
    * By member id, how many times the member has reported which jobs it has received, as it does after a
@@ -114,6 +116,7 @@ export class LoadedQueue {
     this.#context = context;
     this.#options = options;
     this.#config = new EffectiveConfig(context.broker, options.config);
+    this.movedKeys = new MovedKeys(context, this);
     this.#pace = new ScanPace(context.broker, this);
     this.#cache = new RecordCache(context.cacheBudget);
     this.jobs = new JobQueue(parseQueueConfig(this.#config.current), {
@@ -184,6 +187,7 @@ export class LoadedQueue {
       stopListening();
       this.#timer?.handle.cancel();
       this.#background.expiries.stop();
+      this.movedKeys.clear();
       this.#cache.clear();
       for (const wake of this.waiters.keys()) wake();
       this.handover.release().catch(failureOf);
@@ -299,7 +303,9 @@ export class LoadedQueue {
    * worker.
    */
   get canScan(): boolean {
-    return this.canReadAhead && this.#pace.nextScanMs <= this.#context.broker.clock.monotonicMs();
+    return (
+      this.canReadAhead && !this.movedKeys.isFull && this.#pace.nextScanMs <= this.#context.broker.clock.monotonicMs()
+    );
   }
 
   /**
@@ -383,6 +389,7 @@ export class LoadedQueue {
     this.unread.restart();
     this.tracker.reset();
     this.throttle.reset();
+    this.movedKeys.clear();
     this.#reservation.reset();
     this.#cache.clear();
     return offset as Offset;

@@ -6,6 +6,7 @@ import { comparedTextOf, failureOf, workerHeaders } from "@varve/model";
 import { turn } from "@varve/runtime";
 import type { QueueCapacity } from "../capacity/queue-capacity.ts";
 import type { DeadLetters } from "../dead-letters/dead-letters.ts";
+import type { MovedKeys } from "../growth/moved-keys.ts";
 import type { JobTracker } from "../jobs/job-tracker.ts";
 import { queueProblems } from "../monitoring/queue-problems.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -21,6 +22,7 @@ export interface DescribedQueue {
   readonly capacity: QueueCapacity;
   readonly tracker: JobTracker;
   readonly throttle: Throttle;
+  readonly movedKeys: MovedKeys;
   readonly canScan: boolean;
   readonly canReadAhead: boolean;
   readonly lastServedMs: number;
@@ -104,7 +106,8 @@ export class StatusReader {
       sinceServedMs: now.monotonicMs - lastServedMs,
       now,
     });
-    return { ...status, problems: [...problems, ...tracker.problems], lastError: jobs.failures?.lastCause ?? "" };
+    const all = [...problems, ...tracker.problems, ...this.#queue.movedKeys.problems(now.monotonicMs)];
+    return { ...status, problems: all, lastError: jobs.failures?.lastCause ?? "" };
   }
 
   /** The name of the first ready job, if it has long been due while workers wait that have no handler for it. */

@@ -53,6 +53,7 @@ const healthKinds: readonly QueueProblem["kind"][] = [
   "suspects",
   "failing-jobs",
   "failed-children",
+  "moved-keys-overdue",
   "key-window",
   "no-handler",
 ];

@@ -27,7 +27,9 @@ export async function run(invocation: Invocation<JobFlags>): Promise<number> {
   return 0;
 }
 
-function stateOf({ state, job }: JobDetails): string {
+function stateOf({ state, job, awaitedPartition }: JobDetails): string {
+  if (awaitedPartition !== undefined)
+    return `${state}; waits for earlier jobs in partition ${awaitedPartition}, which had its key before the topic grew`;
   if (state !== "deadLettered") return state;
   return job === undefined ? "dead-lettered" : "dead-lettered; `varve job retry` runs it again";
 }

@@ -36,6 +36,8 @@ export interface DeadLetterOwner {
    * neither lists nor requeues them.
    */
   readonly isSqs?: boolean;
+  /** Whether this is a queue that is ordered by key. */
+  readonly isOrdered?: boolean;
 }
 
 /**
@@ -79,7 +81,8 @@ export function queueOwner(
   deadLetterTopic: string | undefined = config[deadLetterTopicKey],
 ): DeadLetterOwner {
   const isSqs = gatewayOf({ groupId, config }) === "sqs";
-  if (deadLetterTopic) return { kind: "queue", groupId, deadLetterTopic, sources: partitions, isSqs };
+  const isOrdered = config["share.order"] === "key";
+  if (deadLetterTopic) return { kind: "queue", groupId, deadLetterTopic, sources: partitions, isSqs, isOrdered };
   throw new ClusterError("INVALID_CONFIG", `queue ${groupId} has no dead-letter topic; ${deadLetterTopicKey} sets one`);
 }
 

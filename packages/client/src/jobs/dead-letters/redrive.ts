@@ -13,6 +13,7 @@ import { sqsLettersError } from "../queue-state/gateway-queues.ts";
 import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts";
 import { batchesOf, isOutstanding, type LetterPartition, originOf, unsettledPartitions } from "./dead-letters.ts";
 import { neededLetters } from "./flow-letters.ts";
+import { movedLetters } from "./moved-letters.ts";
 import { type OffsetSet, offsetsByPartition } from "./offset-set.ts";
 import { type RedriveLock, withRedriveLock } from "./redrive-lock.ts";
 import { type Copy, RedriveWriter } from "./redrive-writer.ts";
@@ -135,6 +136,7 @@ class DeadLetterPass {
    */
   readonly #topicIds: ReadonlyMap<string, TopicId>;
   readonly #sources: ReadonlySet<string>;
+  #hasMoved: (letter: ConsumerRecord) => boolean = () => false;
   readonly #tally: Tally = { count: 0, skipped: 0, orphans: 0, more: false };
   readonly #writer: RedriveWriter;
 
@@ -154,6 +156,7 @@ class DeadLetterPass {
     if (this.#owner.isSqs) throw sqsLettersError(this.#owner.groupId, this.#owner.deadLetterTopic);
     const read = (isStable: boolean) => unsettledPartitions(this.#context, this.#owner, signal, isStable);
     const parts = await read(false);
+    if (parts.length > 0) this.#hasMoved = await movedLetters(this.#context, this.#owner, signal);
     try {
       if (dryRun || parts.length === 0) await this.#settleAll(parts, undefined);
       else
@@ -263,7 +266,7 @@ class DeadLetterPass {
       key,
       value,
       headers: [...kept, ...origin, ...markFor(this.#owner, letter, topicId)],
-      partition: this.#sources.has(keyOf({ topic, partition })) ? partition : undefined,
+      partition: this.#sources.has(keyOf({ topic, partition })) && !this.#hasMoved(letter) ? partition : undefined,
     };
     return { topic, topicId, record };
   }

@@ -65,6 +65,8 @@ export interface JobStatus<Result = unknown> {
   readonly expiryTimeMs: number | undefined;
   /** The job's priority; higher ones run first. Known only while the job is unfinished. */
   readonly priority: number | undefined;
+  /** The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew. */
+  readonly awaitedPartition?: number | undefined;
   /** The last value that a handler passed to `job.progress`. */
   readonly progress: unknown;
   /** When the job ended, in milliseconds since the Unix epoch, if known. */
@@ -110,6 +112,7 @@ export function toStatus(job: JobDescription): JobStatus {
     result: stored.value,
     resultError: stored.problem,
     duplicateOf: toPosition(job.original),
+    ...(job.awaitedPartition !== undefined && { awaitedPartition: job.awaitedPartition }),
     ...(job.log && { log: job.log.trimEnd().split("\n") }),
   };
 }

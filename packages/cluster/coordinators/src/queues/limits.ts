@@ -55,6 +55,10 @@ export const queueLimits = {
    * compact backlog takes about as much memory as this many jobs.
    */
   keyLineMax: 8,
+  /** The number of keys that may wait for their former partitions before a partition stops reading for its workers. */
+  awaitedKeysMax: 100_000,
+  /** The number of ready jobs up to which a partition reads ahead, to tell which of its former keys are free. */
+  formerReadyJobsMax: 100_000,
   /**
    * The number of record keys with waiting jobs from which a partition keeps their short lines in a table. That
    * saves memory, but each use of such a line has to sort it.

@@ -443,6 +443,7 @@ export interface CoordinationService {
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly storeDeadLetters: Rpc<ValueCodec<StoreDeadLettersRequestInput, StoreDeadLettersRequest, never>, ValueCodec<StoreDeadLettersResponseInput, StoreDeadLettersResponse, "jobOffsets">>;
   readonly releaseReservation: Rpc<ValueCodec<ReleaseReservationRequestInput, ReleaseReservationRequest, never>, ValueCodec<ReleaseReservationResponseInput, ReleaseReservationResponse, never>>;
+  readonly heldKeys: Rpc<ValueCodec<HeldKeysRequestInput, HeldKeysRequest, "keyHashes">, ValueCodec<HeldKeysResponseInput, HeldKeysResponse, "freeMs">>;
   readonly appendTicks: Rpc<ValueCodec<AppendTicksRequestInput, AppendTicksRequest, never>, ValueCodec<AppendTicksResponseInput, AppendTicksResponse, never>>;
   readonly findTicks: Rpc<ValueCodec<FindTicksRequestInput, FindTicksRequest, never>, ValueCodec<FindTicksResponseInput, FindTicksResponse, "ticks">>;
 }
@@ -467,6 +468,7 @@ return {
   resetQueue: rpc(proto.coordinationMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
   storeDeadLetters: rpc(proto.coordinationMethods.StoreDeadLetters, toStoreDeadLettersRequest, fromStoreDeadLettersRequest, toStoreDeadLettersResponse, fromStoreDeadLettersResponse),
   releaseReservation: rpc(proto.coordinationMethods.ReleaseReservation, toReleaseReservationRequest, fromReleaseReservationRequest, toReleaseReservationResponse, fromReleaseReservationResponse),
+  heldKeys: rpc(proto.coordinationMethods.HeldKeys, toHeldKeysRequest, fromHeldKeysRequest, toHeldKeysResponse, fromHeldKeysResponse),
   appendTicks: rpc(proto.coordinationMethods.AppendTicks, toAppendTicksRequest, fromAppendTicksRequest, toAppendTicksResponse, fromAppendTicksResponse),
   findTicks: rpc(proto.coordinationMethods.FindTicks, toFindTicksRequest, fromFindTicksRequest, toFindTicksResponse, fromFindTicksResponse),
 };
@@ -5531,6 +5533,7 @@ export type JobSummary = {
   readonly dueTimeMs: number | undefined;
   readonly priority: number;
   readonly expiryTimeMs: number | undefined;
+  readonly awaitedPartition: number | undefined;
 };
 export type JobSummaryInput = {
   readonly offset?: number | undefined;
@@ -5539,6 +5542,7 @@ export type JobSummaryInput = {
   readonly dueTimeMs?: number | undefined;
   readonly priority?: number | undefined;
   readonly expiryTimeMs?: number | undefined;
+  readonly awaitedPartition?: number | undefined;
 };
 export function toJobSummary(message: contract.JobSummary, _bounds: Bounds): JobSummary {
 return {
@@ -5548,6 +5552,7 @@ return {
   dueTimeMs: message.dueTimeMs != null ? toSafeInteger(message.dueTimeMs, "due_time_ms") : undefined,
   priority: message.priority,
   expiryTimeMs: message.expiryTimeMs != null ? toSafeInteger(message.expiryTimeMs, "expiry_time_ms") : undefined,
+  awaitedPartition: message.awaitedPartition != null ? message.awaitedPartition : undefined,
 };
 }
 export function fromJobSummary(value: JobSummaryInput): contract.JobSummaryInput {
@@ -5558,6 +5563,7 @@ return {
   dueTimeMs: value.dueTimeMs,
   priority: value.priority,
   expiryTimeMs: value.expiryTimeMs,
+  awaitedPartition: value.awaitedPartition,
 };
 }
 
@@ -6486,6 +6492,7 @@ export type JobDescription = {
   readonly admission?: api.JobAdmission;
   readonly log?: string;
   readonly leaderEpoch: number | undefined;
+  readonly awaitedPartition: number | undefined;
 };
 export type JobDescriptionInput = {
   readonly state?: api.JobDescription["state"] | undefined;
@@ -6504,6 +6511,7 @@ export type JobDescriptionInput = {
   readonly admission?: api.JobAdmission | undefined;
   readonly log?: string | undefined;
   readonly leaderEpoch?: number | undefined;
+  readonly awaitedPartition?: number | undefined;
 };
 export function toJobDescription(message: contract.JobDescription, bounds: Bounds): JobDescription {
 return {
@@ -6523,6 +6531,7 @@ return {
   ...(message.admission != null && { admission: message.admission as api.JobAdmission }),
   ...(message.log != null && { log: message.log }),
   leaderEpoch: message.leaderEpoch != null ? message.leaderEpoch : undefined,
+  awaitedPartition: message.awaitedPartition != null ? message.awaitedPartition : undefined,
 };
 }
 export function fromJobDescription(value: JobDescriptionInput): contract.JobDescriptionInput {
@@ -6543,6 +6552,7 @@ return {
   admission: value.admission,
   log: value.log,
   leaderEpoch: value.leaderEpoch,
+  awaitedPartition: value.awaitedPartition,
 };
 }
 
@@ -12727,6 +12737,60 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   leaderEpoch: value.leaderEpoch,
   fromOffset: value.fromOffset,
+};
+}
+
+export type HeldKeysResponse = {
+  readonly isFinished: boolean;
+  readonly allFreeMs: number;
+  readonly freeMs: readonly number[];
+};
+export type HeldKeysResponseInput = {
+  readonly isFinished?: boolean | undefined;
+  readonly allFreeMs?: number | undefined;
+  readonly freeMs?: readonly number[] | undefined;
+};
+export function toHeldKeysResponse(message: contract.HeldKeysResponse, bounds: Bounds): HeldKeysResponse {
+return {
+  isFinished: message.isFinished,
+  allFreeMs: message.allFreeMs,
+  freeMs: withinBound(message.freeMs, "free_ms", bounds.freeMs),
+};
+}
+export function fromHeldKeysResponse(value: HeldKeysResponseInput): contract.HeldKeysResponseInput {
+return {
+  isFinished: value.isFinished,
+  allFreeMs: value.allFreeMs,
+  freeMs: value.freeMs,
+};
+}
+
+export type HeldKeysRequest = {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly end: number;
+  readonly keyHashes: readonly number[];
+};
+export type HeldKeysRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly id: PartitionId;
+  readonly end?: number | undefined;
+  readonly keyHashes?: readonly number[] | undefined;
+};
+export function toHeldKeysRequest(message: contract.HeldKeysRequest, bounds: Bounds): HeldKeysRequest {
+return {
+  groupId: message.groupId,
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  end: toSafeInteger(message.end, "end"),
+  keyHashes: withinBound(message.keyHashes, "key_hashes", bounds.keyHashes),
+};
+}
+export function fromHeldKeysRequest(value: HeldKeysRequestInput): contract.HeldKeysRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  end: value.end,
+  keyHashes: value.keyHashes,
 };
 }
 

@@ -2,7 +2,7 @@
 // its owner feeds it records and the time, and stores the blocks that `takeChanges` returns.
 
 import type { Acknowledgement, FinishedJob, JobSummary, QueueStateBlock } from "@varve/api";
-import { type Failure, invariant, type QueueSettings } from "@varve/model";
+import { type Failure, invariant, type QueueSettings, type Steps } from "@varve/model";
 import type { MemoryUse } from "@varve/runtime";
 import type { Scratch } from "../spill/scratch.ts";
 import type { SpillBlockMap } from "../spill/spill-map.ts";
@@ -28,6 +28,7 @@ import {
   summaryOf,
 } from "./job-status.ts";
 import { JobStore } from "./job-store.ts";
+import { type HoldVisitor, visitKeyHolds } from "./key-holds.ts";
 import { LockOwners } from "./lock-owners.ts";
 import { type Lock, newLock, reservedLock, unknownOwner } from "./locks.ts";
 import { MemberJobs } from "./member-jobs.ts";
@@ -144,6 +145,11 @@ export class JobQueue {
   /** Whether any job waits for its key, its children or an earlier job with its deduplication id. */
   get hasBlocked(): boolean {
     return this.#index.hasBlocked;
+  }
+
+  /** Whether any job may be parked. */
+  get hasParked(): boolean {
+    return this.#index.hasBlocked && this.#index.keys.order?.hasParked === true;
   }
 
   /** Whether the queue's jobs may have different priorities. Waiting jobs in the compact (packed) form do not count. */
@@ -352,6 +358,28 @@ export class JobQueue {
     return this.canLock && !this.#isDropping ? this.#index.next(now.wallMs, selection) : undefined;
   }
 
+  /**
+   * Blocks the job that `next` has just returned, because its key has moved from a partition that may still hold
+   * it. A parked job is ready again after `unpark`, a load, or a change of the rules per key.
+   */
+  park(job: Job): void {
+    this.#index.park(job);
+  }
+
+  unpark(keyHash: number): void {
+    this.#index.keys.order?.unpark(keyHash);
+  }
+
+  /** See {@link KeyOrder.firstParked}. */
+  firstParked(keyHash: number): number {
+    return this.#index.keys.order?.firstParked(keyHash) ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** See {@link visitKeyHolds}. */
+  visitKeyHolds(end: number, horizonMs: number, visit: HoldVisitor): Steps<void> {
+    return visitKeyHolds(this.#store, end, horizonMs, visit);
+  }
+
   /** The offsets of up to `limit` ready jobs that will probably be delivered soon. */
   upcoming(limit: number): number[] {
     return this.#index.upcoming(limit);
@@ -446,13 +474,15 @@ export class JobQueue {
   /**
    * Lists up to `limit` unfinished jobs from the offset `from` on.
    * @param needsDelayed if false, the result may lack delayed jobs, which saves going through them.
+   * @param awaitedBy returns the former partition that a job waits for, if any.
    */
-  peek(from: number, limit: number, needsDelayed = true): JobSummary[] {
+  peek(from: number, limit: number, needsDelayed = true, awaitedBy?: (job: Job) => number | undefined): JobSummary[] {
     const jobs: JobSummary[] = [];
     const needsPacked = needsDelayed || this.#store.packed.blockedCount > 0;
     for (const job of needsPacked ? jobsIn(this.#store, from) : this.#index.table.from(from)) {
       if (jobs.length >= limit) break;
-      jobs.push(summaryOf(job));
+      const awaitedPartition = awaitedBy?.(job);
+      jobs.push(awaitedPartition === undefined ? summaryOf(job) : { ...summaryOf(job), awaitedPartition });
     }
     return jobs;
   }

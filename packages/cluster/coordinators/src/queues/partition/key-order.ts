@@ -68,6 +68,11 @@ export class KeyOrder {
    */
   readonly #waiting = new KeyLines();
   /**
+   * By key hash and then by offset, the blocked jobs that wait for a partition from which their key has moved.
+   * They do not hold the key: if it has returned to this partition, that one may wait for its earlier jobs here.
+   */
+  readonly #parked = new KeyLines();
+  /**
    * By key hash, the progress of an acquire request that is locking several jobs of that key in a row.
    * Any other change to the key's jobs deletes the key from this map, or the request could skip a job and
    * break the order.
@@ -87,26 +92,56 @@ export class KeyOrder {
 
   /** The number of keys that have jobs waiting behind an earlier job. */
   get waitingKeys(): number {
-    return this.#waiting.size;
+    return this.#waiting.size + this.#parked.size;
+  }
+
+  get hasParked(): boolean {
+    return this.#parked.size > 0;
   }
 
   get usage(): KeyOrderUsage {
     return {
-      lineObjects: this.#waiting.objectCount,
-      lineEntries: this.#waiting.objectEntries,
+      lineObjects: this.#waiting.objectCount + this.#parked.objectCount,
+      lineEntries: this.#waiting.objectEntries + this.#parked.objectEntries,
       mapEntries: this.#lockCounts.size + this.#revokedCounts.size + this.#openBatches.size,
-      bufferBytes: this.#holders.bytes + this.#waiting.bufferBytes,
+      bufferBytes: this.#holders.bytes + this.#waiting.bufferBytes + this.#parked.bufferBytes,
     };
   }
 
   /** Moves a bounded number of entries to disk, and returns their number. */
   spill(pages: ScratchPages): number {
-    return this.#holders.spill(pages) + this.#waiting.spill(pages);
+    return this.#holders.spill(pages) + this.#waiting.spill(pages) + this.#parked.spill(pages);
   }
 
   /** About how many jobs wait behind the key's first job. */
   lineLength(keyHash: number): number {
-    return this.#waiting.lengthOf(keyHash);
+    return this.#waiting.lengthOf(keyHash) + (this.hasParked ? this.#parked.lengthOf(keyHash) : 0);
+  }
+
+  /** The lowest offset among the key's parked jobs; Infinity if it has none. */
+  firstParked(keyHash: number): number {
+    const line = this.#parked.open(keyHash);
+    if (line === undefined) return Number.POSITIVE_INFINITY;
+    const first = line.first!;
+    this.#parked.close(keyHash, line);
+    return first;
+  }
+
+  /** Keeps a job that the caller has blocked out of its key's line, until `unpark`. */
+  park({ keyHash, offset }: Job): void {
+    this.#parked.push(keyHash, offset, offset);
+  }
+
+  /** Returns the key's parked jobs to its line, and unblocks the next job if it may run now. */
+  unpark(keyHash: number): void {
+    let last: Job | undefined;
+    for (let offset = this.#parked.pop(keyHash); offset !== undefined; offset = this.#parked.pop(keyHash)) {
+      const job = this.#jobs.get(offset);
+      if (job?.state !== "blocked") continue;
+      if (!this.isHolder(keyHash, offset)) this.#wait(job);
+      last = job;
+    }
+    if (last !== undefined) this.changed(last, false);
   }
 
   /** The first unfinished job of the key, if it has been delivered. */
@@ -192,6 +227,7 @@ export class KeyOrder {
    * @param isOwn whether that worker has the job's lock.
    */
   follower(keyHash: number, owner: number, isOwn: (job: Job) => boolean): Job | undefined {
+    if (this.hasParked && this.#parked.lengthOf(keyHash) > 0) return undefined;
     let job = this.#revokedCounts.has(keyHash) ? undefined : this.holderOf(keyHash);
     if (job !== undefined && isOwn(job)) {
       const waiting = this.#waiting.open(keyHash);

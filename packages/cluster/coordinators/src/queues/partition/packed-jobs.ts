@@ -103,6 +103,12 @@ export class PackedJobs {
     return bytes === undefined ? [] : new PackedBlock(block, bytes).jobs();
   }
 
+  /** Whether a block has packed jobs, and all are new ones that are delayed beyond the Unix time `untilMs`. */
+  isDormant(block: number, untilMs: number): boolean {
+    const found = this.size === 0 ? undefined : this.#blocks.peek(block);
+    return found?.blockedCount === 0 && !found.hasPlaced && found.firstUnpackMs > untilMs;
+  }
+
   /** A copy of the job at `offset`, if it is packed and `hasPlace` is true for it. */
   placedAt(offset: number): Job | undefined {
     if (!this.has(offset)) return undefined;

@@ -102,6 +102,7 @@ export function JobSummary({ job, status }: { job: Job | null; status: JobStatus
     Attempts: !!attempts && count(attempts),
     Priority: !!job?.priority && job.priority,
     Record: place(job === null ? status?.position : (job.origin ?? job.record)),
+    "Waits for": status?.awaitedPartition !== undefined && `Its key's jobs in partition ${status.awaitedPartition}`,
     "Duplicate of": place(status?.duplicateOf),
     Progress: !status?.isFinished && progressBar(status?.progress),
   };
