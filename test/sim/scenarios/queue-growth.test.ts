@@ -21,10 +21,8 @@ async function startWorld({
   const config = { "share.coordinator.state.topic.num.partitions": 1 };
   const cluster = await startCluster({ brokers, clock: "virtual", seed, config });
   onTestFinished(() => cluster[Symbol.asyncDispose]());
-  const connect = () => cluster.connect({ onWarning() {} });
   const run = <T>(promise: Promise<T>) => cluster.run(promise);
-  const varve = await connect();
-  let sender = varve;
+  const varve = await cluster.connect({ onWarning() {} });
   const ran: string[] = [];
   const gates = new Map<string, PromiseWithResolvers<void>>();
   const work = async (handler = (_job) => {}, options = {}) => {
@@ -51,13 +49,10 @@ async function startWorld({
     send: (keys: string[], step: number, { delayMs, priority, ...fields } = {}) =>
       run(
         Promise.all(
-          keys.map((key) => sender.send("t", { key, value: `${key}/${step}`, ...fields }, { delayMs, priority })),
+          keys.map((key) => varve.send("t", { key, value: `${key}/${step}`, ...fields }, { delayMs, priority })),
         ),
       ),
-    async grow(count: number) {
-      await run(varve.admin.createPartitions("t", count));
-      sender = await connect();
-    },
+    grow: (count: number) => run(varve.admin.createPartitions("t", count)),
     /** Keeps the handler of a job running until the result is called. */
     hold(value: string) {
       gates.set(value, Promise.withResolvers());

@@ -147,7 +147,7 @@ export interface HeldKeysQuery {
   readonly groupId: string;
   readonly id: PartitionId;
   /** A growth point of the partition. Only the jobs below it count. */
-  readonly end: Offset;
+  readonly endOffset: Offset;
   readonly keyHashes: readonly number[];
 }
 

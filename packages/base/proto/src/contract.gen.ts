@@ -5681,7 +5681,7 @@ export interface HeldKeysRequestInput {
   /**
    * The growth point.
    */
-  end?: number | undefined;
+  endOffset?: number | undefined;
   keyHashes?: readonly number[] | undefined;
 }
 
@@ -5695,7 +5695,7 @@ export interface HeldKeysRequest {
   /**
    * The growth point.
    */
-  end: number;
+  endOffset: number;
   keyHashes: readonly number[];
 }
 

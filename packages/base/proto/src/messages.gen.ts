@@ -41513,7 +41513,7 @@ this[ks[i]] = p[ks[i]];
 HeldKeysRequest.prototype.groupId = "";
 HeldKeysRequest.prototype.topicId = $util.newBuffer([]);
 HeldKeysRequest.prototype.partition = 0;
-HeldKeysRequest.prototype.end = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+HeldKeysRequest.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 HeldKeysRequest.prototype.keyHashes = $util.emptyArray;
 HeldKeysRequest.encode = function encode(m, w, q) {
 if (!w)
@@ -41528,8 +41528,8 @@ if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
 w.uint32(18).bytes(m.topicId);
 if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
 w.uint32(24).int32(m.partition);
-if (m.end != null && Object.hasOwnProperty.call(m, "end"))
-w.uint32(32).int64(m.end);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(32).int64(m.endOffset);
 if (m.keyHashes != null && m.keyHashes.length) {
 w.uint32(42).fork();
 for (var i = 0; i < m.keyHashes.length; ++i)
@@ -41564,7 +41564,7 @@ m.partition = r.int32();
 break;
 }
 case 4: {
-m.end = r.int64();
+m.endOffset = r.int64();
 break;
 }
 case 5: {
@@ -41608,9 +41608,9 @@ d.topicId = $util.newBuffer(d.topicId);
 d.partition = 0;
 if ($util.Long) {
 var n = new $util.Long(0, 0, false);
-d.end = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
-d.end = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -41621,13 +41621,13 @@ d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.len
 if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
 }
-if (m.end != null && Object.hasOwnProperty.call(m, "end")) {
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
 if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.end = typeof m.end === "number" ? BigInt(m.end) : $util.Long.fromBits(m.end.low >>> 0, m.end.high >>> 0, false).toBigInt();
-else if (typeof m.end === "number")
-d.end = o.longs === String ? String(m.end) : m.end;
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
 else
-d.end = o.longs === String ? $util.Long.prototype.toString.call(m.end) : o.longs === Number ? new $util.LongBits(m.end.low >>> 0, m.end.high >>> 0).toNumber() : m.end;
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
 }
 if (m.keyHashes && m.keyHashes.length) {
 d.keyHashes = [];

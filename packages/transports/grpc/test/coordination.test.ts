@@ -240,7 +240,7 @@ const peerRows: readonly Row[] = [
   [
     "queues",
     "heldKeys",
-    [{ groupId: "g", id, end: 2 ** 40, keyHashes: Array(20_000).fill(-5) }],
+    [{ groupId: "g", id, endOffset: 2 ** 40, keyHashes: Array(20_000).fill(-5) }],
     { isFinished: false, allFreeMs: 7, freeMs: Array(20_000).fill(600_000) },
   ],
   ["queues", "releaseReservation", ["g", id, 3, 2 ** 40], undefined],

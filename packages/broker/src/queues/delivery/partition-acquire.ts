@@ -4,7 +4,8 @@ import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
 import { appended, failureOf, type Offset, type QueueSettings, queueHeaders } from "@varve/model";
 import { attributesOf, baseOffsetOf, codecOf, lastOffsetOf } from "@varve/record";
-import { type Clock, isLeased, releaseAll, retain, slabBytesMin, type Task, turn } from "@varve/runtime";
+import { anySignal, type Clock, isLeased, releaseAll, retain, slabBytesMin, type Task, turn } from "@varve/runtime";
+import { attempt } from "../../calls/attempt.ts";
 import type { LoadedQueue } from "../loaded/loaded-queue.ts";
 import { instant } from "../queue-context.ts";
 import type { Reading } from "../reading/queue-source.ts";
@@ -23,9 +24,12 @@ export interface AcquireBudget {
   reads: number;
 }
 
-/** The deadline until which one acquire request waits for object store reads, shared by all its partitions. */
+/**
+ * The deadline until which one acquire request waits for object store reads and for former partitions, shared by all
+ * its partitions.
+ */
 export interface RemoteWait {
-  /** The deadline in monotonic time. It is unset until the request's first read from the object store. */
+  /** The deadline in monotonic time. It is unset until the request's first such wait. */
   untilMs?: number;
 }
 
@@ -251,7 +255,12 @@ export class PartitionAcquire {
         if (budget.records <= recordsLeft) return;
       }
       const offset = job?.offset;
-      if (offset === undefined && !this.hasWork) return;
+      if (offset === undefined && !this.hasWork) {
+        const asking = grown && budget.acquired === 0 && this.#awaitFormerPartitions();
+        if (!asking) return;
+        yield asking;
+        continue;
+      }
       if (step > 1) yield turn(this.#clock);
       const reading = this.#readFor(offset);
       if (reading !== undefined) yield reading;
@@ -390,6 +399,19 @@ export class PartitionAcquire {
     const nowMs = this.#clock.monotonicMs();
     this.#remoteWait.untilMs ??= nowMs + remoteWaitMsMax;
     return slow.run(async () => start(), Math.max(0, this.#remoteWait.untilMs - nowMs));
+  }
+
+  /**
+   * Lets a request that cannot wait for jobs see whether the keys that it has just parked are free. Such a consumer
+   * takes an empty response for an empty queue.
+   */
+  #awaitFormerPartitions(): Promise<unknown> | undefined {
+    const responded = this.#request.maxWaitMs === 0 ? this.queue.movedKeys.responded : undefined;
+    if (responded === undefined) return undefined;
+    const nowMs = this.#clock.monotonicMs();
+    this.#remoteWait.untilMs ??= nowMs + remoteWaitMsMax;
+    const waitMs = Math.max(0, this.#remoteWait.untilMs - nowMs);
+    return attempt(this.#clock, waitMs, anySignal([this.queue.place.signal]), () => responded).catch(failureOf);
   }
 
   #add(run: RecordRun, deliveryCount: number, jobsBefore: number): void {

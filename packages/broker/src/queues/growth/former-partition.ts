@@ -33,6 +33,7 @@ export class FormerPartition {
   /** The timer of the next query. Undefined during a query, and while no key is awaited. */
   #timer: Timer | undefined;
   #isAsking = false;
+  #responded: PromiseWithResolvers<void> | undefined;
   #pollMs = 0;
 
   /** @param place the waiting queue partition. Polling ends when its signal aborts. */
@@ -64,10 +65,23 @@ export class FormerPartition {
     this.#schedule();
   }
 
+  /** Resolves after the next query, unless this is stopped. Undefined if all keys have been asked about. */
+  get responded(): Promise<void> | undefined {
+    if (this.#pollMs > 0 || this.awaited.size === 0) return undefined;
+    this.#responded ??= Promise.withResolvers();
+    return this.#responded.promise;
+  }
+
   /** Ends the polling, and drops the response of a query in flight. */
   stop(): void {
     this.awaited.clear();
     this.#timer?.cancel();
+  }
+
+  #takeResponded(): PromiseWithResolvers<void> | undefined {
+    const responded = this.#responded;
+    this.#responded = undefined;
+    return responded;
   }
 
   #schedule(): void {
@@ -83,6 +97,7 @@ export class FormerPartition {
     this.#pollMs = Math.min(Math.max(2 * this.#pollMs, pollMsMin), pollMsMax);
     const keyHashes = [...this.awaited].slice(0, queryKeysMax);
     const sentMs = clock.monotonicMs();
+    const responded = this.#takeResponded();
     const { isFinished, allFreeMs, freeMs } = await this.#ask(keyHashes);
     this.#isAsking = false;
     if (this.awaited.size === 0) return;
@@ -101,6 +116,8 @@ export class FormerPartition {
       this.#pollMs = Math.min(this.#pollMs, pollMsMin);
       this.#onFreed(freed);
     }
+    responded?.resolve();
+    if (this.awaited.size === 0) this.#takeResponded()?.resolve();
     this.#schedule();
   }
 
@@ -109,7 +126,7 @@ export class FormerPartition {
     const { groupId, partition } = this.#place;
     const id = { topicId: partition.id.topicId, partition: this.partition };
     const signal = anySignal([this.#place.signal]);
-    const query = { groupId, id, end: this.#end, keyHashes };
+    const query = { groupId, id, endOffset: this.#end, keyHashes };
     try {
       const held = await router.toLeader(id, signal, (peer, within) => peer.heldKeys(query, within));
       this.failure = undefined;

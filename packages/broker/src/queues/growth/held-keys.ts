@@ -67,7 +67,7 @@ const searches = new WeakMap<LoadedQueue, Map<number, HoldSearch>>();
  */
 export async function heldKeys(context: QueueContext, queue: LoadedQueue, query: HeldKeysQuery): Promise<HeldKeys> {
   const { clock } = context.broker;
-  const { end, keyHashes } = query;
+  const { endOffset: end, keyHashes } = query;
   const { jobs, place } = queue;
   // After an unclean election, the log may end below the point.
   const isRead = () => jobs.head.readOffset >= Math.min(end, place.leadership.highWatermark);

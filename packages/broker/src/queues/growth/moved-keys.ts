@@ -75,6 +75,12 @@ export class MovedKeys {
     return mustWait;
   }
 
+  /** Resolves when the newly parked keys have been asked about, if ever. Undefined if there are none. */
+  get responded(): Promise<unknown> | undefined {
+    const pending = [...this.#formers.values()].flatMap(({ responded }) => responded ?? []);
+    return pending.length > 0 ? Promise.all(pending) : undefined;
+  }
+
   /** The former partition that a job waits for, if any. */
   readonly awaitedBy = ({ state, keyHash, offset }: Job): number | undefined => {
     if (this.#awaitedCount === 0 || state !== "blocked") return undefined;

@@ -91,6 +91,19 @@ export function deliveryScenarios(scene: Scene): void {
     expect(await scene.take(subscription)).toEqual(["d"]);
   });
 
+  test("an ordering key keeps its order when the topic gains partitions", async () => {
+    const { topic, subscription } = await ordered(["a"], { ackDeadlineSeconds: 300 });
+    const first = await scene.pull(subscription);
+    await stage.run(stage.varve.admin.createPartitions(idOf(topic), 7));
+    const [messageId] = await scene.publish(topic, ["b", "c"], { orderingKey: "k" });
+    expect(messageId).not.toMatch(/00000$/);
+    await scene.pass(5_000);
+    expect(await scene.pull(subscription)).toEqual([]);
+    await scene.ack(subscription, first);
+    await scene.pass(1_500);
+    expect(await scene.take(subscription)).toEqual(["b", "c"]);
+  });
+
   test("a message that was acked ahead of an earlier one returns when that one does", async () => {
     const { subscription } = await ordered(["a", "b"], { ackDeadlineSeconds: 300 });
     const [a, b] = await scene.pull(subscription);

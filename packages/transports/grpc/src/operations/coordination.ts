@@ -121,7 +121,7 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       large: "request",
     },
     releaseReservation: { route: "leader", request: ["groupId", "id", "leaderEpoch", "fromOffset"], result: "nothing" },
-    heldKeys: { route: "leader", request: ["*"], result: "*", large: "request" },
+    heldKeys: { route: "leader", request: ["*"], result: "*" },
     findTicks: { route: "leader", request: ["*"], result: "*" },
     appendTicks: {
       route: "leader",

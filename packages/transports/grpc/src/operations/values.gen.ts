@@ -12768,20 +12768,20 @@ return {
 export type HeldKeysRequest = {
   readonly groupId: string;
   readonly id: PartitionId;
-  readonly end: number;
+  readonly endOffset: Offset;
   readonly keyHashes: readonly number[];
 };
 export type HeldKeysRequestInput = {
   readonly groupId?: string | undefined;
   readonly id: PartitionId;
-  readonly end?: number | undefined;
+  readonly endOffset?: number | undefined;
   readonly keyHashes?: readonly number[] | undefined;
 };
 export function toHeldKeysRequest(message: contract.HeldKeysRequest, bounds: Bounds): HeldKeysRequest {
 return {
   groupId: message.groupId,
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
-  end: toSafeInteger(message.end, "end"),
+  endOffset: toOffset(message.endOffset, "end_offset"),
   keyHashes: withinBound(message.keyHashes, "key_hashes", bounds.keyHashes),
 };
 }
@@ -12789,7 +12789,7 @@ export function fromHeldKeysRequest(value: HeldKeysRequestInput): contract.HeldK
 return {
   groupId: value.groupId,
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
-  end: value.end,
+  endOffset: value.endOffset,
   keyHashes: value.keyHashes,
 };
 }
