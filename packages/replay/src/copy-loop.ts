@@ -144,8 +144,8 @@ export class CopyLoop {
   async #copyRemaining(): Promise<void> {
     const replay = this.#replay;
     this.#flows = this.#options.sink.addTogether && new FlowRuns();
-    // A topic that has grown holds a key's old and new records in different partitions. In fetch
-    // order, an old value could follow the new one into the key's partition of the target.
+    // A topic that has grown without growth points holds a key's old and new records in different partitions.
+    // In fetch order, an old value could follow the new one into the key's partition of the target.
     const joinsKeys = this.#options.sink.repartitions && this.#options.range.partitions.length > 1;
     // A live reader of a paced replay would take one partition's records for late, after those of another.
     if (this.#pacer !== undefined || joinsKeys) {

@@ -5,6 +5,7 @@
 import type { ConsumedBatch, Consumer, ConsumerRecord } from "@varve/client";
 import { batchSize, recordsBytesBound } from "@varve/record";
 import type { Context } from "./context.ts";
+import { growthSpans } from "./growth-spans.ts";
 import { MergeInput, memoryOf } from "./merge-input.ts";
 import type { TopicRange } from "./range.ts";
 import { checkTopicId, consume, endsOf, type Slice, take } from "./reader.ts";
@@ -20,7 +21,7 @@ const runBytesMax = 128 * 1024;
 
 /**
  * Reads a range in timestamp order across partitions. It always yields the oldest of their next records, so each
- * partition keeps its order.
+ * partition keeps its order. All records from before a growth of the topic come before those after it.
  * @param bytesMax limits the whole fetches in memory, apart from the latest. Of further fetches only the first
  * records are kept, which may take as much memory again.
  */
@@ -29,8 +30,11 @@ export async function* readByTimestamp(
   range: TopicRange,
   bytesMax: number = mergeBytes,
 ): AsyncGenerator<Slice> {
+  for (const span of await growthSpans(context, range)) yield* mergeSpan(context, span, bytesMax);
+}
+
+async function* mergeSpan(context: Context, range: TopicRange, bytesMax: number): AsyncGenerator<Slice> {
   const heap = [...endsOf(range)].map(([partition, until]) => new MergeInput(partition, until));
-  if (heap.length === 0) return;
   await using fetcher = new MergeFetcher(context, range, heap, bytesMax);
   await fetcher.start();
   while (heap.length > 0) {

@@ -1,9 +1,10 @@
-// Reads a range of a topic in fetch order.
+// Reads a range of a topic in fetch order, except that each key keeps its order across a growth of the topic.
 
 import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerRecord } from "@varve/client";
 import { batchSize, producerIdOf } from "@varve/record";
 import { type Context, withTimeout } from "./context.ts";
 import { ReplayError } from "./error.ts";
+import { growthSpans } from "./growth-spans.ts";
 import type { TopicRange } from "./range.ts";
 
 /** Consecutive records of one partition. */
@@ -30,12 +31,13 @@ export async function* readRange(
   range: TopicRange,
   { partitionMaxBytes, reusesBuffers }: ReadOptions = {},
 ): AsyncGenerator<FetchedSlice> {
-  const ends = endsOf(range);
-  if (ends.size === 0) return;
-  await using consumer = consume(context, range, partitionMaxBytes);
-  if (reusesBuffers) consumer.reuseBuffers();
-  await checkTopicId(context, range, consumer);
-  while (ends.size > 0) yield await take(context, range, consumer, ends);
+  for (const span of await growthSpans(context, range)) {
+    const ends = endsOf(span);
+    await using consumer = consume(context, span, partitionMaxBytes);
+    if (reusesBuffers) consumer.reuseBuffers();
+    await checkTopicId(context, span, consumer);
+    while (ends.size > 0) yield await take(context, span, consumer, ends);
+  }
 }
 
 /** The byte positions, in `bytes`, of the batches that one producer wrote. */

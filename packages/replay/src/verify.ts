@@ -56,7 +56,7 @@ export async function verifyReplay<T extends TopicRef>(
     );
     return { range: kept, expired: new Map(lost) };
   };
-  const { topicId, producerId, partitions: states } = saved.step.state as TopicState;
+  const { topicId, producerId, joinsKeys, partitions: states } = saved.step.state as TopicState;
   const ends = await logBounds(replay, topic, "latest", [...states.keys()]);
   const partitions = states.map(({ start }, partition) => ({ partition, from: start, until: ends[partition]! }));
   const source = { ...(await readable(saved.range)), filter: replay.filter };
@@ -68,9 +68,9 @@ export async function verifyReplay<T extends TopicRef>(
     partitions,
     isolation: "read-uncommitted",
   };
-  const target = { ...(await readable(written)), producerId };
+  const target = { ...(await readable(written)), producerId, joinsKeys };
   const canSkip = saved.isFinished && expiredCount(source) + expiredCount(target) > 0;
-  if (canSkip && spec.skipExpired && states.length === saved.range.partitionCount) {
+  if (canSkip && spec.skipExpired && states.length === saved.range.partitionCount && !joinsKeys) {
     // A filter counts the records that it cannot evaluate, so this extra pass needs its own.
     const filter = spec.where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(spec.where);
     [source.range, target.range] = await commonTails(replay, { ...source, filter }, target);

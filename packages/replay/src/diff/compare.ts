@@ -53,7 +53,7 @@ export async function compare(context: Context, source: Side, target: Side, opti
   const { timestamps = false, limit = 10 } = options;
   const window = Math.ceil(options.window ?? 50_000);
   checkPositive({ window });
-  const orderChecked = source.range.partitionCount === target.range.partitionCount;
+  const orderChecked = source.range.partitionCount === target.range.partitionCount && !target.joinsKeys;
   const bucketCount = orderChecked ? source.range.partitionCount : keyBuckets;
   const bucketOf = ({ partition, keyHash, hash }: Fingerprint) =>
     orderChecked ? partition : (keyHash ?? hash) % keyBuckets;

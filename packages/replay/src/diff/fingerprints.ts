@@ -13,6 +13,8 @@ export interface Side {
   readonly filter?: RecordFilter | undefined;
   /** If set, only this producer's records are compared. */
   readonly producerId?: number;
+  /** Whether the records were partitioned by key, and so may be in other partitions than on the other side. */
+  readonly joinsKeys?: boolean | undefined;
 }
 
 export interface Fingerprint {

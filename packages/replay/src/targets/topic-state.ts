@@ -35,6 +35,11 @@ export interface TopicState {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly partitions: readonly PartitionState[];
+  /**
+   * Whether records are partitioned by key even under the source's partition count, because the source has grown.
+   * The target has no growth points, so each key needs one partition there.
+   */
+  readonly joinsKeys?: boolean | undefined;
   /** Whether a job with an id has been copied. Older versions did not write it. */
   readonly hasJobIds?: boolean | undefined;
   /** The target partition of each batch in the checkpoint. */

@@ -11,13 +11,13 @@ type JobWarning = "misplacedKeys" | "filteredCancel" | "separatedCancel" | "fore
 export const jobWarnings: Readonly<Record<JobWarning, string>> = {
   misplacedKeys:
     "Each flow went to the partition of its first job, so some of its jobs are not in the partitions of their keys. " +
-    "To keep a queue's order and limits per key, replay into a topic with the source's partition count.",
+    "To keep a queue's order and limits per key, replay into a topic with the source's partition count, from a range after the source's last growth.",
   filteredCancel:
     "The filter has left out records that cancel jobs, so a queue may run the copies of cancelled jobs. " +
     "To keep them cancelled, also select the records with the header varve.job.cancel, which have no key or value.",
   separatedCancel:
     "Records that cancel jobs may be in other partitions than their jobs, so a queue may run the copies of cancelled jobs. " +
-    "To keep them cancelled, replay into a topic with the source's partition count.",
+    "To keep them cancelled, replay into a topic with the source's partition count, from a range after the source's last growth.",
   foreignCancel:
     "The replay has copied records that cancel jobs into a topic that already had records. " +
     "Each also cancels the target's own unfinished job with that id, if there is one.",

@@ -3,6 +3,7 @@
 import { ClusterError, type TopicDescription, type TopicSpec } from "@varve/client";
 import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
+import { precedesGrowth } from "../growth-spans.ts";
 import { logBounds, type TopicRange } from "../range.ts";
 import type { TopicTarget } from "../spec.ts";
 import { omittedAgeMsMaxOf } from "./batch-origins.ts";
@@ -44,6 +45,10 @@ export function topicTarget(
           : saved === undefined
             ? await describeExisting(context, source, existing, config)
             : [];
+      if (saved === undefined && (await precedesGrowth(context, source)))
+        notes.push(
+          `${source.topic} has grown, so records are partitioned by key, which keeps each key's order in ${topic}.`,
+        );
       const risks: string[] = [];
       if (config["unclean.leader.election.enable"] === "true") {
         risks.push(`${topic} allows unclean leader election, which can lose or repeat acknowledged records.`);
@@ -70,7 +75,7 @@ export function topicTarget(
       const config = await readConfig(context, topic);
       const limitKey =
         Number(config["segment.bytes"]) < Number(config["max.message.bytes"]) ? "segment.bytes" : "max.message.bytes";
-      const keepsPartitions = state.partitions.length === source.partitionCount;
+      const keepsPartitions = state.partitions.length === source.partitionCount && !state.joinsKeys;
       // A codec's output may differ between versions, so a compressed batch cannot be built again.
       const isPlain = keepsPartitions && compression === "none";
       const sink = new TopicSink(context, state, {
@@ -157,7 +162,8 @@ async function initialState(
   const { topicId } = await varve.admin.describeTopic(topic, { signal });
   const partitions = ends.map(({ offset }) => ({ start: offset!, end: offset!, sequence: 0 }));
   const history = historyOf(clusterId, ends);
-  return { topicId, history, ...(await varve.raw.initProducerId(signal)), partitions, pending: [] };
+  const joinsKeys = (await precedesGrowth(context, source)) || undefined;
+  return { topicId, history, joinsKeys, ...(await varve.raw.initProducerId(signal)), partitions, pending: [] };
 }
 
 async function describeExisting(
