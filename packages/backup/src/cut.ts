@@ -87,11 +87,17 @@ async function measureBetweenCommits(view: ClusterView): Promise<MeasuredTopic[]
     await release();
     throw error;
   }
+  const releases = await release();
+  const after = await view.topics();
   const wasHeld =
     coordinators.length === 0
-      ? !(await view.topics()).some(isTransactionTopic)
-      : (await release()).every((outcome) => outcome.status === "fulfilled" && outcome.value);
+      ? !after.some(isTransactionTopic)
+      : releases.every((outcome) => outcome.status === "fulfilled" && outcome.value);
   if (!wasHeld) throw new ClusterError("NOT_COORDINATOR", "a transaction may have committed during the cut");
+  // The logs may end past growth points that the cut does not know.
+  const counts = new Map(after.map(({ topicId, leaders }) => [topicId, leaders.length]));
+  const grown = cut.find(({ topicId, extents }) => (counts.get(topicId) ?? 0) > extents.length);
+  if (grown !== undefined) throw new ClusterError("OFFSET_NOT_AVAILABLE", `topic ${grown.name} grew during the cut`);
   return cut;
 }
 

@@ -71,6 +71,8 @@ export function encodeManifest(manifest: Manifest, compression: Compression): Ui
     writer.text(partial.pattern);
     texts(partial.omittedTopics);
   }
+  if (manifest.topics.some(({ growths }) => growths))
+    for (const { growths = [] } of manifest.topics) writer.growths(growths);
   return writer.finish(compression);
 }
 
@@ -84,7 +86,7 @@ export function decodeManifest(key: string, bytes: Uint8Array, compression: Comp
     if (!isObjectKey(text) || text.includes("/")) throw reader.error("it has a malformed id");
     return text;
   };
-  return {
+  const manifest: Manifest = {
     id: id(),
     clusterId: id(),
     installationId: reader.text(),
@@ -106,6 +108,12 @@ export function decodeManifest(key: string, bytes: Uint8Array, compression: Comp
         ? { pattern: reader.text(), omittedTopics: reader.array(() => reader.text()) }
         : undefined,
   };
+  if (reader.remaining === 0) return manifest;
+  const withGrowths = (topic: BackedUpTopic) => {
+    const growths = reader.growths();
+    return growths.length === 0 ? topic : { ...topic, growths };
+  };
+  return { ...manifest, topics: manifest.topics.map(withGrowths) };
 }
 
 function readPartition(reader: EnvelopeReader): BackedUpPartition {

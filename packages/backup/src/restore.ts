@@ -2,7 +2,7 @@
 // Every step can be repeated, so the same call continues after any failure.
 
 import type { MetadataRestore, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, invariant, partitionKey, producerIdMargin, type TopicId } from "@varve/model";
+import { ClusterError, growthsWithin, invariant, partitionKey, producerIdMargin, type TopicId } from "@varve/model";
 import { bytesOf } from "./chunk.ts";
 import { type Cluster, ClusterView } from "./cluster-view.ts";
 import { findBackupToRestore } from "./listing.ts";
@@ -118,6 +118,11 @@ export class Restore {
     const topicIds = new Map((await view.topics()).map(({ name, topicId }) => [name, topicId]));
     const idOf = ({ spec: { name } }: PlannedTopic) => topicIds.get(name) ?? deleted(name);
     await this.#fill(idOf);
+    for (const topic of this.plan.topics) {
+      const { growths, partitions } = topic.source;
+      const ends = partitions.map(({ endOffset }) => endOffset);
+      if (growths) await this.#send({ grownTopics: [{ topicId: idOf(topic), growths: growthsWithin(growths, ends) }] });
+    }
     await this.#addRecords(false);
     // Coordinators first, since retention asks them about unfinished jobs.
     const [state, others] = [true, false].map((isState) =>

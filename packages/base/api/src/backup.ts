@@ -1,7 +1,7 @@
 // What a backup reads from a cluster, and what a restore writes to one. packages/backup drives these
 // calls. See docs/decisions/0054-backups.md.
 
-import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { Growth, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 import type { Outcome } from "./outcome.ts";
 
 export interface ExportedTopic {
@@ -22,6 +22,14 @@ export interface ExportedTopic {
    * restore it.
    */
   readonly stagedSince?: string | undefined;
+  /** As in `TopicDescription`. */
+  readonly growths?: readonly Growth[] | undefined;
+}
+
+/** All growths of a topic that is a copy, oldest first. */
+export interface TopicGrowths {
+  readonly topicId: TopicId;
+  readonly growths: readonly Growth[];
 }
 
 /** Returns all settings that an exported topic overrides, including `mirror.staged.since`. */
@@ -76,7 +84,7 @@ export interface BatchQuery {
   readonly mayMap?: boolean | undefined;
 }
 
-export interface RestoredTopicSpec extends Omit<ExportedTopic, "leaders"> {
+export interface RestoredTopicSpec extends Omit<ExportedTopic, "leaders" | "growths"> {
   /** The id of the restore, which is stored as the topic's `restore.id` until the topic is finished. */
   readonly restoreId: string;
   /**
@@ -100,6 +108,8 @@ export interface MetadataRestore {
   /** The topics to create. One that exists with the same `restoreId` is skipped. */
   readonly topics: readonly RestoredTopicSpec[];
   readonly keepsTopicIds: boolean;
+  /** Replaces the growths of topics that are being restored, from a backup or from tiered storage. */
+  readonly grownTopics?: readonly TopicGrowths[] | undefined;
   /** The topics whose restore is complete, and that are open to clients from now on. */
   readonly finishedTopicIds: readonly TopicId[];
   /** The size of all replicas that the restore will write, for which the brokers must have space. */

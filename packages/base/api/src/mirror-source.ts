@@ -1,6 +1,6 @@
 // The cluster that a mirror copies, in no protocol. See docs/decisions/0055-mirrors.md.
 
-import type { Acl, NodeId, Offset, PartitionId, PrincipalMap, SaslMechanism, TopicId } from "@varve/model";
+import type { Acl, Growth, NodeId, Offset, PartitionId, PrincipalMap, SaslMechanism, TopicId } from "@varve/model";
 import type { EpochEndOffset } from "./data.ts";
 import type { GroupHistory } from "./groups.ts";
 import type { Outcome } from "./outcome.ts";
@@ -47,6 +47,8 @@ export interface SourceTopic {
   readonly name: string;
   /** The leader and leader epoch of each partition, by number. Empty while the source cannot describe the topic. */
   readonly partitions: readonly { readonly leader: NodeId | undefined; readonly leaderEpoch: number }[];
+  /** As in `TopicDescription`. Kafka has none. */
+  readonly growths?: readonly Growth[] | undefined;
 }
 
 export interface SourceCluster {

@@ -1,7 +1,8 @@
 // The calls that define, watch and promote mirrors, and those by which brokers run them.
 // See docs/decisions/0055-mirrors.md.
 
-import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { Growth, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { TopicGrowths } from "./backup.ts";
 import type { EpochEndOffset, EpochLookup } from "./data.ts";
 import type { SourceGroup } from "./mirror-source.ts";
 import type { Outcome } from "./outcome.ts";
@@ -140,6 +141,8 @@ export interface MirroredTopicSpec {
   readonly config: ReadonlyMap<string, string>;
   /** The leader epoch of each partition in the source cluster. */
   readonly leaderEpochs: readonly number[];
+  /** The topic's growths in the source cluster. */
+  readonly growths?: readonly Growth[] | undefined;
 }
 
 /**
@@ -178,6 +181,8 @@ export interface MirrorChange {
   readonly pauses: readonly { readonly topicId: TopicId; readonly cause: string }[];
   /** The mirrored partitions whose leader epoch the controller must raise. This also works during a promotion. */
   readonly renewals: readonly PartitionId[];
+  /** Replaces the growths of mirrored topics, and raises their leader epochs. This also works during a promotion. */
+  readonly grownTopics?: readonly TopicGrowths[] | undefined;
   readonly movedGroups: readonly string[];
   /**
    * For each listed partition, the new range of offsets in which its copy must not end, because the source's

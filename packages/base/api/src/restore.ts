@@ -1,6 +1,6 @@
 // Finds tiered topics in the object store, and restores them. See docs/tiered-storage.md.
 
-import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { Growth, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 
 /** Identifies a tiered topic's data in the brokers' object store. */
 export interface ArchiveSource {
@@ -48,6 +48,8 @@ export interface ArchiveDescription {
   readonly partitionCount: number;
   /** The topic's settings in the newest manifest of the listed partitions. */
   readonly config: ReadonlyMap<string, string>;
+  /** The topic's growths in the newest manifest of the listed partitions. Omitted if there are none. */
+  readonly growths?: readonly Growth[] | undefined;
   /** When the newest manifest of the listed partitions was written, in Unix milliseconds. */
   readonly writtenAtMs: number;
   /**

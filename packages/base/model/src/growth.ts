@@ -13,3 +13,19 @@ export interface Growth {
 
 /** The most growth points of one topic, over all its growths that retention has not passed. */
 export const growthPointsMax = 100_000;
+
+/**
+ * Returns the growths of a copy whose logs end at `ends`. A point above its log's end is lowered to that end, since
+ * the next record there is written after the growth.
+ */
+export function growthsWithin(growths: readonly Growth[], ends: readonly Offset[]): Growth[] {
+  return growths.map(({ points }) => ({ points: points.map((point, at) => Math.min(point, ends[at]!) as Offset) }));
+}
+
+export function areSameGrowths(some: readonly Growth[] = [], others: readonly Growth[] = []): boolean {
+  return some.length === others.length && some.every(({ points }, at) => points.join() === others[at]!.points.join());
+}
+
+export function growthPointCount(growths: readonly Growth[] = []): number {
+  return growths.reduce((count, { points }) => count + points.length, 0);
+}

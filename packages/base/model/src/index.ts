@@ -39,7 +39,7 @@ export * from "./feature-levels.ts";
 export * from "./flow-node.ts";
 export * from "./generation.ts";
 export * from "./groups.ts";
-export { type Growth, growthPointsMax } from "./growth.ts";
+export { areSameGrowths, type Growth, growthPointCount, growthPointsMax, growthsWithin } from "./growth.ts";
 export * from "./hashed-name.ts";
 export * from "./ids.ts";
 export * from "./integers.ts";

@@ -797,6 +797,7 @@ export interface DescribeArchivedTopicResponseInput {
    * At most 100.
    */
   partitions?: readonly ArchivedPartitionInput[] | undefined;
+  growths?: readonly GrowthInput[] | undefined;
 }
 
 export interface DescribeArchivedTopicResponse {
@@ -808,6 +809,7 @@ export interface DescribeArchivedTopicResponse {
    * At most 100.
    */
   partitions: readonly ArchivedPartition[];
+  growths: readonly Growth[];
 }
 
 export interface DescribeBalanceRequestInput {
@@ -1357,6 +1359,7 @@ export interface ExportedTopicInput {
    * The setting `mirror.staged.since`. It is not in `config`, since an earlier release would fail to restore it.
    */
   stagedSince?: string | undefined;
+  growths?: readonly GrowthInput[] | undefined;
   _stagedSince?: "stagedSince" | undefined;
 }
 
@@ -1377,6 +1380,7 @@ export interface ExportedTopic {
    * The setting `mirror.staged.since`. It is not in `config`, since an earlier release would fail to restore it.
    */
   stagedSince?: string | undefined;
+  growths: readonly Growth[];
   _stagedSince?: "stagedSince" | undefined;
 }
 
@@ -2421,6 +2425,10 @@ export interface RestoreMetadataRequestInput {
    * The size of all replicas that the restore will write. The broker rejects it if the disks cannot spare that.
    */
   replicaBytes?: number | undefined;
+  /**
+   * Replace the growth points of topics that are being restored.
+   */
+  grownTopics?: readonly TopicGrowthsInput[] | undefined;
   _replicaBytes?: "replicaBytes" | undefined;
 }
 
@@ -2441,6 +2449,10 @@ export interface RestoreMetadataRequest {
    * The size of all replicas that the restore will write. The broker rejects it if the disks cannot spare that.
    */
   replicaBytes?: number | undefined;
+  /**
+   * Replace the growth points of topics that are being restored.
+   */
+  grownTopics: readonly TopicGrowths[];
   _replicaBytes?: "replicaBytes" | undefined;
 }
 
@@ -2757,6 +2769,16 @@ export interface TopicDescription {
   /**
    * The increases of the partition count that retention has not passed, oldest first.
    */
+  growths: readonly Growth[];
+}
+
+export interface TopicGrowthsInput {
+  topicId?: Uint8Array | undefined;
+  growths?: readonly GrowthInput[] | undefined;
+}
+
+export interface TopicGrowths {
+  topicId: Uint8Array;
   growths: readonly Growth[];
 }
 
@@ -3139,6 +3161,10 @@ export interface AlterMirrorRequestInput {
    * Keys to add to the mirror's notes.
    */
   notes?: readonly string[] | undefined;
+  /**
+   * Replace the growth points of mirrored topics.
+   */
+  grownTopics?: readonly TopicGrowthsInput[] | undefined;
   _action?: "action" | undefined;
 }
 
@@ -3177,6 +3203,10 @@ export interface AlterMirrorRequest {
    * Keys to add to the mirror's notes.
    */
   notes: readonly string[];
+  /**
+   * Replace the growth points of mirrored topics.
+   */
+  grownTopics: readonly TopicGrowths[];
   _action?: "action" | undefined;
 }
 
@@ -4356,6 +4386,7 @@ export interface MirroredTopicSpecInput {
   name?: string | undefined;
   config?: Readonly<Record<string, string>> | undefined;
   leaderEpochs?: readonly number[] | undefined;
+  growths?: readonly GrowthInput[] | undefined;
 }
 
 export interface MirroredTopicSpec {
@@ -4366,6 +4397,7 @@ export interface MirroredTopicSpec {
   name: string;
   config: Readonly<Record<string, string>>;
   leaderEpochs: readonly number[];
+  growths: readonly Growth[];
 }
 
 export interface NodeDetailsRequestInput {

@@ -1289,6 +1289,94 @@ return d;
 };
 return Growth;
 })();
+v1.TopicGrowths = (function() {
+function TopicGrowths(p) {
+this.growths = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TopicGrowths.prototype.topicId = $util.newBuffer([]);
+TopicGrowths.prototype.growths = $util.emptyArray;
+TopicGrowths.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.growths != null && m.growths.length) {
+for (var i = 0; i < m.growths.length; ++i)
+$root.varve.v1.Growth.encode(m.growths[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+TopicGrowths.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicGrowths();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+if (!(m.growths && m.growths.length))
+m.growths = [];
+m.growths.push($root.varve.v1.Growth.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TopicGrowths.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.growths = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.growths && m.growths.length) {
+d.growths = [];
+for (var j = 0; j < m.growths.length; ++j) {
+d.growths[j] = $root.varve.v1.Growth.toObject(m.growths[j], o, q + 1);
+}
+}
+return d;
+};
+return TopicGrowths;
+})();
 v1.PartitionDescription = (function() {
 function PartitionDescription(p) {
 this.replicas = [];
@@ -9126,6 +9214,7 @@ v1.DescribeArchivedTopicResponse = (function() {
 function DescribeArchivedTopicResponse(p) {
 this.config = {};
 this.partitions = [];
+this.growths = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -9136,6 +9225,7 @@ DescribeArchivedTopicResponse.prototype.partitionCount = 0;
 DescribeArchivedTopicResponse.prototype.config = $util.emptyObject;
 DescribeArchivedTopicResponse.prototype.writtenAtMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 DescribeArchivedTopicResponse.prototype.partitions = $util.emptyArray;
+DescribeArchivedTopicResponse.prototype.growths = $util.emptyArray;
 DescribeArchivedTopicResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -9157,6 +9247,10 @@ w.uint32(32).int64(m.writtenAtMs);
 if (m.partitions != null && m.partitions.length) {
 for (var i = 0; i < m.partitions.length; ++i)
 $root.varve.v1.ArchivedPartition.encode(m.partitions[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.growths != null && m.growths.length) {
+for (var i = 0; i < m.growths.length; ++i)
+$root.varve.v1.Growth.encode(m.growths[i], w.uint32(50).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -9216,6 +9310,12 @@ m.partitions = [];
 m.partitions.push($root.varve.v1.ArchivedPartition.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 6: {
+if (!(m.growths && m.growths.length))
+m.growths = [];
+m.growths.push($root.varve.v1.Growth.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -9233,6 +9333,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.partitions = [];
+d.growths = [];
 }
 if (o.objects || o.defaults) {
 d.config = {};
@@ -9273,6 +9374,12 @@ if (m.partitions && m.partitions.length) {
 d.partitions = [];
 for (var j = 0; j < m.partitions.length; ++j) {
 d.partitions[j] = $root.varve.v1.ArchivedPartition.toObject(m.partitions[j], o, q + 1);
+}
+}
+if (m.growths && m.growths.length) {
+d.growths = [];
+for (var j = 0; j < m.growths.length; ++j) {
+d.growths[j] = $root.varve.v1.Growth.toObject(m.growths[j], o, q + 1);
 }
 }
 return d;
@@ -9983,6 +10090,7 @@ function ExportedTopic(p) {
 this.config = {};
 this.inherited = {};
 this.leaders = [];
+this.growths = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -9995,6 +10103,7 @@ ExportedTopic.prototype.inherited = $util.emptyObject;
 ExportedTopic.prototype.replicationFactor = 0;
 ExportedTopic.prototype.leaders = $util.emptyArray;
 ExportedTopic.prototype.stagedSince = null;
+ExportedTopic.prototype.growths = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ExportedTopic.prototype, "_stagedSince", {
@@ -10032,6 +10141,10 @@ w.ldelim();
 }
 if (m.stagedSince != null && Object.hasOwnProperty.call(m, "stagedSince"))
 w.uint32(58).string(m.stagedSince);
+if (m.growths != null && m.growths.length) {
+for (var i = 0; i < m.growths.length; ++i)
+$root.varve.v1.Growth.encode(m.growths[i], w.uint32(66).fork(), q + 1).ldelim();
+}
 return w;
 };
 ExportedTopic.decode = function decode(r, l, e, n) {
@@ -10124,6 +10237,12 @@ case 7: {
 m.stagedSince = r.string();
 break;
 }
+case 8: {
+if (!(m.growths && m.growths.length))
+m.growths = [];
+m.growths.push($root.varve.v1.Growth.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -10141,6 +10260,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.leaders = [];
+d.growths = [];
 }
 if (o.objects || o.defaults) {
 d.config = {};
@@ -10193,6 +10313,12 @@ if (m.stagedSince != null && Object.hasOwnProperty.call(m, "stagedSince")) {
 d.stagedSince = m.stagedSince;
 if (o.oneofs)
 d._stagedSince = "stagedSince";
+}
+if (m.growths && m.growths.length) {
+d.growths = [];
+for (var j = 0; j < m.growths.length; ++j) {
+d.growths[j] = $root.varve.v1.Growth.toObject(m.growths[j], o, q + 1);
+}
 }
 return d;
 };
@@ -11045,6 +11171,7 @@ function RestoreMetadataRequest(p) {
 this.records = [];
 this.topics = [];
 this.topicIds = [];
+this.grownTopics = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -11057,6 +11184,7 @@ RestoreMetadataRequest.prototype.keepsTopicIds = false;
 RestoreMetadataRequest.prototype.topicIds = $util.emptyArray;
 RestoreMetadataRequest.prototype.validateOnly = false;
 RestoreMetadataRequest.prototype.replicaBytes = null;
+RestoreMetadataRequest.prototype.grownTopics = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(RestoreMetadataRequest.prototype, "_replicaBytes", {
@@ -11090,6 +11218,10 @@ if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
 w.uint32(48).bool(m.validateOnly);
 if (m.replicaBytes != null && Object.hasOwnProperty.call(m, "replicaBytes"))
 w.uint32(120).int64(m.replicaBytes);
+if (m.grownTopics != null && m.grownTopics.length) {
+for (var i = 0; i < m.grownTopics.length; ++i)
+$root.varve.v1.TopicGrowths.encode(m.grownTopics[i], w.uint32(130).fork(), q + 1).ldelim();
+}
 return w;
 };
 RestoreMetadataRequest.decode = function decode(r, l, e, n) {
@@ -11139,6 +11271,12 @@ case 15: {
 m.replicaBytes = r.int64();
 break;
 }
+case 16: {
+if (!(m.grownTopics && m.grownTopics.length))
+m.grownTopics = [];
+m.grownTopics.push($root.varve.v1.TopicGrowths.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -11158,6 +11296,7 @@ if (o.arrays || o.defaults) {
 d.records = [];
 d.topics = [];
 d.topicIds = [];
+d.grownTopics = [];
 }
 if (o.defaults) {
 if ($util.Long) {
@@ -11209,6 +11348,12 @@ else
 d.replicaBytes = o.longs === String ? $util.Long.prototype.toString.call(m.replicaBytes) : o.longs === Number ? new $util.LongBits(m.replicaBytes.low >>> 0, m.replicaBytes.high >>> 0).toNumber() : m.replicaBytes;
 if (o.oneofs)
 d._replicaBytes = "replicaBytes";
+}
+if (m.grownTopics && m.grownTopics.length) {
+d.grownTopics = [];
+for (var j = 0; j < m.grownTopics.length; ++j) {
+d.grownTopics[j] = $root.varve.v1.TopicGrowths.toObject(m.grownTopics[j], o, q + 1);
+}
 }
 return d;
 };
@@ -23653,6 +23798,7 @@ this.movedGroups = [];
 this.topicIds = [];
 this.tornRanges = [];
 this.notes = [];
+this.grownTopics = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -23674,6 +23820,7 @@ AlterMirrorRequest.prototype.topicIds = $util.emptyArray;
 AlterMirrorRequest.prototype.action = null;
 AlterMirrorRequest.prototype.tornRanges = $util.emptyArray;
 AlterMirrorRequest.prototype.notes = $util.emptyArray;
+AlterMirrorRequest.prototype.grownTopics = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AlterMirrorRequest.prototype, "_action", {
@@ -23737,6 +23884,10 @@ $root.varve.v1.TornRange.encode(m.tornRanges[i], w.uint32(122).fork(), q + 1).ld
 if (m.notes != null && m.notes.length) {
 for (var i = 0; i < m.notes.length; ++i)
 w.uint32(130).string(m.notes[i]);
+}
+if (m.grownTopics != null && m.grownTopics.length) {
+for (var i = 0; i < m.grownTopics.length; ++i)
+$root.varve.v1.TopicGrowths.encode(m.grownTopics[i], w.uint32(138).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -23854,6 +24005,12 @@ m.notes = [];
 m.notes.push(r.string());
 break;
 }
+case 17: {
+if (!(m.grownTopics && m.grownTopics.length))
+m.grownTopics = [];
+m.grownTopics.push($root.varve.v1.TopicGrowths.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -23878,6 +24035,7 @@ d.movedGroups = [];
 d.topicIds = [];
 d.tornRanges = [];
 d.notes = [];
+d.grownTopics = [];
 }
 if (o.objects || o.defaults) {
 d.config = {};
@@ -23977,6 +24135,12 @@ if (m.notes && m.notes.length) {
 d.notes = [];
 for (var j = 0; j < m.notes.length; ++j) {
 d.notes[j] = m.notes[j];
+}
+}
+if (m.grownTopics && m.grownTopics.length) {
+d.grownTopics = [];
+for (var j = 0; j < m.grownTopics.length; ++j) {
+d.grownTopics[j] = $root.varve.v1.TopicGrowths.toObject(m.grownTopics[j], o, q + 1);
 }
 }
 return d;
@@ -24277,6 +24441,7 @@ v1.MirroredTopicSpec = (function() {
 function MirroredTopicSpec(p) {
 this.config = {};
 this.leaderEpochs = [];
+this.growths = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -24286,6 +24451,7 @@ MirroredTopicSpec.prototype.topicId = $util.newBuffer([]);
 MirroredTopicSpec.prototype.name = "";
 MirroredTopicSpec.prototype.config = $util.emptyObject;
 MirroredTopicSpec.prototype.leaderEpochs = $util.emptyArray;
+MirroredTopicSpec.prototype.growths = $util.emptyArray;
 MirroredTopicSpec.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -24307,6 +24473,10 @@ w.uint32(34).fork();
 for (var i = 0; i < m.leaderEpochs.length; ++i)
 w.int32(m.leaderEpochs[i]);
 w.ldelim();
+}
+if (m.growths != null && m.growths.length) {
+for (var i = 0; i < m.growths.length; ++i)
+$root.varve.v1.Growth.encode(m.growths[i], w.uint32(42).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -24367,6 +24537,12 @@ m.leaderEpochs.push(r.int32());
 m.leaderEpochs.push(r.int32());
 break;
 }
+case 5: {
+if (!(m.growths && m.growths.length))
+m.growths = [];
+m.growths.push($root.varve.v1.Growth.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -24384,6 +24560,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.leaderEpochs = [];
+d.growths = [];
 }
 if (o.objects || o.defaults) {
 d.config = {};
@@ -24417,6 +24594,12 @@ if (m.leaderEpochs && m.leaderEpochs.length) {
 d.leaderEpochs = [];
 for (var j = 0; j < m.leaderEpochs.length; ++j) {
 d.leaderEpochs[j] = m.leaderEpochs[j];
+}
+}
+if (m.growths && m.growths.length) {
+d.growths = [];
+for (var j = 0; j < m.growths.length; ++j) {
+d.growths[j] = $root.varve.v1.Growth.toObject(m.growths[j], o, q + 1);
 }
 }
 return d;

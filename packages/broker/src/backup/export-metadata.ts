@@ -9,7 +9,14 @@ import {
   settingsOf,
   type TopicImage,
 } from "@varve/metadata";
-import { countNodes, printValue, quotaEntityOf, type TopicConfigKey, topicKeyOfDefault } from "@varve/model";
+import {
+  countNodes,
+  growthPointCount,
+  printValue,
+  quotaEntityOf,
+  type TopicConfigKey,
+  topicKeyOfDefault,
+} from "@varve/model";
 import { murmur2 } from "@varve/record";
 
 /** The target size of one page of exported metadata, which also bounds the time to encode it. */
@@ -72,7 +79,7 @@ function* itemsOf(image: MetadataImage): Generator<readonly [cursor: string, ite
   for (const [name, topicId] of image.topicIds) yield [exportTopicsCursor + name, image.topics.get(topicId)!];
 }
 
-function exportTopic({ topicId, name, config, configTexts, partitions }: TopicImage): ExportedTopic {
+function exportTopic({ topicId, name, config, configTexts, partitions, growths }: TopicImage): ExportedTopic {
   const { replicas, targetReplicas } = partitions.get(0)!;
   const inherited = inheritedKeys.filter((key) => !configTexts.has(key));
   return {
@@ -83,11 +90,13 @@ function exportTopic({ topicId, name, config, configTexts, partitions }: TopicIm
     inherited: new Map(inherited.map((key) => [key, printValue(config[key])])),
     replicationFactor: targetReplicas.length || replicas.length,
     leaders: Array.from(partitions.values(), ({ leader }) => leader ?? -1),
+    growths,
   };
 }
 
-function sizeOf({ name, configTexts, partitions }: TopicImage): number {
-  let bytes = inheritedKeys.length * inheritedKeyBytes + name.length + 2 * partitions.size;
+function sizeOf({ name, configTexts, partitions, growths }: TopicImage): number {
+  let bytes =
+    inheritedKeys.length * inheritedKeyBytes + name.length + 2 * partitions.size + 8 * growthPointCount(growths);
   for (const [key, text] of configTexts) bytes += key.length + text.length;
   return bytes;
 }

@@ -159,9 +159,9 @@ export class BucketUpkeep {
   }
 }
 
-export function topicFactsOf({ name, partitions, configTexts, config: effective }: TopicImage): TopicFacts {
+export function topicFactsOf({ name, partitions, configTexts, config: effective, growths }: TopicImage): TopicFacts {
   const config = Object.fromEntries([...configTexts].filter(([key]) => key !== "remote.storage.restore"));
   // The cluster that restores the topic may have other defaults, which would delete its history.
   for (const key of ["retention.ms", "retention.bytes"] as const) config[key] ??= String(effective[key]);
-  return { topicName: name, partitionCount: partitions.size, config };
+  return { topicName: name, partitionCount: partitions.size, config, growths };
 }

@@ -33,6 +33,7 @@ import {
 } from "@varve/model";
 import { createAcl } from "./alter-acls.ts";
 import { alterSettings } from "./alter-settings.ts";
+import { copyGrowths } from "./copy-growths.ts";
 import type { TopicDefaults } from "./create-topics.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { applyAction, beginPromotion, finishPromotion } from "./mirror-lifecycle.ts";
@@ -57,7 +58,9 @@ export function alterMirror(
   if (isDefinition) define(draft, change);
   const mirror = mirrorOf(draft.image, change.name);
   const isCurrent = isDefinition || (mirror?.id === change.mirrorId && mirror.revision === change.revision);
-  const isInPhase = change.renewals.length > 0 || mirror?.promoting === (change.promotion === "finish");
+  const { grownTopics = [] } = change;
+  const isInPhase =
+    change.renewals.length + grownTopics.length > 0 || mirror?.promoting === (change.promotion === "finish");
   if (mirror === undefined || !isCurrent || !isInPhase)
     throw new ClusterError("RESOURCE_NOT_FOUND", `mirror ${change.name} has been changed or promoted`);
   if (change.sourceProducerId > 0) raiseProducerIds(draft, change.sourceProducerId);
@@ -75,6 +78,10 @@ export function alterMirror(
     if (isMirrored(topicId)) draft.setTopicKeys(topicId, { "mirror.paused": cause.slice(0, causeLengthMax) });
   for (const { topicId, partition } of change.renewals)
     if (isMirrored(topicId)) draft.raiseEpochs(topicId, (number, current) => current + Number(number === partition));
+  for (const grown of grownTopics.filter(({ topicId }) => isMirrored(topicId))) {
+    draft.add(copyGrowths(draft.image, grown));
+    draft.raiseEpochs(grown.topicId, (_, current) => current + 1);
+  }
   for (const groupId of change.movedGroups)
     draft.setMirrorKeys("mirror-notes", mirror.name, [[movedGroupPrefix + groupId, ""]]);
   for (const { id, leaderEpoch, ...range } of change.tornRanges) {

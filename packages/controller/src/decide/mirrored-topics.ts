@@ -23,6 +23,7 @@ import {
   throttledReplicasTable,
 } from "@varve/model";
 import { configChanges } from "./alter-configs.ts";
+import { copyGrowths } from "./copy-growths.ts";
 import { addPartitions } from "./create-partitions.ts";
 import { createTopics, type TopicDefaults } from "./create-topics.ts";
 import { checkTopicConfig } from "./topic-config.ts";
@@ -96,7 +97,7 @@ export function followTopic(
   spec: MirroredTopicSpec,
   placement: TopicPlacement,
 ): readonly MetadataRecord[] {
-  const { name, leaderEpochs } = spec;
+  const { name, leaderEpochs, growths = [] } = spec;
   if (leaderEpochs.some((epoch) => epoch > sourceEpochMax))
     throw new ClusterError("INVALID_REQUEST", `${name} has a leader epoch above ${sourceEpochMax} in the source`);
   const promotedEpoch = Math.min(sourceEpochMax, Math.max(0, Math.trunc(Number(spec.config.get(promotedKey))) || 0));
@@ -118,15 +119,19 @@ export function followTopic(
     "mirror.staged.since": parseStagedEpochs(spec.config.get("mirror.staged.since")).join() || undefined,
     "restore.origins": formatRestoreOrigins(parseRestoreOrigins(spec.config.get("restore.origins"))) || undefined,
   });
-  if (leaderEpochs.length > partitions.size) {
+  const grows = leaderEpochs.length > partitions.size;
+  if (grows) {
     const request = { topicName: name, partitionCount: leaderEpochs.length, validateOnly: false };
     draft.add(addPartitions(draft.image, request).records);
   }
+  draft.add(copyGrowths(draft.image, { topicId, growths }));
+  // As in the source, a reader must look the topic up before it reads past a growth point.
+  const step = Number(grows && growths.length > 0);
   // A new epoch also ends the writes and the coordinators of a topic that returns.
   const isNew = before["mirror.name"] === "";
   draft.raiseEpochs(topicId, (partition, current) => {
     const source = leaderEpochs[partition] ?? 0;
-    return isNew || current <= source ? Math.max(current, source) + epochMargin : current;
+    return isNew || current <= source ? Math.max(current, source) + epochMargin : current + step;
   });
   return draft.records;
 }

@@ -28,6 +28,7 @@ import {
   type TopicId,
 } from "@varve/model";
 import { alterSettings } from "./alter-settings.ts";
+import { copyGrowths } from "./copy-growths.ts";
 import { createTopics } from "./create-topics.ts";
 import type { Decision } from "./decision.ts";
 import { successorEpoch } from "./successor-epoch.ts";
@@ -68,6 +69,10 @@ export function restoreMetadata(
     add(missingSettings(image, ofOne));
   for (const record of given) if (record.kind !== "setting") add(securityRecords(image, record));
   add(newTopics(image, request, freshIds));
+  for (const grown of request.grownTopics ?? []) {
+    const config = image.topics.get(grown.topicId)?.config;
+    if (config?.[restoreKey] || config?.["remote.storage.restore"]) add(copyGrowths(image, grown));
+  }
   for (const topicId of request.finishedTopicIds) {
     if (image.topics.get(topicId)?.configTexts.has(restoreKey))
       add([{ kind: "topic-config", topicId, key: restoreKey, value: undefined }]);

@@ -153,6 +153,9 @@ export class Copier {
     }
     const source = { id: { topicId: topic.topicId, partition: id.partition }, topicName, leaderEpoch };
     const { host, mirror } = this.#context;
+    // The copy gets a growth's points together with its partitions, and no record past them before that.
+    const localCount = host.metadata.image.topics.get(id.topicId)?.partitions.size ?? 0;
+    if (topic.growths !== undefined && topic.partitions.length > localCount) return undefined;
     const followsCuts = stageOf(host.metadata.image, mirror, topicName) !== "records";
     const noCut = { id, startOffset: offsetZero, endOffset: offsetZero };
     copy.limit = followsCuts ? (this.#limits.get(partitionKey(id)) ?? noCut) : undefined;

@@ -270,8 +270,8 @@ async function takeSnapshot({ admin }: GrpcCaller, version: string, signal: Abor
     const outcomes = await admin.describeTopics(references, signal);
     for (const [at, { topicId, name, config }] of some.entries()) {
       const outcome = outcomes[at];
-      const partitions = outcome?.kind === "ok" ? outcome.value.partitions : [];
-      if (!config.has("restore.id")) all.push({ topicId, name, partitions });
+      const { partitions = [], growths } = outcome?.kind === "ok" ? outcome.value : {};
+      if (!config.has("restore.id")) all.push({ topicId, name, partitions, growths });
     }
   }
   const topics = all.filter(({ name }) => name !== offsetsTopicName && name !== transactionTopicName);

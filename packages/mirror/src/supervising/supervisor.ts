@@ -22,7 +22,7 @@ import {
 import { Observations } from "./observations.ts";
 import { GroupOffsets } from "./offsets.ts";
 import { importsSchemas, SchemaImport } from "./schemas.ts";
-import { copyOf, followDeletions, followTopics, hiddenTopics, selectedTopics } from "./topics.ts";
+import { copyOf, followDeletions, followTopics, hiddenTopics, lowerGrowthPoints, selectedTopics } from "./topics.ts";
 
 const roundIntervalMs = 1_000;
 const pollIntervalMs = 200;
@@ -377,6 +377,7 @@ export class Supervisor {
         return;
       }
     }
+    if (await lowerGrowthPoints(this.#context, reports)) return;
     await this.#schemas?.finish();
     ports.logger.info("promoting the mirror's topics");
     await alterMirror(this.#context, { promotion: "finish" });

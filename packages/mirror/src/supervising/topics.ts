@@ -1,7 +1,7 @@
 // Makes this cluster's topics follow those of the source: new and deleted ones, added partitions, settings and leader
 // epochs.
 
-import type { MirroredTopicSpec, SourceCluster, SourceTopic } from "@varve/api";
+import type { CopyReport, MirroredTopicSpec, SourceCluster, SourceTopic } from "@varve/api";
 import {
   followsDeletion,
   type MetadataImage,
@@ -12,11 +12,16 @@ import {
   topicByName,
 } from "@varve/metadata";
 import {
+  areSameGrowths,
+  featureLevels,
+  growthPointCount,
+  growthsWithin,
   internalTopicNames,
   isHistoryKey,
   isManagedTopicKey,
   type MirrorConfig,
   parseTopicConfig,
+  partitionKey,
   printValue,
   type TopicConfigKey,
   type TopicId,
@@ -102,7 +107,7 @@ export async function specsOf({ source, signal }: MirrorContext, topics: readonl
   for (const some of slices(topics, requestPartitionsMax / topicWeight)) {
     const names = some.map(({ name }) => name);
     const outcomes = await source.describeConfigs(names, signal);
-    for (const [at, { topicId, name, partitions }] of some.entries()) {
+    for (const [at, { topicId, name, partitions, growths }] of some.entries()) {
       const outcome = outcomes[at]!;
       const leaderEpochs = partitions.map(({ leaderEpoch }) => Math.max(0, leaderEpoch));
       if (outcome.kind === "failed") found.problems.set(name, outcome.failure.message);
@@ -110,7 +115,7 @@ export async function specsOf({ source, signal }: MirrorContext, topics: readonl
         found.problems.set(name, "the source does not describe its partitions; may the login read it?");
       else {
         const config = localConfig(outcome.value, found.dropped);
-        found.specs.push({ topicId, name, config, leaderEpochs });
+        found.specs.push({ topicId, name, config, leaderEpochs, growths });
       }
     }
   }
@@ -118,7 +123,8 @@ export async function specsOf({ source, signal }: MirrorContext, topics: readonl
 }
 
 export function inRequests(specs: readonly MirroredTopicSpec[]): MirroredTopicSpec[][] {
-  return slices(specs, requestPartitionsMax, ({ leaderEpochs }) => topicWeight + leaderEpochs.length);
+  const weightOf = (spec: MirroredTopicSpec) => topicWeight + spec.leaderEpochs.length + growthPointCount(spec.growths);
+  return slices(specs, requestPartitionsMax, weightOf);
 }
 
 /**
@@ -134,7 +140,10 @@ export async function followTopics(
 ): Promise<ReadonlyMap<string, string>> {
   const { host, mirror } = context;
   const localOf = (topic: SourceTopic) => copyOf(host.metadata.image, mirror, topic);
-  const behind = new Set(topics.filter((topic) => !hasPartitionsOf(localOf(topic), topic)));
+  const storesGrowths = host.metadata.image.featureLevel >= featureLevels.growthPoints;
+  const hasOtherGrowths = (topic: SourceTopic) =>
+    storesGrowths && !areSameGrowths(localOf(topic)?.growths, topic.growths);
+  const behind = new Set(topics.filter((topic) => !hasPartitionsOf(localOf(topic), topic) || hasOtherGrowths(topic)));
   const { specs, problems } = await specsOf(context, readsAll ? topics : [...behind]);
   const names = new Set(Array.from(behind, ({ name }) => name));
   const changed = specs.filter(
@@ -145,6 +154,31 @@ export async function followTopics(
       if (outcome.kind === "failed") problems.set(some[at]!.name, outcome.failure.message);
   }
   return problems;
+}
+
+/**
+ * During a promotion, lowers the growth points that the sealed logs have not reached. That gives their topics new
+ * leader epochs, so they are sealed again.
+ * @param reports of all mirrored partitions.
+ * @returns whether any point was lowered.
+ * @throws {ClusterError}
+ */
+export async function lowerGrowthPoints(
+  context: MirrorContext,
+  reports: ReadonlyMap<string, CopyReport>,
+): Promise<boolean> {
+  const topics = mirroredTopics(context.host.metadata.image, context.mirror.name);
+  const lowered = topics.flatMap(({ topicId, partitions, growths: before = [] }) => {
+    const ends = Array.from(
+      partitions.keys(),
+      (partition) => reports.get(partitionKey({ topicId, partition }))!.endOffset,
+    );
+    const growths = growthsWithin(before, ends);
+    return areSameGrowths(before, growths) ? [] : { topicId, growths };
+  });
+  for (const some of slices(lowered, requestPartitionsMax, ({ growths }) => topicWeight + growthPointCount(growths)))
+    await alterMirror(context, { grownTopics: some });
+  return lowered.length > 0;
 }
 
 /**

@@ -11,7 +11,7 @@ import { unlessCorrupt } from "./upload-chain.ts";
 /** The most expired remote segments that one step deletes from the bucket and from the partition's list of segments. */
 const deletedSegmentsMax = 64;
 
-export type TopicFacts = Pick<BucketManifest, "topicName" | "partitionCount" | "config" | "originOffset">;
+export type TopicFacts = Pick<BucketManifest, "topicName" | "partitionCount" | "config" | "originOffset" | "growths">;
 
 /**
  * Writes a copy of the partition's list of remote segments (its manifest) to the bucket, where a restore finds it.

@@ -3,7 +3,7 @@
 // key-value store. The bucket also holds a copy of it, for a restore.
 
 import type { AbortedRange, EpochStart } from "@varve/log";
-import { ClusterError, type Offset, type PartitionId, roundedDuration, type TopicId } from "@varve/model";
+import { ClusterError, type Growth, type Offset, type PartitionId, roundedDuration, type TopicId } from "@varve/model";
 import type { ObjectStoreError } from "@varve/runtime";
 
 export type { EpochStart };
@@ -86,6 +86,8 @@ export interface BucketManifest {
    * expired.
    */
   readonly originOffset?: Offset;
+  /** The topic's growths, if it has any. */
+  readonly growths?: readonly Growth[] | undefined;
 }
 
 /**

@@ -11,7 +11,14 @@ import {
   type TopicDescription,
   type TopicSummary,
 } from "@varve/api";
-import { ClusterError, type PartitionId, type TopicId, throttledReplicasTable } from "@varve/model";
+import {
+  ClusterError,
+  type Growth,
+  growthsWithin,
+  type PartitionId,
+  type TopicId,
+  throttledReplicasTable,
+} from "@varve/model";
 import { anySignal, sleep } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
@@ -152,8 +159,20 @@ export class ArchiveAdmin {
     };
     await Promise.all(Array.from({ length: concurrentPartitions }, work)).finally(() => failed.abort());
     await this.#awaitAdoption(name, partitions, signal);
+    const ends = partitions.map(({ endOffset }) => endOffset);
+    if (archived.growths) await this.#setGrowths(topicId, growthsWithin(archived.growths, ends), signal);
     await this.#admin.alterConfigs(name, { unset: [restoreKey] }, { signal });
     return { name, topicId, partitions };
+  }
+
+  #setGrowths(topicId: TopicId, growths: readonly Growth[], signal: AbortSignal | undefined): Promise<void> {
+    const nothing = { nextProducerId: 0, records: [], topics: [], finishedTopicIds: [] };
+    const request = { ...nothing, grownTopics: [{ topicId, growths }], keepsTopicIds: false, validateOnly: false };
+    return this.#context.brokers.lookUp(
+      "restoring growth points",
+      ({ admin }, within) => admin.restoreMetadata(request, within),
+      signal,
+    );
   }
 
   async #createOrResume(name: string, archived: ArchiveDescription, options: RestoreOptions): Promise<TopicId> {

@@ -1,6 +1,14 @@
 // What sidecars and manifests share: a magic number, a version, and a checksum at the end.
 
-import { ByteReader, ByteWriter, type Compression, readUint32, writeInt32 } from "@varve/model";
+import {
+  ByteReader,
+  ByteWriter,
+  type Compression,
+  type Growth,
+  type Offset,
+  readUint32,
+  writeInt32,
+} from "@varve/model";
 import { crc32c } from "@varve/record";
 import { RemoteObjectError } from "../contract.ts";
 
@@ -39,6 +47,10 @@ export class EnvelopeWriter extends ByteWriter {
   array<Item>(items: readonly Item[], write: (item: Item) => void): void {
     this.int32(items.length);
     for (const item of items) write(item);
+  }
+
+  growths(growths: readonly Growth[]): void {
+    this.array(growths, ({ points }) => this.array(points, (point) => this.signed(point)));
   }
 
   finish(compression: Compression): Uint8Array {
@@ -95,5 +107,9 @@ export class EnvelopeReader extends ByteReader {
     const items: Item[] = [];
     for (let left = this.uint32(); left > 0; left--) items.push(read());
     return items;
+  }
+
+  growths(): Growth[] {
+    return this.array(() => ({ points: this.array(() => this.natural<Offset>()) }));
   }
 }

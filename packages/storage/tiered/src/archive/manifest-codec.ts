@@ -27,7 +27,8 @@ export function encodeManifest(manifest: BucketManifest, compression: Compressio
     writer.signed(segment.uploadedAtMs);
     writer.text(segment.uploadId);
   });
-  if (manifest.originOffset) writer.uint64(manifest.originOffset);
+  if (manifest.originOffset || manifest.growths) writer.uint64(manifest.originOffset ?? 0);
+  if (manifest.growths) writer.growths(manifest.growths);
   return writer.finish(compression);
 }
 
@@ -63,5 +64,6 @@ export function decodeManifest(key: string, bytes: Uint8Array, compression: Comp
     endOffset: reader.natural<Offset>(),
     segments: reader.array(readSegment),
     ...(reader.remaining > 0 && { originOffset: reader.natural<Offset>() }),
+    ...(reader.remaining > 0 && { growths: reader.growths() }),
   };
 }

@@ -80,8 +80,8 @@ export class ArchiveBrowser {
     const partitions = await Promise.all(
       Array.from({ length }, (_, at) => this.#reads.run(() => describeOne(fromPartition + at), signal)),
     );
-    const { topicName: name, config, writtenAtMs } = newest;
-    return { name, partitionCount, config: new Map(Object.entries(config)), writtenAtMs, partitions };
+    const { topicName: name, config, writtenAtMs, growths } = newest;
+    return { name, partitionCount, config: new Map(Object.entries(config)), writtenAtMs, partitions, growths };
   }
 
   /**

@@ -165,7 +165,7 @@ export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, 
     restoreMetadata: {
       route: "forward to controller",
       request: ["*"],
-      bounds: { records: entriesMax, topics: entriesMax, topicIds: entriesMax },
+      bounds: { records: entriesMax, topics: entriesMax, topicIds: entriesMax, grownTopics: entriesMax },
       result: "nothing",
     },
     restoreBatches: {

@@ -62,6 +62,7 @@ export const controllerOperations: Operations<ControllerApi> = {
           movedGroups: entriesMax,
           tornRanges: entriesMax,
           notes: entriesMax,
+          grownTopics: entriesMax,
         },
         result: "topics",
       },

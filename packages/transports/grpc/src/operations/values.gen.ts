@@ -35,14 +35,14 @@ export interface AdminService {
   readonly addController: Rpc<ValueCodec<AddControllerRequestInput, AddControllerRequest, never>, ValueCodec<AddControllerResponseInput, AddControllerResponse, never>>;
   readonly checksumRecords: Rpc<ValueCodec<ChecksumRecordsRequestInput, ChecksumRecordsRequest, never>, ValueCodec<ChecksumRecordsResponseInput, ChecksumRecordsResponse, never>>;
   readonly listArchivedTopics: Rpc<ValueCodec<ListArchivedTopicsRequestInput, ListArchivedTopicsRequest, never>, ValueCodec<ListArchivedTopicsResponseInput, ListArchivedTopicsResponse, "topics">>;
-  readonly describeArchivedTopic: Rpc<ValueCodec<DescribeArchivedTopicRequestInput, DescribeArchivedTopicRequest, never>, ValueCodec<DescribeArchivedTopicResponseInput, DescribeArchivedTopicResponse, "partitions" | "gaps">>;
+  readonly describeArchivedTopic: Rpc<ValueCodec<DescribeArchivedTopicRequestInput, DescribeArchivedTopicRequest, never>, ValueCodec<DescribeArchivedTopicResponseInput, DescribeArchivedTopicResponse, "partitions" | "growths" | "gaps" | "points">>;
   readonly restorePartition: Rpc<ValueCodec<RestorePartitionRequestInput, RestorePartitionRequest, never>, ValueCodec<RestorePartitionResponseInput, RestorePartitionResponse, "gaps">>;
-  readonly exportMetadata: Rpc<ValueCodec<ExportMetadataRequestInput, ExportMetadataRequest, never>, ValueCodec<ExportMetadataResponseInput, ExportMetadataResponse, "clusterSettings" | "records" | "topics" | "topicIds" | "leaders">>;
+  readonly exportMetadata: Rpc<ValueCodec<ExportMetadataRequestInput, ExportMetadataRequest, never>, ValueCodec<ExportMetadataResponseInput, ExportMetadataResponse, "clusterSettings" | "records" | "topics" | "topicIds" | "leaders" | "growths" | "points">>;
   readonly describeExtents: Rpc<ValueCodec<DescribeExtentsRequestInput, DescribeExtentsRequest, "partitions">, ValueCodec<DescribeExtentsResponseInput, DescribeExtentsResponse, "results">>;
   readonly readBatches: Rpc<ValueCodec<ReadBatchesRequestInput, ReadBatchesRequest, never>, ValueCodec<ReadBatchesResponseInput, ReadBatchesResponse, never>>;
   readonly holdCommits: Rpc<ValueCodec<HoldCommitsRequestInput, HoldCommitsRequest, "partitions">, ValueCodec<HoldCommitsResponseInput, HoldCommitsResponse, never>>;
   readonly releaseCommits: Rpc<ValueCodec<ReleaseCommitsRequestInput, ReleaseCommitsRequest, never>, ValueCodec<ReleaseCommitsResponseInput, ReleaseCommitsResponse, never>>;
-  readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "leaderEpochs">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
+  readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "grownTopics" | "leaderEpochs" | "growths" | "points">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
   readonly restoreBatches: Rpc<ValueCodec<RestoreBatchesRequestInput, RestoreBatchesRequest, never>, ValueCodec<RestoreBatchesResponseInput, RestoreBatchesResponse, never>>;
   readonly recordBackup: Rpc<ValueCodec<RecordBackupRequestInput, RecordBackupRequest, never>, ValueCodec<RecordBackupResponseInput, RecordBackupResponse, never>>;
   readonly saveMirror: Rpc<ValueCodec<SaveMirrorRequestInput, SaveMirrorRequest, never>, ValueCodec<SaveMirrorResponseInput, SaveMirrorResponse, "warnings">>;
@@ -323,9 +323,9 @@ export interface ClusterService {
   readonly createPartitions: Rpc<ValueCodec<CreatePartitionsRequestInput, CreatePartitionsRequest, "assignments" | "replicas">, ValueCodec<CreatePartitionsResponseInput, CreatePartitionsResponse, never>>;
   readonly alterConfigs: Rpc<ValueCodec<AlterConfigsRequestInput, AlterConfigsRequest, "unset">, ValueCodec<AlterConfigsResponseInput, AlterConfigsResponse, never>>;
   readonly alterSettings: Rpc<ValueCodec<AlterSettingsRequestInput, AlterSettingsRequest, "unset">, ValueCodec<AlterSettingsResponseInput, AlterSettingsResponse, never>>;
-  readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "leaderEpochs">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
+  readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "grownTopics" | "leaderEpochs" | "growths" | "points">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
   readonly recordBackup: Rpc<ValueCodec<RecordBackupRequestInput, RecordBackupRequest, never>, ValueCodec<RecordBackupResponseInput, RecordBackupResponse, never>>;
-  readonly alterMirror: Rpc<ValueCodec<AlterMirrorRequestInput, AlterMirrorRequest, "copied" | "topics" | "pauses" | "renewals" | "movedGroups" | "topicIds" | "tornRanges" | "notes" | "leaderEpochs">, ValueCodec<AlterMirrorResponseInput, AlterMirrorResponse, "topics">>;
+  readonly alterMirror: Rpc<ValueCodec<AlterMirrorRequestInput, AlterMirrorRequest, "copied" | "topics" | "pauses" | "renewals" | "movedGroups" | "topicIds" | "tornRanges" | "notes" | "grownTopics" | "leaderEpochs" | "growths" | "points">, ValueCodec<AlterMirrorResponseInput, AlterMirrorResponse, "topics">>;
   readonly publishSettings: Rpc<ValueCodec<PublishSettingsRequestInput, PublishSettingsRequest, never>, ValueCodec<PublishSettingsResponseInput, PublishSettingsResponse, never>>;
   readonly recordMemory: Rpc<ValueCodec<RecordMemoryRequestInput, RecordMemoryRequest, never>, ValueCodec<RecordMemoryResponseInput, RecordMemoryResponse, never>>;
   readonly confirmRemoval: Rpc<ValueCodec<ConfirmRemovalRequestInput, ConfirmRemovalRequest, "topicIds">, ValueCodec<ConfirmRemovalResponseInput, ConfirmRemovalResponse, never>>;
@@ -2717,6 +2717,7 @@ export type DescribeArchivedTopicResponse = {
   readonly config: ReadonlyMap<string, string>;
   readonly writtenAtMs: number;
   readonly partitions: readonly ArchivedPartition[];
+  readonly growths?: readonly Growth[];
 };
 export type DescribeArchivedTopicResponseInput = {
   readonly name?: string | undefined;
@@ -2724,6 +2725,7 @@ export type DescribeArchivedTopicResponseInput = {
   readonly config?: ReadonlyMap<string, string> | undefined;
   readonly writtenAtMs?: number | undefined;
   readonly partitions?: readonly ArchivedPartitionInput[] | undefined;
+  readonly growths?: readonly GrowthInput[] | undefined;
 };
 export function toDescribeArchivedTopicResponse(message: contract.DescribeArchivedTopicResponse, bounds: Bounds): DescribeArchivedTopicResponse {
 return {
@@ -2732,6 +2734,7 @@ return {
   config: toConfig(message.config),
   writtenAtMs: toSafeInteger(message.writtenAtMs, "written_at_ms"),
   partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toArchivedPartition(item, bounds)),
+  ...(message.growths.length > 0 && { growths: withinBound(message.growths, "growths", bounds.growths).map((item) => toGrowth(item, bounds)) }),
 };
 }
 export function fromDescribeArchivedTopicResponse(value: DescribeArchivedTopicResponseInput): contract.DescribeArchivedTopicResponseInput {
@@ -2741,6 +2744,7 @@ return {
   config: value.config === undefined ? undefined : Object.fromEntries(value.config),
   writtenAtMs: value.writtenAtMs,
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromArchivedPartition(item)),
+  growths: value.growths === undefined ? undefined : value.growths.map((item) => fromGrowth(item)),
 };
 }
 
@@ -2955,6 +2959,7 @@ export type ExportedTopic = {
   readonly replicationFactor: number;
   readonly leaders: readonly number[];
   readonly stagedSince: string | undefined;
+  readonly growths?: readonly Growth[];
 };
 export type ExportedTopicInput = {
   readonly topicId?: TopicId | undefined;
@@ -2964,6 +2969,7 @@ export type ExportedTopicInput = {
   readonly replicationFactor?: number | undefined;
   readonly leaders?: readonly number[] | undefined;
   readonly stagedSince?: string | undefined;
+  readonly growths?: readonly GrowthInput[] | undefined;
 };
 export function toExportedTopic(message: contract.ExportedTopic, bounds: Bounds): ExportedTopic {
 return {
@@ -2974,6 +2980,7 @@ return {
   replicationFactor: message.replicationFactor,
   leaders: withinBound(message.leaders, "leaders", bounds.leaders).map((item) => atLeast(-1, item, "leaders")),
   stagedSince: message.stagedSince != null ? message.stagedSince : undefined,
+  ...(message.growths.length > 0 && { growths: withinBound(message.growths, "growths", bounds.growths).map((item) => toGrowth(item, bounds)) }),
 };
 }
 export function fromExportedTopic(value: ExportedTopicInput): contract.ExportedTopicInput {
@@ -2985,6 +2992,7 @@ return {
   replicationFactor: value.replicationFactor,
   leaders: value.leaders,
   stagedSince: value.stagedSince,
+  growths: value.growths === undefined ? undefined : value.growths.map((item) => fromGrowth(item)),
 };
 }
 
@@ -3207,6 +3215,7 @@ export type RestoreMetadataRequest = {
   readonly finishedTopicIds: readonly TopicId[];
   readonly validateOnly: boolean;
   readonly replicaBytes: number | undefined;
+  readonly grownTopics?: readonly TopicGrowths[];
 };
 export type RestoreMetadataRequestInput = {
   readonly nextProducerId?: number | undefined;
@@ -3216,6 +3225,7 @@ export type RestoreMetadataRequestInput = {
   readonly finishedTopicIds?: readonly TopicId[] | undefined;
   readonly validateOnly?: boolean | undefined;
   readonly replicaBytes?: number | undefined;
+  readonly grownTopics?: readonly TopicGrowthsInput[] | undefined;
 };
 export function toRestoreMetadataRequest(message: contract.RestoreMetadataRequest, bounds: Bounds): RestoreMetadataRequest {
 return {
@@ -3226,6 +3236,7 @@ return {
   finishedTopicIds: withinBound(message.topicIds, "topic_ids", bounds.topicIds).map((item) => toTopicId(item, "topic_ids")),
   validateOnly: message.validateOnly,
   replicaBytes: message.replicaBytes != null ? toSafeInteger(message.replicaBytes, "replica_bytes") : undefined,
+  ...(message.grownTopics.length > 0 && { grownTopics: withinBound(message.grownTopics, "grown_topics", bounds.grownTopics).map((item) => toTopicGrowths(item, bounds)) }),
 };
 }
 export function fromRestoreMetadataRequest(value: RestoreMetadataRequestInput): contract.RestoreMetadataRequestInput {
@@ -3237,6 +3248,7 @@ return {
   topicIds: value.finishedTopicIds === undefined ? undefined : value.finishedTopicIds.map((item) => uuidFromText(item)),
   validateOnly: value.validateOnly,
   replicaBytes: value.replicaBytes,
+  grownTopics: value.grownTopics === undefined ? undefined : value.grownTopics.map((item) => fromTopicGrowths(item)),
 };
 }
 
@@ -3278,6 +3290,27 @@ return {
   replicationFactor: value.replicationFactor,
   restoreId: value.restoreId,
   leaderEpochs: value.leaderEpochs,
+};
+}
+
+export type TopicGrowths = {
+  readonly topicId: TopicId;
+  readonly growths: readonly Growth[];
+};
+export type TopicGrowthsInput = {
+  readonly topicId?: TopicId | undefined;
+  readonly growths?: readonly GrowthInput[] | undefined;
+};
+export function toTopicGrowths(message: contract.TopicGrowths, bounds: Bounds): TopicGrowths {
+return {
+  topicId: toTopicId(message.topicId, "topic_id"),
+  growths: withinBound(message.growths, "growths", bounds.growths).map((item) => toGrowth(item, bounds)),
+};
+}
+export function fromTopicGrowths(value: TopicGrowthsInput): contract.TopicGrowthsInput {
+return {
+  topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
+  growths: value.growths === undefined ? undefined : value.growths.map((item) => fromGrowth(item)),
 };
 }
 
@@ -9927,6 +9960,7 @@ export type AlterMirrorRequest = {
   readonly action: MirrorAction | undefined;
   readonly tornRanges: readonly TornRange[];
   readonly notes: readonly string[];
+  readonly grownTopics?: readonly TopicGrowths[];
 };
 export type AlterMirrorRequestInput = {
   readonly name?: string | undefined;
@@ -9945,6 +9979,7 @@ export type AlterMirrorRequestInput = {
   readonly action?: MirrorActionInput | undefined;
   readonly tornRanges?: readonly TornRangeInput[] | undefined;
   readonly notes?: readonly string[] | undefined;
+  readonly grownTopics?: readonly TopicGrowthsInput[] | undefined;
 };
 export function toAlterMirrorRequest(message: contract.AlterMirrorRequest, bounds: Bounds): AlterMirrorRequest {
 return {
@@ -9964,6 +9999,7 @@ return {
   action: message.action != null ? toMirrorAction(message.action, bounds) : undefined,
   tornRanges: withinBound(message.tornRanges, "torn_ranges", bounds.tornRanges).map((item) => toTornRange(item, bounds)),
   notes: withinBound(message.notes, "notes", bounds.notes),
+  ...(message.grownTopics.length > 0 && { grownTopics: withinBound(message.grownTopics, "grown_topics", bounds.grownTopics).map((item) => toTopicGrowths(item, bounds)) }),
 };
 }
 export function fromAlterMirrorRequest(value: AlterMirrorRequestInput): contract.AlterMirrorRequestInput {
@@ -9984,6 +10020,7 @@ return {
   action: value.action === undefined ? undefined : fromMirrorAction(value.action),
   tornRanges: value.tornRanges === undefined ? undefined : value.tornRanges.map((item) => fromTornRange(item)),
   notes: value.notes,
+  grownTopics: value.grownTopics === undefined ? undefined : value.grownTopics.map((item) => fromTopicGrowths(item)),
 };
 }
 
@@ -10013,12 +10050,14 @@ export type MirroredTopicSpec = {
   readonly name: string;
   readonly config: ReadonlyMap<string, string>;
   readonly leaderEpochs: readonly number[];
+  readonly growths?: readonly Growth[];
 };
 export type MirroredTopicSpecInput = {
   readonly topicId?: TopicId | undefined;
   readonly name?: string | undefined;
   readonly config?: ReadonlyMap<string, string> | undefined;
   readonly leaderEpochs?: readonly number[] | undefined;
+  readonly growths?: readonly GrowthInput[] | undefined;
 };
 export function toMirroredTopicSpec(message: contract.MirroredTopicSpec, bounds: Bounds): MirroredTopicSpec {
 return {
@@ -10026,6 +10065,7 @@ return {
   name: message.name,
   config: toConfig(message.config),
   leaderEpochs: withinBound(message.leaderEpochs, "leader_epochs", bounds.leaderEpochs).map((item) => atLeast(0, item, "leader_epochs")),
+  ...(message.growths.length > 0 && { growths: withinBound(message.growths, "growths", bounds.growths).map((item) => toGrowth(item, bounds)) }),
 };
 }
 export function fromMirroredTopicSpec(value: MirroredTopicSpecInput): contract.MirroredTopicSpecInput {
@@ -10034,6 +10074,7 @@ return {
   name: value.name,
   config: value.config === undefined ? undefined : Object.fromEntries(value.config),
   leaderEpochs: value.leaderEpochs,
+  growths: value.growths === undefined ? undefined : value.growths.map((item) => fromGrowth(item)),
 };
 }
 
