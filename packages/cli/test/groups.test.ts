@@ -326,3 +326,11 @@ test("desc and health show a stuck sink, which is skipped but not moved", async 
   expect((await cli("group skip totals --topic sales")).err).toContain("give --topic, --partition and --offset");
   expect(await cli(command)).toMatchObject({ code: 0, out: "sink totals is past sales-0 offset 0\n" });
 });
+
+test("adding partitions names the groups whose moved keys will wait", async () => {
+  await createTopic("growing", 8);
+  await read("growing -g behind -n 3");
+  expect((await cli("topic alter growing --partitions 2 --dry-run")).err).toContain("group behind is 5 records behind");
+  const { waits } = JSON.parse((await cli("topic alter growing --partitions 2 --format json")).out);
+  expect(waits).toEqual([{ kind: "group", name: "behind", backlog: 5 }]);
+});

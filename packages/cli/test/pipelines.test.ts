@@ -29,10 +29,11 @@ test("group ls and desc show the figures", async () => {
   expect((await json("group desc revenue")).pipeline.partitions[0]).toMatchObject({ stateBytes: 2_500 });
 });
 
-test("adding partitions to an input warns once, also in a dry run", async () => {
+test("adding partitions to an input needs --force, and warns once, also in a dry run", async () => {
   const warning = expect.stringContaining("pipeline revenue keeps state for orders");
-  expect((await json("topic alter orders --partitions 3 --dry-run")).warnings).toEqual([warning]);
-  const { code, err } = await cli("topic alter orders --partitions 3");
+  expect((await cli("topic alter orders --partitions 3")).err).toContain("pass --force");
+  expect((await json("topic alter orders --partitions 3 --force --dry-run")).warnings).toEqual([warning]);
+  const { code, err } = await cli("topic alter orders --partitions 3 --force");
   expect(code).toBe(0);
   expect(err.trim().split("\n")).toEqual([warning]);
 });

@@ -222,7 +222,7 @@ test("a changed partition count stops a running pipeline and a restart, until th
   const stopped = { reason: "partition-count", message: expect.stringMatching(/clicks has 2 partitions.*built for 1/) };
   const failure = expect(pipeline).rejects.toMatchObject(stopped);
   await settle("count");
-  await cluster.run(varve.admin.createPartitions("clicks", 2));
+  await cluster.run(varve.admin.createPartitions("clicks", 2, { force: true }));
   await cluster.run(failure);
   await expect(cluster.run(startCounting(varve))).rejects.toMatchObject(stopped);
   await cluster.run(rebuildState(varve, "count"));

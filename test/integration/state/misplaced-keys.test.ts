@@ -33,7 +33,7 @@ async function price({ cluster, varve }: Stage, options: object = {}) {
 }
 
 const grow = ({ cluster, varve }: Stage, topic: string, count: number) =>
-  cluster.run(varve.admin.createPartitions(topic, count));
+  cluster.run(varve.admin.createPartitions(topic, count, { force: true }));
 const rebuild = ({ cluster, varve }: Stage, options = {}) => cluster.run(rebuildState(varve, "p", options));
 
 test("keyed state on a topic that has grown stops until it is repartitioned, and then keeps each key's order", async () => {

@@ -55,7 +55,7 @@ test.each(cases)("$kind.name with $layout, seed $seed", async ({ seed, kind, lay
     await cluster.pass(stepMs);
     for (const topic of id === growsAt ? movable : []) {
       counts[topic] = 3;
-      await cluster.run(varve.admin.createPartitions(topic, 3));
+      await cluster.run(varve.admin.createPartitions(topic, 3, { force: true }));
     }
     if (id === 150) await stage.stop(live.shift());
     const topic = kind.hasRight && below(2) === 0 ? "right" : "left";

@@ -15,7 +15,7 @@ async function grownTopic() {
   const { cluster, varve, send, startMs } = stage;
   await cluster.run(varve.admin.createTopic({ name: "rows", partitions: 2, config: compaction }));
   await send("rows", ...keys.map((key) => ({ key, value: "old", timestamp: startMs })));
-  await cluster.run(varve.admin.createPartitions("rows", 3));
+  await cluster.run(varve.admin.createPartitions("rows", 3, { force: true }));
   const writer = await cluster.connect();
   const update = (laterMs: number, partition?: number) => {
     const records = keys.map((key) => ({ key, value: current[key] ?? null, timestamp: startMs + laterMs, partition }));

@@ -33,7 +33,7 @@ test("a table starts with the last committed value of each key, and follows chan
 test("a table of a topic's name holds text, and picks up new partitions", async () => {
   const { cluster, varve } = await startStage({ names: 1 });
   const table = await cluster.run(varve.table("names"));
-  await cluster.run(varve.admin.createPartitions("names", 2));
+  await cluster.run(varve.admin.createPartitions("names", 2, { force: true }));
   const writer = await cluster.connect();
   await cluster.run(writer.send("names", { key: "1", value: "Ada", partition: 1 }).then(() => table.caughtUp()));
   expect(table.get("1")).toBe("Ada");

@@ -140,11 +140,11 @@ test.for(Object.keys(readers))("%s reads added partitions within 5 s, from their
     const { varve, run } = fixture;
     const load = await startUnderLoad(fixture, readers[name]!);
     const write = (value: string, partition: number) => varve.send("events", { key: value, value, partition });
-    await run(varve.admin.createPartitions("events", 4));
+    await run(varve.admin.createPartitions("events", 4, { force: true }));
     await load.send(80, 100, (value, index) => write(value, index % 4));
     expect(load.delayMsMax).toBeLessThan(5_000);
     // The older partitions may also fall silent, as when their only busy key has moved.
-    await run(varve.admin.createPartitions("events", 5));
+    await run(varve.admin.createPartitions("events", 5, { force: true }));
     await load.send(60, 100, (value) => write(value, 4));
     expect(load.delayMsMax).toBeLessThan(5_000);
   }),

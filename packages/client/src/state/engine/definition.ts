@@ -88,7 +88,7 @@ function attach(
   const extension: PipelineExtension = {
     ownTopics: [topics.repartition ?? topics.lockTopic ?? []].flat(),
     lockTopic: topics.lockTopic,
-    keyOrderedTopics: topics.lockTopic === undefined ? topics.sources : [],
+    keyOrderedTopics: processor.isTimed ? [] : topics.sources,
     wholeTopics: [topics.repartition ?? topics.lockTopic ?? [], topics.table ?? []].flat(),
     startMetadata: () => (topics.changelog.promotedEpoch ? formatNote({ isDefault: true }) : ""),
     hasReachedEnd: () => feed.hasReachedEnd(),
