@@ -189,6 +189,7 @@ test("a job with an explicit partition does not overtake a waiting job of its ke
   await send([key], 2, { partition: 1 });
   await work();
   await cluster.pass(5_000);
+  expect(stepsOf(key)).toEqual([0]);
   finish();
   await cluster.pass(2_000);
   expect(stepsOf(key)).toEqual([0, 1, 2]);
