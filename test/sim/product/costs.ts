@@ -34,6 +34,16 @@ export class Costs {
   readonly #switches: Switch[] = [];
   readonly #delays: Delay[] = [];
   readonly #discardingHosts = new Set<string>();
+  #mayReorderKeys = false;
+
+  /** Declares that a topic grows without growth points, so that a key's records may overtake its earlier ones. */
+  declareReordering(): void {
+    this.#mayReorderKeys = true;
+  }
+
+  get mayReorderKeys(): boolean {
+    return this.#mayReorderKeys;
+  }
 
   /** Declares that `hosts` may truncate committed records, which they log as an error. It forgives no lost record. */
   declareDiscard(hosts: readonly string[]): void {

@@ -30,8 +30,8 @@ export const exclusions: readonly Exclusion[] = [
       "expiries",
       "bounded-runs",
     ],
-    reason: 'keys would miss their state, so the pipeline ends with the StateError "partition-count"',
-    error: /StateError: .*partition(s| counts)/,
+    reason: "keys would miss their state, so a growth that is not forced fails with POLICY_VIOLATION",
+    error: /POLICY_VIOLATION: .*keeps state for/,
   },
   {
     event: "tiering",

@@ -7,6 +7,7 @@ import { demotion } from "./demotion.ts";
 import { faults } from "./faults.ts";
 import { fencedCreation } from "./fenced-creation.ts";
 import { grayFailure } from "./gray-failure.ts";
+import { addedPartitions } from "./growth.ts";
 import { heavyLoad } from "./heavy-load.ts";
 import { longPause } from "./long-pause.ts";
 import { nodeOutage } from "./node-outage.ts";
@@ -15,7 +16,7 @@ import { recreation } from "./recreation.ts";
 import { restore } from "./restore.ts";
 import { risingLevel } from "./rising-level.ts";
 import { cleanPromotion, forcedPromotion, returning } from "./standby.ts";
-import { addedPartitions, changedSettings, tiering } from "./topic-changes.ts";
+import { changedSettings, tiering } from "./topic-changes.ts";
 
 export const allEvents: readonly ProductEvent[] = [
   faults,

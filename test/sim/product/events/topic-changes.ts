@@ -1,4 +1,4 @@
-// Events that change the workloads' topics: more partitions, other settings, and tiering.
+// Events that change the workloads' topics: other settings, and tiering.
 
 import { topicByName } from "@varve/metadata";
 import type { TopicId } from "@varve/model";
@@ -6,26 +6,6 @@ import type { Random } from "@varve/sim";
 import type { ProductEvent } from "../event.ts";
 import { problem } from "../ledger.ts";
 import type { Product } from "../product.ts";
-
-export const addedPartitions: ProductEvent = {
-  name: "added-partitions",
-  cost: "nothing",
-  start: (product) => ({
-    run: () =>
-      product.operate(async () => {
-        const sizeOf = (topic: string) => topicByName(product.site.image, topic)?.partitions.size;
-        // A pipeline sizes its own topics.
-        const topics = product.topicsFor(addedPartitions).filter((topic) => !/\.(changelog|repartition)$/.test(topic));
-        for (const topic of topics) {
-          const count = (sizeOf(topic) ?? 0) + 1;
-          await product.administer(`adding a partition to ${topic}`, async (admin) => {
-            // A workload may have deleted its topic meanwhile.
-            if ((sizeOf(topic) ?? count) < count) await admin.createPartitions(topic, count);
-          });
-        }
-      }),
-  }),
-};
 
 export const changedSettings: ProductEvent = {
   name: "changed-settings",

@@ -9,6 +9,7 @@ import { flows } from "./flows.ts";
 import { groups } from "./groups.ts";
 import { jobRefs } from "./job-refs.ts";
 import { kafka, kafkaTransactions } from "./kafka.ts";
+import { keyOrder } from "./key-order.ts";
 import { liveReaders } from "./live-readers.ts";
 import { log } from "./log.ts";
 import { monitoring } from "./monitoring.ts";
@@ -86,6 +87,7 @@ export const operatingWorkloads: readonly Workload[] = [
   jobRefs,
   rawJobs,
   monitoring,
+  keyOrder,
 ];
 
 /** The workloads that bound delays on the simulated clock, or whose application has faults of its own. */

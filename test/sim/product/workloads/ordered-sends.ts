@@ -1,6 +1,8 @@
 // Bursts of sends to one key, each with options of its own, made concurrently or in a transaction.
 
 import type { ConsumerRecord, SendOptions, VarveSendOptions } from "@varve/client";
+import type { Growth } from "@varve/model";
+import { growthsPassed } from "@varve/record";
 import type { Random } from "@varve/sim";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, Workload } from "../workload.ts";
@@ -15,7 +17,7 @@ export const orderedSends: Workload = {
   name: "ordered-sends",
   guarantee: "one client's acknowledged sends to a key are stored in call order, whatever their options",
   start(context) {
-    const { name, random } = context;
+    const { name, random, costs } = context;
     /** A leader's own ack does not promise that the record lasts, or that it is stored once. */
     const ledgers = { all: new Ledger(context), leader: new Ledger({ ...context, tag: `${context.tag}.leader` }) };
     /** The values of each burst, in call order. */
@@ -48,14 +50,21 @@ export const orderedSends: Workload = {
         { timeoutMs: 5_000 },
       );
 
-    /** A key moves when its topic grows, so only records of one partition are compared. */
-    function isReordered(burst: readonly string[], records: readonly ConsumerRecord[]): boolean {
+    /** A key moves when its topic grows, and must not return to a place before that growth. */
+    function isReordered(
+      burst: readonly string[],
+      records: readonly ConsumerRecord[],
+      growths: readonly Growth[],
+    ): boolean {
+      const passed = ({ partition, offset }: ConsumerRecord) => growthsPassed(growths, partition, offset);
+      const follows = (one: ConsumerRecord, other: ConsumerRecord) =>
+        one.partition === other.partition
+          ? one.offset > other.offset
+          : !costs.mayReorderKeys && passed(one) >= passed(other);
       const stored = burst.flatMap((value) =>
         failed.has(value) ? [] : (records.find((one) => one.text() === value) ?? []),
       );
-      return stored.some((record, at) =>
-        stored.slice(0, at).some(({ partition, offset }) => partition === record.partition && offset > record.offset),
-      );
+      return stored.some((record, at) => stored.slice(0, at).some((earlier) => follows(earlier, record)));
     }
 
     return {
@@ -68,7 +77,8 @@ export const orderedSends: Workload = {
       async check(client) {
         const records = await read(client, name);
         const durable = records.map((record) => record.text()).filter((value) => value.startsWith(`${context.tag}-`));
-        const reordered = bursts.filter((burst) => isReordered(burst, records));
+        const { growths = [] } = await client.varve.admin.describeTopic(name);
+        const reordered = bursts.filter((burst) => isReordered(burst, records, growths));
         return [...ledgers.all.checkStored(durable), ...problem("bursts are stored out of order", reordered)];
       },
       remove: (client) => removeAll(client, name),

@@ -11,6 +11,7 @@ export interface Round {
   readonly name: string;
   /** Draws the round's options. */
   readonly random: Random;
+  readonly costs: RunContext["costs"];
   /** Records how the guarantee is broken. */
   report(problems: readonly string[]): void;
 }
@@ -48,7 +49,7 @@ function runOf({ stepsOf, hasFixedTopics }: Procedure, context: RunContext): Wor
     const name = `${context.name}${hasFixedTopics ? "-" : "."}${names.length}`;
     names.push(name);
     const report = (found: readonly string[]) => void problems.push(...found.map((what) => `in ${name}, ${what}`));
-    current = { startMs: nowMs(), steps: [...stepsOf({ name, random: random.stream(name), report })] };
+    current = { startMs: nowMs(), steps: [...stepsOf({ name, random: random.stream(name), costs, report })] };
   }
 
   async function runStep(client: Client): Promise<void> {

@@ -23,11 +23,12 @@ function runOf(context: RunContext): WorkloadRun {
   const { name, costs } = context;
   const topic = `${name}.fifo`;
   const TopicArn = arnOf("sns", topic);
-  // No event adds partitions to topics with these names, which would reorder any FIFO queue.
   const queues = [`${name}-a.fifo`, `${name}-b.fifo`, `${name}-denied.fifo`] as const;
   const denied = queues[2];
   const ledger = new Ledger(context, { expires: true });
   const sequenceNumbers = new Map<string, string>();
+
+  const ofOrder: typeof problem = (what, values) => (costs.mayReorderKeys ? [] : problem(what, values));
 
   async function publish(client: Client, Message: string): Promise<void> {
     const input = { TopicArn, Message, MessageGroupId: "g", MessageDeduplicationId: Message };
@@ -42,7 +43,7 @@ function runOf(context: RunContext): WorkloadRun {
     const kept = new Set(ledger.kept.map(({ value }) => value));
     const numbers = values.filter((value) => kept.has(value)).map((value) => sequenceNumbers.get(value)!);
     const backwards = numbers.filter((number, at) => at > 0 && number <= numbers[at - 1]!);
-    return [...ledger.checkStored(values), ...problem("sequence numbers go backwards", backwards)];
+    return [...ledger.checkStored(values), ...ofOrder("sequence numbers go backwards", backwards)];
   }
 
   /** A switch of clusters may leave an unconfirmed message in one queue only, but reorders none. */
@@ -53,7 +54,7 @@ function runOf(context: RunContext): WorkloadRun {
     const partial = recent.filter((value) => one.includes(value) !== other.includes(value));
     const common = other.filter((value) => one.includes(value));
     const moved = one.filter((value) => other.includes(value)).filter((value, at) => value !== common[at]);
-    return [...problem("messages are in one queue only", partial), ...problem("messages differ in their place", moved)];
+    return [...problem("messages are in one queue only", partial), ...ofOrder("messages differ in their place", moved)];
   }
 
   return {

@@ -10,12 +10,10 @@ import { awaitThat, inRounds, type Round, repeatIf, type Step } from "./rounds.t
 export const transactionalCancels = inRounds({
   name: "transactional-cancels",
   guarantee: "a job that a committed transaction has cancelled never runs, and the others do",
-  // A key moves when its topic grows, and its payment could then overtake its order.
-  hasFixedTopics: true,
   stepsOf,
 });
 
-function stepsOf({ name, random, report }: Round): Step[] {
+function stepsOf({ name, random, costs, report }: Round): Step[] {
   const input = `${name}.orders`;
   const queueOf = (varve: Varve) => varve.queue(name, queuePolicy);
   const [paid, unpaid, ran] = [new Set<string>(), new Set<string>(), new Set<string>()];
@@ -57,7 +55,8 @@ function stepsOf({ name, random, report }: Round): Step[] {
       await awaitThat(client, () => problem("the jobs of unpaid orders have not run", unpaid.difference(ran)));
       await sleep(client.ports.clock, 600);
     });
-    report(problem("cancelled jobs have run", paid.intersection(ran)));
+    // A payment that overtakes its order cancels nothing.
+    if (!costs.mayReorderKeys) report(problem("cancelled jobs have run", paid.intersection(ran)));
   }
 
   return [
