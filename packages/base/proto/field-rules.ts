@@ -161,6 +161,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "Suspect.cause": { displayedAs: 'api.Suspect["cause"]' },
   "Suspect.obstacle": { displayedAs: "api.DemotionObstacle" },
   "TopicDescription.growths": { isOptional: true },
+  "TopicDescription.is_mirrored": { isOptional: true },
   "TopicDescription.pipeline": { isOptional: true },
   "TopicSummary.pipeline": { isOptional: true },
   "TransactionSummary.state": { displayedAs: "api.TransactionState" },

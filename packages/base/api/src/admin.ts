@@ -217,6 +217,8 @@ export interface TopicDescription {
   readonly partitions: readonly PartitionDescription[];
   /** The topic's growths that retention has not passed, oldest first. Omitted if there are none. */
   readonly growths?: readonly Growth[] | undefined;
+  /** Set with `growths` while a mirror copies the topic. A log that ends below a growth point will still reach it. */
+  readonly isMirrored?: boolean | undefined;
   /** The stream-processing pipeline that owns the topic, if it is a changelog or a repartition topic. */
   readonly pipeline?: PipelineTopic | undefined;
 }

@@ -2758,6 +2758,11 @@ export interface TopicDescriptionInput {
    * The increases of the partition count that retention has not passed, oldest first.
    */
   growths?: readonly GrowthInput[] | undefined;
+  /**
+   * Set with growths while a mirror copies the topic. A log that ends below a point will then still reach it.
+   */
+  isMirrored?: boolean | undefined;
+  _isMirrored?: "isMirrored" | undefined;
 }
 
 export interface TopicDescription {
@@ -2770,6 +2775,11 @@ export interface TopicDescription {
    * The increases of the partition count that retention has not passed, oldest first.
    */
   growths: readonly Growth[];
+  /**
+   * Set with growths while a mirror copies the topic. A log that ends below a point will then still reach it.
+   */
+  isMirrored?: boolean | undefined;
+  _isMirrored?: "isMirrored" | undefined;
 }
 
 export interface TopicGrowthsInput {

@@ -1083,6 +1083,13 @@ TopicDescription.prototype.topicId = $util.newBuffer([]);
 TopicDescription.prototype.partitions = $util.emptyArray;
 TopicDescription.prototype.pipeline = null;
 TopicDescription.prototype.growths = $util.emptyArray;
+TopicDescription.prototype.isMirrored = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(TopicDescription.prototype, "_isMirrored", {
+get: $util.oneOfGetter($oneOfFields = ["isMirrored"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 TopicDescription.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -1106,6 +1113,8 @@ if (m.growths != null && m.growths.length) {
 for (var i = 0; i < m.growths.length; ++i)
 $root.varve.v1.Growth.encode(m.growths[i], w.uint32(50).fork(), q + 1).ldelim();
 }
+if (m.isMirrored != null && Object.hasOwnProperty.call(m, "isMirrored"))
+w.uint32(56).bool(m.isMirrored);
 return w;
 };
 TopicDescription.decode = function decode(r, l, e, n) {
@@ -1147,6 +1156,10 @@ case 6: {
 if (!(m.growths && m.growths.length))
 m.growths = [];
 m.growths.push($root.varve.v1.Growth.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 7: {
+m.isMirrored = r.bool();
 break;
 }
 default:
@@ -1203,6 +1216,11 @@ d.growths = [];
 for (var j = 0; j < m.growths.length; ++j) {
 d.growths[j] = $root.varve.v1.Growth.toObject(m.growths[j], o, q + 1);
 }
+}
+if (m.isMirrored != null && Object.hasOwnProperty.call(m, "isMirrored")) {
+d.isMirrored = m.isMirrored;
+if (o.oneofs)
+d._isMirrored = "isMirrored";
 }
 return d;
 };

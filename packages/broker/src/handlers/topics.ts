@@ -180,6 +180,7 @@ function describe(topic: TopicImage): TopicDescription {
     topicId,
     ...(pipeline && { pipeline }),
     ...(growths && { growths }),
+    ...(growths && topic.config["mirror.name"] !== "" && { isMirrored: true }),
     partitions: [...partitions].map(
       ([partition, { leader, leaderEpoch, replicas, inSyncReplicas, targetReplicas }]) => ({
         partition,

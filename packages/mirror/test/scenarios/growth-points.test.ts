@@ -65,3 +65,33 @@ test("a cluster below feature level 9 copies a grown topic without its points", 
   await awaitCount(10);
   expect((await describe()).growths).toBeUndefined();
 });
+
+test("a reader of a mirror waits for a key's former partition that is still being copied", async () => {
+  using sites = twoSiteWorld();
+  const { source, target, create, awaitCount } = await mirrored(sites);
+  await create();
+  await awaitCount(8);
+  const needsFetch = PartitionCopy.prototype.needsFetch;
+  const spy = vi.spyOn(PartitionCopy.prototype, "needsFetch").mockImplementation(function (below) {
+    return this.partition.id.partition > 1 && needsFetch.call(this, below);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await sites.world.runFor(2_000);
+  const keyed = (value: string) => Array.from({ length: 20 }, (_, at) => ({ key: `k${at}`, value }));
+  await sites.run(source.varve.send("orders", keyed("old")));
+  await sites.run(source.admin.createPartitions("orders", 4));
+  await sites.run(source.varve.send("orders", keyed("new")));
+  await sites.world.runFor(5_000);
+
+  const latest = new Map<string, string>();
+  const consumer = target.varve.consume("orders", { from: "earliest" });
+  const reading = (async () => {
+    for await (const record of consumer) if (record.key !== null) latest.set(record.keyText(), record.text());
+  })();
+  await sites.world.runFor(10_000);
+  spy.mockRestore();
+  await sites.world.runFor(5_000);
+  consumer.close();
+  await sites.run(reading);
+  expect([...latest.values()]).toEqual(Array(20).fill("new"));
+});

@@ -18,6 +18,8 @@ export interface TopicMetadata {
   readonly partitions: readonly PartitionMetadata[];
   /** The growths that led to `partitions`, and that retention has not passed. Undefined if there are none. */
   readonly growths?: readonly Growth[] | undefined;
+  /** As in `TopicDescription`. */
+  readonly isMirrored?: boolean | undefined;
   /** The limits as of `fetchedAtMs`. Undefined if the broker runs 0.5.0. */
   readonly recordLimits?: RecordLimits | undefined;
   /** The monotonic time at which a broker last confirmed this topic's metadata. */
@@ -70,6 +72,7 @@ export function mergeTopic(
       topicId,
       partitions,
       growths,
+      isMirrored: response.value.isMirrored,
       recordLimits: response.recordLimits,
       fetchedAtMs: nowMs,
     },

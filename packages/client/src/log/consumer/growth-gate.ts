@@ -142,6 +142,10 @@ export class GrowthGate {
     const { place } = hold;
     hold.endCheckAtMs = Number.POSITIVE_INFINITY;
     try {
+      if ((await this.#context.metadata.resolveFresh(place.topic, this.#closing)).isMirrored) {
+        hold.endCheckAtMs = this.#context.ports.clock.monotonicMs() + endCheckMs;
+        return;
+      }
       const query = { topic: place.topic, partition: place.partition, position: "latest" as const };
       const [latest] = await listPositions(this.#context, [query], this.#closing);
       place.end = Math.min(place.end, latest!.offset!) as Offset;

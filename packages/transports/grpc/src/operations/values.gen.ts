@@ -690,6 +690,7 @@ export type TopicDescription = api.Outcome<{
   readonly partitions: readonly PartitionDescription[];
   readonly pipeline?: PipelineTopic;
   readonly growths?: readonly Growth[];
+  readonly isMirrored?: boolean;
 }>;
 export type TopicDescriptionInput = api.Outcome<{
   readonly name?: string | undefined;
@@ -697,6 +698,7 @@ export type TopicDescriptionInput = api.Outcome<{
   readonly partitions?: readonly PartitionDescriptionInput[] | undefined;
   readonly pipeline?: PipelineTopicInput | undefined;
   readonly growths?: readonly GrowthInput[] | undefined;
+  readonly isMirrored?: boolean | undefined;
 }>;
 export function toTopicDescription(message: contract.TopicDescription, bounds: Bounds): TopicDescription {
 return toOutcome(message, () => ({
@@ -705,6 +707,7 @@ return toOutcome(message, () => ({
   partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toPartitionDescription(item, bounds)),
   ...(message.pipeline != null && { pipeline: toPipelineTopic(message.pipeline, bounds) }),
   ...(message.growths.length > 0 && { growths: withinBound(message.growths, "growths", bounds.growths).map((item) => toGrowth(item, bounds)) }),
+  ...(message.isMirrored != null && { isMirrored: message.isMirrored }),
 }));
 }
 export function fromTopicDescription(value: TopicDescriptionInput): contract.TopicDescriptionInput {
@@ -714,6 +717,7 @@ return fromOutcome(value, (value) => ({
   partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionDescription(item)),
   pipeline: value.pipeline === undefined ? undefined : fromPipelineTopic(value.pipeline),
   growths: value.growths === undefined ? undefined : value.growths.map((item) => fromGrowth(item)),
+  isMirrored: value.isMirrored,
 }));
 }
 
