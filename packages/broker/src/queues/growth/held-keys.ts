@@ -1,10 +1,10 @@
 // The former partition's side of a growth: tells other partitions which keys its earlier jobs still hold.
 
 import type { HeldKeys, HeldKeysQuery } from "@varve/api";
-import { queueLimits } from "@varve/coordinators";
+import { type Instant, type JobQueue, queueLimits } from "@varve/coordinators";
 import { sleep, TimeSlicer, turn } from "@varve/runtime";
-import type { LoadedQueue } from "../loaded/loaded-queue.ts";
-import type { QueueContext } from "../queue-context.ts";
+import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import type { Reading } from "../reading/queue-source.ts";
 import { GroupCommit } from "../state/group-commit.ts";
 
 /** The longest that a key is reported as free while jobs are left, since an operator can make a delayed job due. */
@@ -13,6 +13,15 @@ const freeMsMax = 600_000;
 const readMsMax = 1_000;
 /** How many times its own duration a pass over the jobs is followed by no other. */
 const restFactor = 4;
+
+/** The view of a loaded queue partition that `heldKeys` needs. `LoadedQueue` implements it. */
+interface FormerQueue {
+  readonly place: QueuePlace;
+  readonly jobs: JobQueue;
+  readonly canReadAhead: boolean;
+  advance(): Instant;
+  scan(options: { readonly isAhead: boolean }): Reading;
+}
 
 /** What one pass over the jobs below a growth point has found, in Unix milliseconds. */
 class Pass {
@@ -32,7 +41,7 @@ class HoldSearch {
   #next = new Pass();
   #restUntilMs = 0;
 
-  constructor({ broker: { clock } }: QueueContext, queue: LoadedQueue, end: number) {
+  constructor({ broker: { clock } }: QueueContext, queue: FormerQueue, end: number) {
     this.#passes = new GroupCommit(clock, async () => {
       const pass = this.#next;
       this.#next = new Pass();
@@ -59,13 +68,13 @@ class HoldSearch {
   }
 }
 
-const searches = new WeakMap<LoadedQueue, Map<number, HoldSearch>>();
+const searches = new WeakMap<FormerQueue, Map<number, HoldSearch>>();
 
 /**
  * Serves `QueuePeerApi.heldKeys`. The caller must store the queue's state before it responds, or a job that was
  * reported as finished could run again after a crash.
  */
-export async function heldKeys(context: QueueContext, queue: LoadedQueue, query: HeldKeysQuery): Promise<HeldKeys> {
+export async function heldKeys(context: QueueContext, queue: FormerQueue, query: HeldKeysQuery): Promise<HeldKeys> {
   const { clock } = context.broker;
   const { endOffset: end, keyHashes } = query;
   const { jobs, place } = queue;
