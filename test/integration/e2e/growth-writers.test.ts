@@ -165,6 +165,24 @@ test("a producer's first batch, placed by metadata from before the growth, is pl
   await load.check(varve);
 });
 
+test("a batch that was stored before the growth, but not acknowledged, is not placed again", async () => {
+  await using stage = await start(1);
+  const { cluster, varve, pass, grow, load } = stage;
+  const slow = await cluster.connect({ retryBackoffMs: 3_000, retryBackoffMsMax: 3_000 });
+  const producer = slow.producer({ requestTimeoutMs: 100 });
+  const sendAll = () => keys.map((key) => load.send(producer, "p", key));
+  await cluster.run(Promise.all(sendAll()));
+  const { partitions } = await cluster.run(varve.admin.describeTopic(topic));
+  cluster.pause(1 + (partitions[0]!.leader! % 3), 300);
+  const sends = sendAll();
+  await pass(400);
+  await cluster.run(grow(6));
+  sends.push(...sendAll());
+  expect(load.sent.filter(({ receipt }) => receipt !== undefined)).toHaveLength(keys.length);
+  await cluster.run(Promise.all(sends));
+  await load.check(varve);
+});
+
 test("no transaction fails because its topic grows", async () => {
   await using stage = await start(1);
   const { cluster, varve, one, other, pass, grow, load } = stage;
