@@ -159,7 +159,7 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 350,
     files:
-      /^packages\/transports\/|^test\/system\/(backup|bad-input|security|acl-limit|few-descriptors|last-copy|slow-link)[/.]/,
+      /^packages\/transports\/|^test\/system\/(backup|bad-input|security|acl-limit|few-descriptors|growth|last-copy|slow-link)[/.]/,
     paths: [
       "packages/backup/src/",
       "packages/base/runtime/src/node/",
