@@ -44,6 +44,7 @@ const firstPatches: readonly (readonly [number, Preset])[] = [
   [280, "state"],
   [290, "gray"],
   [300, "ageing"],
+  [310, "product"],
 ];
 /** Patches from this number on must be found by seeds alone. */
 const firstSeedsOnlyPatch = 110;

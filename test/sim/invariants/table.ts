@@ -180,6 +180,11 @@ export const invariantTable = {
     provenBy: ["114-tombstone-expires-before-replicas-clean"],
   },
   C3: { statement: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
+  G1: {
+    statement: "A key's records are handled in order while its topic grows.",
+    checkedBy: ["test/sim/product/key-history.ts"],
+    provenBy: ["310-moved-key-does-not-wait", "311-stale-placement-accepted"],
+  },
   T1: {
     statement: "Nothing of an open or aborted transaction is read as committed.",
     checkedBy: [transactions, queues],
