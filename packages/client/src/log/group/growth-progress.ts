@@ -3,12 +3,13 @@
 
 import { ClusterError, type Offset } from "@varve/model";
 import { withDeadline } from "../../base/retries/deadline.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { listPositions } from "../../connection/routing/list-positions.ts";
+import type { OwnWaits } from "../../connection/waits/wait-reporter.ts";
 import type { ReadProgress, TopicPlace } from "../consumer/growth-gate.ts";
 import { PartitionReader } from "../consumer/partition-reader.ts";
 import type { PartitionPosition } from "../consumer/position.ts";
-import { fetchOffsets } from "../group-admin/queries.ts";
-import type { Member } from "./member.ts";
+import type { Ownership, OwnershipHost } from "./ownership.ts";
 
 /** The least time between two lookups of the group's offsets. */
 const lookUpIntervalMs = 200;
@@ -16,6 +17,12 @@ const lookUpIntervalMs = 200;
 const stalledMs = 3_000;
 const probeMsMax = 5_000;
 const probeBytesMax = 65_536;
+
+interface ProgressHost extends Pick<OwnershipHost, "context" | "options" | "closing" | "fail"> {
+  readonly ownership: Ownership | undefined;
+  readonly waits: OwnWaits;
+  readonly extension: { readonly keyOrderedTopics: readonly string[] } | undefined;
+}
 
 /** What is known of a partition that another member reads. */
 interface Remote {
@@ -26,12 +33,12 @@ interface Remote {
 }
 
 export class GrowthProgress implements ReadProgress {
-  readonly #member: Member;
+  readonly #member: ProgressHost;
   /** By partition name. Replaced by `reset`, so that a lookup in flight fills the old map. */
   #remote = new Map<string, Remote>();
   #nextLookUpMs = 0;
 
-  constructor(member: Member) {
+  constructor(member: ProgressHost) {
     this.#member = member;
   }
 
@@ -66,7 +73,7 @@ export class GrowthProgress implements ReadProgress {
     this.#remote = new Map();
   }
 
-  #remoteOf({ topic, partition }: Pick<TopicPlace, "topic" | "partition">, all = this.#remote): Remote {
+  #remoteOf({ topic, partition }: TopicPartition, all = this.#remote): Remote {
     const name = `${topic}-${partition}`;
     if (!all.has(name)) all.set(name, { offset: 0, probeAtMs: this.#nowMs + stalledMs });
     return all.get(name)!;
@@ -79,16 +86,26 @@ export class GrowthProgress implements ReadProgress {
   async #lookUp(): Promise<void> {
     if (this.#nowMs < this.#nextLookUpMs) return;
     this.#nextLookUpMs = Number.POSITIVE_INFINITY;
-    const { context, options, closing } = this.#member;
     const all = this.#remote;
     await this.#attempt(async () => {
-      for (const found of await (options.readPositions?.() ?? fetchOffsets(context, options.group, closing))) {
+      for (const found of await (this.#member.options.readPositions?.() ?? this.#committed())) {
         const remote = this.#remoteOf(found, all);
         if (found.offset > remote.offset)
           Object.assign(remote, { offset: found.offset, probeAtMs: this.#nowMs + stalledMs });
       }
     });
     this.#nextLookUpMs = this.#nowMs + lookUpIntervalMs;
+  }
+
+  async #committed(): Promise<(TopicPartition & { readonly offset: number })[]> {
+    const { context, options, closing: signal } = this.#member;
+    const offsets = await context.coordinators.call(
+      options.group,
+      "fetching offsets",
+      (groups, within) => groups.fetchOffsets(options.group, undefined, within),
+      { signal },
+    );
+    return offsets.map(({ topicName, id, offset }) => ({ topic: topicName, partition: id.partition, offset }));
   }
 
   /**
