@@ -11,7 +11,7 @@ interface Sent {
   ackedMs?: number;
 }
 
-/** What one reader has handled. A record may be handled again, and only the first time counts. */
+/** What one reader has handled. A record may be handled again, but no key may end on such a repeat. */
 export interface KeyReader {
   begin(value: string): void;
   finish(value: string): void;
@@ -54,12 +54,18 @@ export class KeyHistory {
 
   reader(): KeyReader {
     const [begun, finished] = [new Map<string, number>(), new Map<string, number>()];
+    /** By key, the value that was handled last. */
+    const rows = new Map<string, string>();
     let step = 0;
     const note = (steps: Map<string, number>) => (value: string) => {
       if (!steps.has(value)) steps.set(value, ++step);
       this.#context.onDelivery?.();
     };
-    const [begin, finish] = [note(begun), note(finished)];
+    const begin = note(begun);
+    const finish = (value: string) => {
+      note(finished)(value);
+      rows.set(this.#sent.get(value)?.key ?? "", value);
+    };
     const overtakers = (values: readonly string[]) =>
       values.filter((value, at) => at > 0 && begun.get(value)! < finished.get(values[at - 1]!)!);
     return {
@@ -76,6 +82,8 @@ export class KeyHistory {
         return [
           ...problem(`records never reach ${who}`, missing),
           ...problem(`records overtake an earlier one of their key in ${who}`, early),
+          // After a fault, a member that has lost its partition can still repeat an old record.
+          ...(this.#context.costs.delayedUntilMs() > 0 ? [] : this.staleRows(who, rows)),
         ];
       },
     };

@@ -12,6 +12,8 @@ import { closeAtShutdown, createTopics, groupOptions, queuePolicy, removeAll } f
 const followerKinds = ["group", "run", "queue", "pipeline", "table"] as const;
 /** A partition's records are handled at this age, so that a key's later partition can be ahead of its former one. */
 const lagsMs = [2_500, 1_200, 0, 0, 1_200, 0, 0];
+/** The longest time for which a group's second member stays, or stays away. */
+const stayMsMax = 5_000;
 
 export const keyOrder: Workload = {
   name: "key-order",
@@ -39,18 +41,18 @@ function runOf(context: RunContext): WorkloadRun {
 
   const followers: Record<(typeof followerKinds)[number], (client: Client) => Promise<unknown>> = {
     group: (client) =>
-      twice(() => {
+      asMembers(client, (member) => {
         const consumer = client.varve.consume(name, { ...groupOptions, group: `${name}.group`, from: "earliest" });
         const consume = async () => {
           for await (const record of consumer) await handle(client, "group", record);
         };
-        return closeAtShutdown(client, consumer, consume());
+        return closeAtShutdown(member, consumer, consume());
       }),
     run: (client) =>
-      twice(() => {
+      asMembers(client, (member) => {
         const options = { ...groupOptions, group: `${name}.run`, from: "earliest", concurrency: 16 } as const;
         const run = client.varve.run(name, { ...options, onError() {} }, (record) => handle(client, "run", record));
-        return closeAtShutdown(client, run, run);
+        return closeAtShutdown(member, run, run);
       }),
     queue(client) {
       const options = { ...queuePolicy, group: `${name}.queue`, orderBy: "key", concurrency: 16 } as const;
@@ -149,6 +151,17 @@ function runOf(context: RunContext): WorkloadRun {
   };
 }
 
-function twice(member: () => Promise<void>): Promise<unknown> {
-  return Promise.all([member(), member()]);
+/** Runs two members of a group, of which one comes and goes a few times. */
+async function asMembers(client: Client, run: (member: Client) => Promise<void>): Promise<void> {
+  const { random, ports, signal } = client;
+  const wait = () => sleep(ports.clock, random.below(stayMsMax), signal).catch(() => {});
+  async function comeAndGo(): Promise<void> {
+    for (let visits = random.below(4); visits > 0 && !signal.aborted; visits -= 1) {
+      const leaving = new AbortController();
+      await Promise.all([run({ ...client, signal: leaving.signal }), wait().then(() => leaving.abort())]);
+      await wait();
+    }
+    if (!signal.aborted) await run(client);
+  }
+  await Promise.all([run(client), comeAndGo()]);
 }
