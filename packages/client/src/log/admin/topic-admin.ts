@@ -148,7 +148,7 @@ export class TopicAdmin {
     const { warn, force, ...others } = options;
     this.#context.unknownOptions.check("admin", others);
     const { validateOnly = false, signal } = options;
-    const warnings = force && warn === false ? [] : await this.#warnings.ofGrowth(topic, signal);
+    const warnings = force && warn === false ? [] : await this.#warnings.ofGrowth(topic, signal, force);
     if (!force && warnings.length > 0)
       throw new ClusterError("POLICY_VIOLATION", `${warnings.join("; ")}. To add partitions anyway, force the change`);
     for (const warning of warnings) this.#context.warn(warning, { event: "topic.moving-keys", topic });

@@ -35,16 +35,16 @@ export class TopicWarnings {
 
   /**
    * Lists the reasons for which a topic cannot grow without harm.
-   * @throws {ClusterError} if that cannot be looked up.
+   * @throws {ClusterError} if the pipelines cannot be listed, unless the growth `isForced`.
    */
-  async ofGrowth(name: string, signal: AbortSignal | undefined): Promise<string[]> {
+  async ofGrowth(name: string, signal: AbortSignal | undefined, isForced = false): Promise<string[]> {
     // The broker rejects the change.
     if (internalTopicNames.includes(name)) return [];
     const context = this.#context;
     const [owners, { recordLimits }, groups] = await Promise.all([
       this.#ownersOf([name], signal),
       context.metadata.resolveFresh(name, signal),
-      listGroups(context, signal),
+      isForced ? this.#lookUp(signal, (within) => listGroups(context, within)) : listGroups(context, signal),
     ]);
     const isCompacted =
       recordLimits?.needsKey ??

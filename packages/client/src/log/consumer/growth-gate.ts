@@ -1,7 +1,14 @@
 // Keeps each key in order across a topic's growth: stops reading a partition at a record whose key has moved there,
 // until the key's former partition is finished up to its growth point.
 
-import { ClusterError, type Growth, type Offset, rethrowInvariantError, type TopicId } from "@varve/model";
+import {
+  areSameGrowths,
+  ClusterError,
+  type Growth,
+  type Offset,
+  rethrowInvariantError,
+  type TopicId,
+} from "@varve/model";
 import { formerPlaces, growthsPassed } from "@varve/record";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { Alarm } from "../../base/retries/alarm.ts";
@@ -14,14 +21,15 @@ import type { PartitionPosition } from "./position.ts";
 /** A held partition is checked again after a tenth of its wait so far, within these bounds. */
 const checkMsMin = 10;
 const checkMsMax = 500;
-/** After this long, a partition that still waits looks up the end of the former one. */
+/** How often a partition that waits checks whether an election has shortened the former one. */
 const endCheckMs = 3_000;
 
 /** An old partition's records from before one growth. */
 export interface TopicPlace extends TopicPartition {
-  readonly point: Offset;
   /** The growth point, or the end of the log if an unclean election has left it shorter. */
   end: Offset;
+  /** The leader epoch in which the end of the log was looked up. */
+  checkedEpoch?: number | undefined;
 }
 
 interface Hold {
@@ -48,8 +56,8 @@ export class GrowthGate {
   readonly #closing: AbortSignal;
   readonly #onReleased: () => void;
   readonly #alarm: Alarm;
-  /** By topic, the places that were not finished at the last check. */
-  readonly #unfinished = new Map<TopicId, { readonly partitionCount: number; places: readonly TopicPlace[] }>();
+  /** By topic, the places that are not known to be finished, by partition and point. */
+  readonly #unfinished = new Map<TopicId, { growths: readonly Growth[]; places: Map<string, TopicPlace> }>();
   readonly #holds = new Map<PartitionPosition, Hold>();
 
   /** @param onReleased called when a held partition may be fetched again. */
@@ -72,16 +80,20 @@ export class GrowthGate {
     const { topicId, growths, partitions } = known;
     const { partition, topic } = position;
     if (growthsPassed(growths, partition, nextOffset - 1) === 0) return undefined;
-    const places = this.#unfinishedPlaces(topic, topicId, growths, partitions.length).filter(
-      (place) => place.partition !== partition && !this.#progress.isExempt?.(place),
-    );
-    if (places.length === 0) return undefined;
-    const awaited = Map.groupBy(places, (place) => place.partition);
+    const places = this.#unfinishedPlaces(topic, topicId, growths);
+    const isAwaited = ([name, place]: readonly [string, TopicPlace]) => {
+      if (place.partition === partition) return false;
+      if (!this.#progress.isFinished(place)) return !this.#progress.isExempt?.(place);
+      places.delete(name);
+      return false;
+    };
+    if (!places.entries().some(isAwaited)) return undefined;
     const grown = { growths, partitionCount: partitions.length };
     for (const { key, offset } of decodable(decode())) {
       for (const former of key === null ? [] : formerPlaces(grown, partition, offset, key)) {
-        const place = awaited.get(former.partition)?.find(({ point }) => point === former.end);
-        if (place === undefined) continue;
+        const name = `${former.partition} ${former.end}`;
+        const place = places.get(name);
+        if (place === undefined || !isAwaited([name, place])) continue;
         const sinceMs = this.#context.ports.clock.monotonicMs();
         this.#holds.set(position, { place, sinceMs, endCheckAtMs: sinceMs + endCheckMs });
         position.isHeld = true;
@@ -104,22 +116,16 @@ export class GrowthGate {
     for (const position of this.#holds.keys()) this.#release(position);
   }
 
-  #unfinishedPlaces(
-    topic: string,
-    topicId: TopicId,
-    growths: readonly Growth[],
-    partitionCount: number,
-  ): readonly TopicPlace[] {
-    let entry = this.#unfinished.get(topicId);
-    if (entry?.partitionCount !== partitionCount) {
-      const all = growths.flatMap(({ points }) =>
-        points.map((end, partition) => ({ topic, partition, point: end, end })),
-      );
-      entry = { partitionCount, places: all.filter(({ end }) => end > 0) };
-      this.#unfinished.set(topicId, entry);
-    }
-    if (entry.places.length > 0) entry.places = entry.places.filter((place) => !this.#progress.isFinished(place));
-    return entry.places;
+  #unfinishedPlaces(topic: string, topicId: TopicId, growths: readonly Growth[]): Map<string, TopicPlace> {
+    const entry = this.#unfinished.get(topicId);
+    // Points can change without a growth, as when a mirror is promoted.
+    const isCurrent = entry !== undefined && (entry.growths === growths || areSameGrowths(entry.growths, growths));
+    const places = isCurrent ? entry.places : new Map<string, TopicPlace>();
+    for (const { points } of isCurrent ? [] : growths)
+      for (const [partition, end] of points.entries())
+        if (end > 0) places.set(`${partition} ${end}`, { topic, partition, end });
+    this.#unfinished.set(topicId, { growths, places });
+    return places;
   }
 
   #checkHolds(): void {
@@ -142,15 +148,16 @@ export class GrowthGate {
     const { place } = hold;
     hold.endCheckAtMs = Number.POSITIVE_INFINITY;
     try {
-      if ((await this.#context.metadata.resolveFresh(place.topic, this.#closing)).isMirrored) {
-        hold.endCheckAtMs = this.#context.ports.clock.monotonicMs() + endCheckMs;
-        return;
-      }
+      const { isMirrored, partitions } = await this.#context.metadata.resolveFresh(place.topic, this.#closing);
+      const leaderEpoch = partitions[place.partition]?.leaderEpoch;
+      if (isMirrored || leaderEpoch === place.checkedEpoch) return;
       const query = { topic: place.topic, partition: place.partition, position: "latest" as const };
       const [latest] = await listPositions(this.#context, [query], this.#closing);
       place.end = Math.min(place.end, latest!.offset!) as Offset;
+      place.checkedEpoch = leaderEpoch;
     } catch (error) {
       rethrowInvariantError(error);
+    } finally {
       hold.endCheckAtMs = this.#context.ports.clock.monotonicMs() + endCheckMs;
     }
   }
@@ -180,6 +187,9 @@ export function ownProgress(positions: readonly PartitionPosition[]): ReadProgre
       const position = find(place);
       return position === undefined || position.hasDelivered(place.end);
     },
-    isExempt: (place) => find(place)?.isPaused === true,
+    isExempt(place) {
+      const position = find(place);
+      return position !== undefined && (position.isPaused || (position.startsAtEnd && !position.hasStarted));
+    },
   };
 }

@@ -255,6 +255,7 @@ export class PartitionReader implements BatchSource {
         position: this.#newPosition(item.topic, item.partition),
       }),
     );
+    for (const { position, place } of starts) position.startsAtEnd = place === "latest";
     this.#followed = new Set(followed);
     this.#wake();
     await startIndependently(this.#context, starts, (some) => this.#initPositions(some));

@@ -32,6 +32,8 @@ export class PartitionPosition {
   isPaused = false;
   /** Whether the record at `fetchFrom` waits for its key's former partition. See `GrowthGate`. */
   isHeld = false;
+  /** Whether reading starts at "latest", so that no record from before a growth is expected. */
+  startsAtEnd = false;
   /** The fetch in flight. Responses to any other are ignored. */
   fetching: FetchEntry | undefined;
   /** When the last fetch was sent (monotonic). */
