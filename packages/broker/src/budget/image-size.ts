@@ -1,7 +1,7 @@
 // Estimates the heap that a metadata image takes.
 
 import { emptyImage, type MetadataImage, type SortedMap, type TopicImage } from "@varve/metadata";
-import type { Acl, User } from "@varve/model";
+import { type Acl, growthPointCount, type User } from "@varve/model";
 
 export const partitionBytes = 400;
 const bytesOf = { topic: 800, setting: 150, user: 500, credential: 900, accessKey: 500, acl: 1_500, quota: 400 };
@@ -15,6 +15,7 @@ const bytesPerNameCharacter = 3;
  * parsed, with an object for every few characters.
  */
 const bytesPerValueCharacter = 8;
+const bytesPerPoint = 8;
 
 type Texts = Iterable<readonly [string, string]>;
 
@@ -67,8 +68,8 @@ function nameBytes(name: string): number {
   return bytesPerNameCharacter * name.length;
 }
 
-function topicImageBytes({ name, configTexts, partitions }: TopicImage): number {
-  return topicBytes(name, configTexts, partitions.size);
+function topicImageBytes({ name, configTexts, partitions, growths }: TopicImage): number {
+  return topicBytes(name, configTexts, partitions.size) + bytesPerPoint * growthPointCount(growths);
 }
 
 function userBytes({ name, credentials, accessKeys = [] }: User): number {
