@@ -81,19 +81,23 @@ export class GrowthGate {
     const { partition, topic } = position;
     if (growthsPassed(growths, partition, nextOffset - 1) === 0) return undefined;
     const places = this.#unfinishedPlaces(topic, topicId, growths);
-    const isAwaited = ([name, place]: readonly [string, TopicPlace]) => {
+    const isAwaited = (name: string, place: TopicPlace) => {
       if (place.partition === partition) return false;
       if (!this.#progress.isFinished(place)) return !this.#progress.isExempt?.(place);
       places.delete(name);
       return false;
     };
-    if (!places.entries().some(isAwaited)) return undefined;
+    const mayWait = () => {
+      for (const [name, place] of places) if (isAwaited(name, place)) return true;
+      return false;
+    };
+    if (!mayWait()) return undefined;
     const grown = { growths, partitionCount: partitions.length };
     for (const { key, offset } of decodable(decode())) {
       for (const former of key === null ? [] : formerPlaces(grown, partition, offset, key)) {
         const name = `${former.partition} ${former.end}`;
         const place = places.get(name);
-        if (place === undefined || !isAwaited([name, place])) continue;
+        if (place === undefined || !isAwaited(name, place)) continue;
         const sinceMs = this.#context.ports.clock.monotonicMs();
         this.#holds.set(position, { place, sinceMs, endCheckAtMs: sinceMs + endCheckMs });
         position.isHeld = true;
