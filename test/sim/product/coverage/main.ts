@@ -12,6 +12,7 @@ const nodeFeatures = [
   ["three-nodes", "return", "groups", "purges", "mqtt-session", "bound-queue", "schedules"],
   ["stalled-rejoin", "rising-level", "raw-jobs", "work", "amqp091"],
   ["three-nodes", "faults", "tiering", "moves", "heavy-load", "work"],
+  ["three-nodes", "added-partitions", "key-order", "sns-fifo"],
 ];
 
 const { values } = parseFlags("node test/sim/product/coverage/main.ts [--between-nodes]", {

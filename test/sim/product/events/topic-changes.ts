@@ -14,7 +14,8 @@ export const changedSettings: ProductEvent = {
     const set = {
       "segment.bytes": random.pick([4_096, 65_536]),
       "min.cleanable.dirty.ratio": random.pick([0, 0.5]),
-      "retention.ms": random.pick([-1, 2_592_000_000]),
+      // A year outlasts the event long-pause.
+      "retention.ms": random.pick([-1, 31_536_000_000]),
       "index.interval.bytes": random.pick([0, 512]),
       "compression.type": random.pick(["producer", "gzip"]),
     };
