@@ -174,6 +174,11 @@ test("aborted records before the point hold nothing up, although no commit passe
   expect(handled.length).toBeGreaterThan(0);
 });
 
+test("a count that is no whole number adds no partitions", async () => {
+  const stage = await startStage({ orders: 1 });
+  await expect(grow(stage, 7.5)).rejects.toMatchObject({ code: "INVALID_PARTITIONS" });
+});
+
 test("the points are forgotten once retention has passed them", async () => {
   const stage = await grownBacklog();
   const { cluster, varve } = stage;

@@ -95,7 +95,7 @@ export async function compare(context: Context, source: Side, target: Side, opti
     reordered: 0,
     orderChecked,
     differences: [],
-    notes: orderChecked ? [] : ["The partition counts differ, so order was not compared."],
+    notes: orderChecked ? [] : ["The records are in other partitions than in the source, so order was not compared."],
   };
   for (const { range, filter } of [source, target]) {
     report.notes.push(...transactionWarnings(range));

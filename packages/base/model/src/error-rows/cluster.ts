@@ -145,7 +145,7 @@ export const clusterErrors = {
   POLICY_VIOLATION: {
     code: 44,
     retriable: false,
-    about: "The request exceeds a cluster limit, which the message names.",
+    about: "The request exceeds a limit or breaks a rule, which the message names.",
   },
   OUT_OF_ORDER_SEQUENCE_NUMBER: {
     code: 45,

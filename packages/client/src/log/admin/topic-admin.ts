@@ -145,6 +145,8 @@ export class TopicAdmin {
    */
   async createPartitions(nameOrTopic: TopicRef, partitions: number, options: GrowthOptions = {}): Promise<void> {
     const topic = topicName(nameOrTopic);
+    if (!Number.isInteger(partitions))
+      throw new ClusterError("INVALID_PARTITIONS", "createPartitions takes a topic and its new total, a whole number");
     const { warn, force, ...others } = options;
     this.#context.unknownOptions.check("admin", others);
     const { validateOnly = false, signal } = options;
