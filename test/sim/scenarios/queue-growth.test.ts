@@ -123,6 +123,108 @@ test("a delayed job holds its moved key only once it is due", async () => {
   expect(stepsOf(key)).toEqual([1, 0, 2]);
 });
 
+test("a delayed job waits for the job that runs in its key's new partition, each time", async () => {
+  const { cluster, work, send, grow, hold, stepsOf, problems } = await startWorld();
+  const [key] = keysIn({ 2: 1 });
+  await work();
+  await send([key], 0, { delayMs: 60_000 });
+  await send([key], 1, { delayMs: 120_000 });
+  await grow(2);
+  for (const [step, before, after] of [
+    [2, [2], [2, 0]],
+    [3, [2, 0, 3], [2, 0, 3, 1]],
+  ]) {
+    const finish = hold(`${key}/${step}`);
+    await send([key], step);
+    await cluster.pass(62_000);
+    expect(stepsOf(key)).toEqual(before);
+    expect(await problems()).toMatchObject([{ what: expect.stringMatching(/in t-0 wait for started jobs in t-1/) }]);
+    finish();
+    await cluster.pass(2_000);
+    expect(stepsOf(key)).toEqual(after);
+  }
+});
+
+test("a delayed job waits for the retries of a job in its key's new partition", async () => {
+  const { cluster, work, send, grow, stepsOf } = await startWorld();
+  const [key] = keysIn({ 2: 1 });
+  const failTwice = () => (stepsOf(key).length < 3 ? Promise.reject(new Error("no")) : undefined);
+  await work(failTwice, { retry: { backoffMs: 20_000 } });
+  await send([key], 0, { delayMs: 5_000 });
+  await grow(2);
+  await send([key], 1);
+  await send([key], 2);
+  await cluster.pass(120_000);
+  expect(stepsOf(key)).toEqual([1, 1, 1, 0, 2]);
+});
+
+test("a delayed job and a postponed job of its key do not wait for each other", async () => {
+  const { cluster, work, send, grow, stepsOf } = await startWorld();
+  const [key] = keysIn({ 2: 1 });
+  await work((job) => (stepsOf(key).length === 1 ? job.postpone({ delayMs: 20_000 }) : undefined));
+  await send([key], 0, { delayMs: 5_000 });
+  await grow(2);
+  await send([key], 1);
+  await cluster.pass(15_000);
+  expect(stepsOf(key)).toEqual([1]);
+  await cluster.pass(15_000);
+  expect(stepsOf(key).sort()).toEqual([0, 1, 1]);
+});
+
+test("a job that is made due early holds its moved key at once", async () => {
+  const { cluster, varve, run, work, send, grow, hold, stepsOf } = await startWorld();
+  const [key] = keysIn({ 2: 1 });
+  const finish = hold(`${key}/0`);
+  await work();
+  const [receipt] = await send([key], 0, { delayMs: 3_600_000 });
+  await grow(2);
+  await send([key], 1);
+  await cluster.pass(5_000);
+  await run(varve.job("g", receipt).retry());
+  await cluster.pass(2_000);
+  await send([key], 2);
+  await cluster.pass(5_000);
+  expect(stepsOf(key)).toEqual([1, 0]);
+  finish();
+  await cluster.pass(2_000);
+  expect(stepsOf(key)).toEqual([1, 0, 2]);
+});
+
+test("a parent waits for the job that runs in its key's new partition", async () => {
+  const { cluster, varve, run, ran, work, send, grow, hold } = await startWorld();
+  const [key] = keysIn({ 2: 1 });
+  const [finishChild, finish] = [hold('"child"'), hold(`${key}/1`)];
+  await work(undefined, { group: "t" });
+  await run(varve.queue("t").addFlow({ name: "a", key, data: "parent", children: [{ name: "a", data: "child" }] }));
+  await grow(2);
+  await send([key], 1);
+  await cluster.pass(2_000);
+  finishChild();
+  await cluster.pass(10_000);
+  expect(ran).toEqual(['"child"', `${key}/1`]);
+  finish();
+  await cluster.pass(2_000);
+  expect(ran.at(-1)).toBe('"parent"');
+});
+
+test("a backlog from before a growth does not wait for a new partition that is down", async () => {
+  const { cluster, varve, run, work, send, grow, hold, stepsOf } = await startWorld({
+    brokers: 3,
+    replicationFactor: 1,
+  });
+  const keys = keysOf(20);
+  const finish = hold("k0/0");
+  await work(undefined, { concurrency: 1, prefetch: 0 });
+  await send(keys, 0);
+  await grow(3);
+  const leaders = (await run(varve.admin.describeTopic("t"))).partitions.map(({ leader }) => leader);
+  cluster.kill(leaders.find((leader) => leader !== leaders[0]));
+  await cluster.pass(20_000);
+  finish();
+  await cluster.pass(20_000);
+  for (const key of keys) expect(stepsOf(key)).toEqual([0]);
+});
+
 test("a job that waits for its retry holds its moved key", async () => {
   const { cluster, work, send, grow, stepsOf } = await startWorld();
   const [key] = keysIn({ 2: 1 });

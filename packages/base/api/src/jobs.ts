@@ -57,7 +57,7 @@ export interface JobDescription {
   readonly expiryTimeMs: number | undefined;
   /** The job's priority; higher is delivered first. Known only while the job is unfinished. */
   readonly priority: number | undefined;
-  /** The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew. */
+  /** The partition whose jobs a blocked job waits for, because its key moved when the topic grew. */
   readonly awaitedPartition?: number | undefined;
   /** The job's latest progress report as JSON, or empty if there is none. */
   readonly progress: Uint8Array;

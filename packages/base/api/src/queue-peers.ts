@@ -146,7 +146,7 @@ export interface StoredLetters {
 export interface HeldKeysQuery {
   readonly groupId: string;
   readonly id: PartitionId;
-  /** A growth point of the partition. Only the jobs below it count. */
+  /** A growth point of the partition: only the jobs below it count. With 0, only the jobs that have started count. */
   readonly endOffset: Offset;
   readonly keyHashes: readonly number[];
 }
@@ -231,7 +231,7 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
     signal: AbortSignal,
   ): Promise<void>;
   /**
-   * Asks the leader of a partition from which keys have moved whether its earlier jobs still hold them. Responds
+   * Asks the leader of a partition from which or to which keys have moved whether its jobs hold them. Responds
    * once the queue's state is stored.
    */
   heldKeys(query: HeldKeysQuery, signal: AbortSignal): Promise<HeldKeys>;

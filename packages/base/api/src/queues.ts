@@ -52,7 +52,7 @@ export interface JobSummary {
   readonly priority: number;
   /** When the job expires, in Unix milliseconds; undefined if it never does. */
   readonly expiryTimeMs: number | undefined;
-  /** The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew. */
+  /** The partition whose jobs a blocked job waits for, because its key moved when the topic grew. */
   readonly awaitedPartition?: number | undefined;
 }
 

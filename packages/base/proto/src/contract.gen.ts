@@ -5721,7 +5721,7 @@ export interface HeldKeysRequestInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
   /**
-   * The growth point.
+   * The growth point, or 0 to ask about the jobs that have started.
    */
   endOffset?: number | undefined;
   keyHashes?: readonly number[] | undefined;
@@ -5735,7 +5735,7 @@ export interface HeldKeysRequest {
   topicId: Uint8Array;
   partition: number;
   /**
-   * The growth point.
+   * The growth point, or 0 to ask about the jobs that have started.
    */
   endOffset: number;
   keyHashes: readonly number[];
@@ -8920,7 +8920,7 @@ export interface JobDescriptionInput {
    */
   leaderEpoch?: number | undefined;
   /**
-   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   * The partition whose jobs a blocked job waits for, because its key moved when the topic grew.
    */
   awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
@@ -8995,7 +8995,7 @@ export interface JobDescription {
    */
   leaderEpoch?: number | undefined;
   /**
-   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   * The partition whose jobs a blocked job waits for, because its key moved when the topic grew.
    */
   awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
@@ -11044,7 +11044,7 @@ export interface JobSummaryInput {
   priority?: number | undefined;
   expiryTimeMs?: number | undefined;
   /**
-   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   * The partition whose jobs a blocked job waits for, because its key moved when the topic grew.
    */
   awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
@@ -11069,7 +11069,7 @@ export interface JobSummary {
   priority: number;
   expiryTimeMs?: number | undefined;
   /**
-   * The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew.
+   * The partition whose jobs a blocked job waits for, because its key moved when the topic grew.
    */
   awaitedPartition?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;

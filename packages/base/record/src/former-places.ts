@@ -33,6 +33,14 @@ export function formerPlaces(topic: GrownTopic, partition: number, offset: numbe
   return places;
 }
 
+/** The reverse of {@link formerPlaces}: the other partitions to which later growths have moved a record's key. */
+export function laterPartitions(topic: GrownTopic, partition: number, offset: number, key: Uint8Array): number[] {
+  const counts = [...topic.growths.map(({ points }) => points.length), topic.partitionCount];
+  const hash = murmur2(key) & 0x7fff_ffff;
+  const [own, ...later] = counts.slice(growthsPassed(topic.growths, partition, offset)).map((count) => hash % count);
+  return own === partition ? later.filter((other) => other !== partition) : [];
+}
+
 /** The partition count that the topic had when a record was written. */
 export function partitionCountAt({ growths, partitionCount }: GrownTopic, partition: number, offset: number): number {
   return growths[growthsPassed(growths, partition, offset)]?.points.length ?? partitionCount;

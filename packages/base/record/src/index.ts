@@ -37,7 +37,14 @@ export {
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
 export { decodeContent, encodedContentAt } from "./encoded-record.ts";
-export { type FormerPlace, formerPlaces, type GrownTopic, growthsPassed, partitionCountAt } from "./former-places.ts";
+export {
+  type FormerPlace,
+  formerPlaces,
+  type GrownTopic,
+  growthsPassed,
+  laterPartitions,
+  partitionCountAt,
+} from "./former-places.ts";
 export * from "./header.ts";
 export { surelyLacksHeaders } from "./header-search.ts";
 export {

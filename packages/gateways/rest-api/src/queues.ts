@@ -135,7 +135,7 @@ export const jobStatusSchema = object(
   },
   {
     log: array(text(), "The lines that its handlers logged, if any."),
-    awaitedPartition: integer("The partition that had a blocked job's key before the topic grew, and still holds it."),
+    awaitedPartition: integer("The other partition that holds a blocked job's key, which moved when the topic grew."),
   },
 );
 

@@ -4,8 +4,7 @@ import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
 import { appended, failureOf, type Offset, type QueueSettings, queueHeaders } from "@varve/model";
 import { attributesOf, baseOffsetOf, codecOf, lastOffsetOf } from "@varve/record";
-import { anySignal, type Clock, isLeased, releaseAll, retain, slabBytesMin, type Task, turn } from "@varve/runtime";
-import { attempt } from "../../calls/attempt.ts";
+import { type Clock, isLeased, releaseAll, retain, slabBytesMin, sleep, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "../loaded/loaded-queue.ts";
 import { instant } from "../queue-context.ts";
 import type { Reading } from "../reading/queue-source.ts";
@@ -406,12 +405,14 @@ export class PartitionAcquire {
    * takes an empty response for an empty queue.
    */
   #awaitFormerPartitions(): Promise<unknown> | undefined {
-    const responded = this.#request.maxWaitMs === 0 ? this.queue.movedKeys.responded : undefined;
-    if (responded === undefined) return undefined;
-    const nowMs = this.#clock.monotonicMs();
-    this.#remoteWait.untilMs ??= nowMs + remoteWaitMsMax;
-    const waitMs = Math.max(0, this.#remoteWait.untilMs - nowMs);
-    return attempt(this.#clock, waitMs, anySignal([this.queue.place.signal]), () => responded).catch(failureOf);
+    const { movedKeys } = this.queue;
+    if (this.#request.maxWaitMs !== 0 || !movedKeys.hasNewKeys) return undefined;
+    this.#remoteWait.untilMs ??= this.#clock.monotonicMs() + remoteWaitMsMax;
+    const isAwaited = () => movedKeys.hasNewKeys && this.#clock.monotonicMs() < this.#remoteWait.untilMs!;
+    const wait = async () => {
+      while (isAwaited()) await sleep(this.#clock, 1);
+    };
+    return isAwaited() ? wait() : undefined;
   }
 
   #add(run: RecordRun, deliveryCount: number, jobsBefore: number): void {

@@ -1,7 +1,7 @@
-// What a queue partition knows of one partition from which keys have moved to it, and the polling for more.
+// What a queue partition knows of another partition that may hold its keys, and the polling for more.
 
 import type { HeldKeys } from "@varve/api";
-import { failureOf } from "@varve/model";
+import { failureOf, type Offset } from "@varve/model";
 import type { FormerPlace } from "@varve/record";
 import { anySignal, type Timer } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -11,11 +11,13 @@ const pollMsMin = 20;
 const pollMsMax = 1_000;
 
 /**
- * The jobs of another partition below one of its growth points. While keys are `awaited`, this polls that
- * partition's leader. It stores nothing, so the next load of the queue asks again.
+ * The jobs of another partition below one of its growth points, or those that have started. While keys are
+ * `awaited`, this polls that partition's leader. It stores nothing, so the next load of the queue asks again.
  */
 export class FormerPartition {
   readonly partition: number;
+  /** As `HeldKeysQuery.endOffset`. */
+  readonly end: Offset;
   /** The hashes of the keys that have parked jobs, in the order in which to ask about them. */
   readonly awaited: Set<number> = new Set();
   /** By key hash, the monotonic time until which the key is free. Entries may be deleted at any time. */
@@ -24,16 +26,17 @@ export class FormerPartition {
   waitingSinceMs = 0;
   /** Why the last query failed, if it did. */
   failure: string | undefined;
+  /** Whether an awaited key has had no response yet. */
+  hasNewKeys = false;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
-  readonly #end: FormerPlace["end"];
   readonly #onFreed: (keyHashes: readonly number[]) => void;
   /** The monotonic time until which every key is free; Infinity once the jobs are all finished. */
   #allFreeUntilMs = 0;
   /** The timer of the next query. Undefined during a query, and while no key is awaited. */
   #timer: Timer | undefined;
-  #isAsking = false;
-  #responded: PromiseWithResolvers<void> | undefined;
+  /** During a query, the keys for which its response is out of date. */
+  #forgotten: Set<number> | undefined;
   #pollMs = 0;
 
   /** @param place the waiting queue partition. Polling ends when its signal aborts. */
@@ -46,7 +49,7 @@ export class FormerPartition {
     this.partition = partition;
     this.#context = context;
     this.#place = place;
-    this.#end = end;
+    this.end = end;
     this.#onFreed = onFreed;
   }
 
@@ -59,17 +62,18 @@ export class FormerPartition {
     if (this.awaited.has(keyHash)) return;
     if (this.awaited.size === 0) this.waitingSinceMs = nowMs;
     this.awaited.add(keyHash);
+    this.hasNewKeys = true;
     if (this.#pollMs === 0 && this.#timer !== undefined) return;
     // The key may well be free, so it does not wait out the backoff of the others.
     this.#pollMs = 0;
     this.#schedule();
   }
 
-  /** Resolves after the next query, unless this is stopped. Undefined if all keys have been asked about. */
-  get responded(): Promise<void> | undefined {
-    if (this.#pollMs > 0 || this.awaited.size === 0) return undefined;
-    this.#responded ??= Promise.withResolvers();
-    return this.#responded.promise;
+  /** Stops taking a key for free because of an earlier query. */
+  forget(keyHash: number): void {
+    this.free.delete(keyHash);
+    this.#forgotten?.add(keyHash);
+    if (Number.isFinite(this.#allFreeUntilMs)) this.#allFreeUntilMs = 0;
   }
 
   /** Ends the polling, and drops the response of a query in flight. */
@@ -78,14 +82,8 @@ export class FormerPartition {
     this.#timer?.cancel();
   }
 
-  #takeResponded(): PromiseWithResolvers<void> | undefined {
-    const responded = this.#responded;
-    this.#responded = undefined;
-    return responded;
-  }
-
   #schedule(): void {
-    if (this.#isAsking || this.awaited.size === 0) return;
+    if (this.#forgotten !== undefined || this.awaited.size === 0) return;
     this.#timer?.cancel();
     this.#timer = this.#context.broker.clock.setTimer(this.#pollMs, () => void this.#poll());
   }
@@ -93,31 +91,31 @@ export class FormerPartition {
   async #poll(): Promise<void> {
     const { clock } = this.#context.broker;
     this.#timer = undefined;
-    this.#isAsking = true;
+    const forgotten = new Set<number>();
+    this.#forgotten = forgotten;
     this.#pollMs = Math.min(Math.max(2 * this.#pollMs, pollMsMin), pollMsMax);
     const keyHashes = [...this.awaited].slice(0, queryKeysMax);
     const sentMs = clock.monotonicMs();
-    const responded = this.#takeResponded();
     const { isFinished, allFreeMs, freeMs } = await this.#ask(keyHashes);
-    this.#isAsking = false;
+    this.#forgotten = undefined;
     if (this.awaited.size === 0) return;
     const nowMs = clock.monotonicMs();
-    this.#allFreeUntilMs = isFinished ? Number.POSITIVE_INFINITY : sentMs + allFreeMs;
+    this.#allFreeUntilMs = isFinished ? Number.POSITIVE_INFINITY : sentMs + (forgotten.size > 0 ? 0 : allFreeMs);
     if (isFinished) this.free.clear();
     for (const [at, keyHash] of keyHashes.entries()) {
-      if (!isFinished && sentMs + (freeMs[at] ?? 0) > nowMs) this.free.set(keyHash, sentMs + freeMs[at]!);
+      const untilMs = sentMs + (freeMs[at] ?? 0);
+      if (!isFinished && untilMs > nowMs && !forgotten.has(keyHash)) this.free.set(keyHash, untilMs);
       // The keys that were not in this query come first in the next.
       this.awaited.delete(keyHash);
       this.awaited.add(keyHash);
     }
     const freed = [...this.awaited].filter((keyHash) => this.isFree(keyHash, nowMs));
     for (const keyHash of freed) this.awaited.delete(keyHash);
+    this.hasNewKeys = this.#pollMs === 0 && this.awaited.size > 0;
     if (freed.length > 0) {
       this.#pollMs = Math.min(this.#pollMs, pollMsMin);
       this.#onFreed(freed);
     }
-    responded?.resolve();
-    if (this.awaited.size === 0) this.#takeResponded()?.resolve();
     this.#schedule();
   }
 
@@ -126,19 +124,22 @@ export class FormerPartition {
     const { groupId, partition } = this.#place;
     const id = { topicId: partition.id.topicId, partition: this.partition };
     const signal = anySignal([this.#place.signal]);
-    const query = { groupId, id, endOffset: this.#end, keyHashes };
+    const query = { groupId, id, endOffset: this.end, keyHashes };
     try {
       const held = await router.toLeader(id, signal, (peer, within) => peer.heldKeys(query, within));
       this.failure = undefined;
       return held;
     } catch (error) {
       const { code, message } = failureOf(error);
+      // No job has started in a partition that no worker has read.
+      const unreadMs = code === "GROUP_ID_NOT_FOUND" ? Number.POSITIVE_INFINITY : 0;
       this.failure = code === "GROUP_ID_NOT_FOUND" ? "no worker has read that partition yet" : message;
+      if (this.end === 0) return { isFinished: false, allFreeMs: 0, freeMs: keyHashes.map(() => unreadMs) };
     }
     // A partition that is down holds up no key if the coordinator knows that its jobs were finished.
     const stored = async () => router.readers(router.shardOf(groupId), id, signal, true);
     const readers = await stored().catch((error) => void failureOf(error));
-    const isFinished = readers?.some((reader) => reader.groupId === groupId && reader.startOffset >= this.#end);
+    const isFinished = readers?.some((reader) => reader.groupId === groupId && reader.startOffset >= this.end);
     return { isFinished: isFinished === true, allFreeMs: 0, freeMs: [] };
   }
 }

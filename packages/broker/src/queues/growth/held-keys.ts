@@ -1,4 +1,4 @@
-// The former partition's side of a growth: tells other partitions which keys its earlier jobs still hold.
+// Tells a grown topic's other partitions which keys this partition's jobs hold.
 
 import type { HeldKeys, HeldKeysQuery } from "@varve/api";
 import { type Instant, type JobQueue, queueLimits } from "@varve/coordinators";
@@ -6,8 +6,9 @@ import { sleep, TimeSlicer, turn } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { Reading } from "../reading/queue-source.ts";
 import { GroupCommit } from "../state/group-commit.ts";
+import type { MovedKeys } from "./moved-keys.ts";
 
-/** The longest that a key is reported as free while jobs are left, since an operator can make a delayed job due. */
+/** The longest that a key is reported as free while jobs are left. */
 const freeMsMax = 600_000;
 /** How long one query may spend turning unread records into jobs. */
 const readMsMax = 1_000;
@@ -18,6 +19,7 @@ const restFactor = 4;
 interface FormerQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
+  readonly movedKeys: MovedKeys;
   readonly canReadAhead: boolean;
   advance(): Instant;
   scan(options: { readonly isAhead: boolean }): Reading;
@@ -78,6 +80,11 @@ export async function heldKeys(context: QueueContext, queue: FormerQueue, query:
   const { clock } = context.broker;
   const { endOffset: end, keyHashes } = query;
   const { jobs, place } = queue;
+  if (end === 0) {
+    // The caller's jobs now hold these keys, whatever it has promised before.
+    queue.movedKeys.forget(keyHashes);
+    return { isFinished: false, allFreeMs: 0, freeMs: keyHashes.map((key) => (jobs.isKeyTaken(key) ? 0 : freeMsMax)) };
+  }
   // After an unclean election, the log may end below the point.
   const isRead = () => jobs.head.readOffset >= Math.min(end, place.leadership.highWatermark);
   const mayRead = ({ indexed, waiting } = jobs.counts) => indexed - waiting < queueLimits.formerReadyJobsMax;

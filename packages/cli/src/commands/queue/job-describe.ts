@@ -29,7 +29,7 @@ export async function run(invocation: Invocation<JobFlags>): Promise<number> {
 
 function stateOf({ state, job, awaitedPartition }: JobDetails): string {
   if (awaitedPartition !== undefined)
-    return `${state}; waits for earlier jobs in partition ${awaitedPartition}, which had its key before the topic grew`;
+    return `${state}; waits for jobs in partition ${awaitedPartition}, because its key moved when the topic grew`;
   if (state !== "deadLettered") return state;
   return job === undefined ? "dead-lettered" : "dead-lettered; `varve job retry` runs it again";
 }

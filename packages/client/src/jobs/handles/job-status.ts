@@ -65,7 +65,7 @@ export interface JobStatus<Result = unknown> {
   readonly expiryTimeMs: number | undefined;
   /** The job's priority; higher ones run first. Known only while the job is unfinished. */
   readonly priority: number | undefined;
-  /** The partition whose earlier jobs a blocked job waits for, because its key was there before the topic grew. */
+  /** The partition whose jobs a blocked job waits for, because its key moved when the topic grew. */
   readonly awaitedPartition?: number | undefined;
   /** The last value that a handler passed to `job.progress`. */
   readonly progress: unknown;

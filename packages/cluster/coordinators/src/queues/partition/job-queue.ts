@@ -29,6 +29,7 @@ import {
 } from "./job-status.ts";
 import { JobStore } from "./job-store.ts";
 import { type HoldVisitor, visitKeyHolds } from "./key-holds.ts";
+import type { KeyOrder } from "./key-order.ts";
 import { LockOwners } from "./lock-owners.ts";
 import { type Lock, newLock, reservedLock, unknownOwner } from "./locks.ts";
 import { MemberJobs } from "./member-jobs.ts";
@@ -147,9 +148,9 @@ export class JobQueue {
     return this.#index.hasBlocked;
   }
 
-  /** Whether any job may be parked. */
-  get hasParked(): boolean {
-    return this.#index.hasBlocked && this.#index.keys.order?.hasParked === true;
+  /** The order per key. Undefined unless the queue is ordered by key. */
+  get keyOrder(): Pick<KeyOrder, "firstParked" | "hasParked" | "unpark"> | undefined {
+    return this.#index.keys.order;
   }
 
   /** Whether the queue's jobs may have different priorities. Waiting jobs in the compact (packed) form do not count. */
@@ -359,20 +360,22 @@ export class JobQueue {
   }
 
   /**
-   * Blocks the job that `next` has just returned, because its key has moved from a partition that may still hold
-   * it. A parked job is ready again after `unpark`, a load, or a change of the rules per key.
+   * Blocks the job that `next` has just returned, because its key has moved and another partition may hold
+   * it. A parked job is ready again after `KeyOrder.unpark`, a load, or a change of the rules per key.
    */
   park(job: Job): void {
     this.#index.park(job);
   }
 
-  unpark(keyHash: number): void {
-    this.#index.keys.order?.unpark(keyHash);
+  /** See {@link KeyOrder.isTaken}. */
+  isKeyTaken(keyHash: number): boolean {
+    return this.#index.isRebuildingKeys || this.#index.keys.order?.isTaken(keyHash) === true;
   }
 
-  /** See {@link KeyOrder.firstParked}. */
-  firstParked(keyHash: number): number {
-    return this.#index.keys.order?.firstParked(keyHash) ?? Number.POSITIVE_INFINITY;
+  /** Whether a job has children or a deduplication id, so that it may have waited for other jobs. */
+  mayHaveWaited(offset: number): boolean {
+    const rules = this.#index.rules.get(offset);
+    return (rules?.children ?? rules?.deduplicationKey) !== undefined;
   }
 
   /** See {@link visitKeyHolds}. */

@@ -68,7 +68,7 @@ export class KeyOrder {
    */
   readonly #waiting = new KeyLines();
   /**
-   * By key hash and then by offset, the blocked jobs that wait for a partition from which their key has moved.
+   * By key hash and then by offset, the blocked jobs that wait for their key in another partition.
    * They do not hold the key: if it has returned to this partition, that one may wait for its earlier jobs here.
    */
   readonly #parked = new KeyLines();
@@ -125,6 +125,13 @@ export class KeyOrder {
     const first = line.first!;
     this.#parked.close(keyHash, line);
     return first;
+  }
+
+  /** Whether a job of the key runs, or holds the key until it runs again. A parked job does neither. */
+  isTaken(keyHash: number): boolean {
+    const holder = this.holderOf(keyHash);
+    if (holder === undefined) return this.#revokedCounts.has(keyHash);
+    return this.#revokedCounts.has(keyHash) || holder.state !== "blocked" || this.firstParked(keyHash) > holder.offset;
   }
 
   /** Keeps a job that the caller has blocked out of its key's line, until `unpark`. */
