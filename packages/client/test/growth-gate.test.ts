@@ -14,7 +14,7 @@ function gateOf(formerCount: number) {
   const asked = { count: 0 };
   const no = () => ++asked.count < 0;
   const context = { metadata: { get: () => topic }, ports: { clock } };
-  const gate = new GrowthGate(context, { isFinished: no, isExempt: no }, new AbortController().signal, () => {});
+  const gate = new GrowthGate(context, { finishedBelow: () => Number(no()), isExempt: no }, {});
   const position = { topic: "t", partition: partitionOfKey(key, 2 * formerCount) };
   expect(position.partition).toBeGreaterThanOrEqual(formerCount);
   return {

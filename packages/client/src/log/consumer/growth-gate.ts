@@ -14,34 +14,32 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { Alarm } from "../../base/retries/alarm.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
-import { listPositions } from "../../connection/routing/list-positions.ts";
 import type { ConsumedBatch } from "./consumed-batch.ts";
 import type { PartitionPosition } from "./position.ts";
 
 /** A held partition is checked again after a tenth of its wait so far, within these bounds. */
 const checkMsMin = 10;
 const checkMsMax = 500;
-/** How often a partition that waits checks whether an election has shortened the former one. */
-const endCheckMs = 3_000;
+/** An awaited offset that has not moved for this long may have no record left before the growth point. */
+const stalledMs = 3_000;
 
 /** An old partition's records from before one growth. */
 export interface TopicPlace extends TopicPartition {
-  /** The growth point, or the end of the log if an unclean election has left it shorter. */
+  /** The growth point, or a lower offset from which there is no record up to that point. */
   end: Offset;
-  /** The leader epoch in which the end of the log was looked up. */
-  checkedEpoch?: number | undefined;
+  /** While the place is awaited: how far it was finished, and when to probe it unless that moves (monotonic). */
+  stall?: { readonly offset: number; probeAtMs: number };
 }
 
 interface Hold {
   readonly place: TopicPlace;
   readonly sinceMs: number;
-  endCheckAtMs: number;
 }
 
 /** Tells how far a reader, or its group, has got in the partitions of a topic that has grown. */
 export interface ReadProgress {
-  /** Whether the place's records need no more handling. It may start a lookup, and return false until that ends. */
-  isFinished(place: TopicPlace): boolean;
+  /** The offset below which the place's records need no more handling. It may start a lookup, and lag until that ends. */
+  finishedBelow(place: TopicPlace): number;
   /** Whether the application has taken the order into its own hands, so that no record waits for the place now. */
   isExempt?(place: TopicPlace): boolean;
   /** Called repeatedly while a partition waits for a place, and once without a place when that ends. */
@@ -50,22 +48,26 @@ export interface ReadProgress {
   reset?(): void;
 }
 
+export interface GateOwner {
+  /** Called when a held partition may be fetched again. */
+  released(): void;
+  /** Whether the reader would get any of the place's records from an offset on. */
+  hasRecords(place: TopicPlace, from: number): Promise<boolean>;
+}
+
 export class GrowthGate {
   readonly #context: ClientContext;
   readonly #progress: ReadProgress;
-  readonly #closing: AbortSignal;
-  readonly #onReleased: () => void;
+  readonly #owner: GateOwner;
   readonly #alarm: Alarm;
   /** By topic, the places that are not known to be finished, by partition and point. */
   readonly #unfinished = new Map<TopicId, { growths: readonly Growth[]; places: Map<string, TopicPlace> }>();
   readonly #holds = new Map<PartitionPosition, Hold>();
 
-  /** @param onReleased called when a held partition may be fetched again. */
-  constructor(context: ClientContext, progress: ReadProgress, closing: AbortSignal, onReleased: () => void) {
-    this.#closing = closing;
+  constructor(context: ClientContext, progress: ReadProgress, owner: GateOwner) {
     this.#context = context;
     this.#progress = progress;
-    this.#onReleased = onReleased;
+    this.#owner = owner;
     this.#alarm = new Alarm(context.ports.clock, () => this.#checkHolds());
   }
 
@@ -83,7 +85,7 @@ export class GrowthGate {
     const places = this.#unfinishedPlaces(topic, topicId, growths);
     const isAwaited = (name: string, place: TopicPlace) => {
       if (place.partition === partition) return false;
-      if (!this.#progress.isFinished(place)) return !this.#progress.isExempt?.(place);
+      if (this.#progress.finishedBelow(place) < place.end) return !this.#progress.isExempt?.(place);
       places.delete(name);
       return false;
     };
@@ -99,7 +101,7 @@ export class GrowthGate {
         const place = places.get(name);
         if (place === undefined || !isAwaited(name, place)) continue;
         const sinceMs = this.#context.ports.clock.monotonicMs();
-        this.#holds.set(position, { place, sinceMs, endCheckAtMs: sinceMs + endCheckMs });
+        this.#holds.set(position, { place, sinceMs });
         position.isHeld = true;
         this.#alarm.at(sinceMs + checkMsMin);
         return offset;
@@ -135,35 +137,28 @@ export class GrowthGate {
   #checkHolds(): void {
     const nowMs = this.#context.ports.clock.monotonicMs();
     const progress = this.#progress;
-    for (const [position, hold] of this.#holds) {
-      const { place, sinceMs } = hold;
-      if (position.isHeld && !progress.isFinished(place) && !progress.isExempt?.(place)) {
+    for (const [position, { place, sinceMs }] of this.#holds) {
+      const offset = progress.finishedBelow(place);
+      if (position.isHeld && offset < place.end && !progress.isExempt?.(place)) {
         progress.onWait?.(position, place);
-        if (nowMs >= hold.endCheckAtMs) void this.#checkEnd(hold);
+        void this.#probeIfStalled(place, offset, nowMs);
         this.#alarm.at(nowMs + Math.min(checkMsMax, Math.max(checkMsMin, (nowMs - sinceMs) / 10)));
       } else {
         this.#release(position);
-        this.#onReleased();
+        this.#owner.released();
       }
     }
   }
 
-  async #checkEnd(hold: Hold): Promise<void> {
-    const { place } = hold;
-    hold.endCheckAtMs = Number.POSITIVE_INFINITY;
-    try {
-      const { isMirrored, partitions } = await this.#context.metadata.resolveFresh(place.topic, this.#closing);
-      const leaderEpoch = partitions[place.partition]?.leaderEpoch;
-      if (isMirrored || leaderEpoch === place.checkedEpoch) return;
-      const query = { topic: place.topic, partition: place.partition, position: "latest" as const };
-      const [latest] = await listPositions(this.#context, [query], this.#closing);
-      place.end = Math.min(place.end, latest!.offset!) as Offset;
-      place.checkedEpoch = leaderEpoch;
-    } catch (error) {
-      rethrowInvariantError(error);
-    } finally {
-      hold.endCheckAtMs = this.#context.ports.clock.monotonicMs() + endCheckMs;
-    }
+  /** Progress need not pass records that were deleted or aborted, or that an unclean election has lost. */
+  async #probeIfStalled(place: TopicPlace, offset: number, nowMs: number): Promise<void> {
+    if (place.stall?.offset !== offset) place.stall = { offset, probeAtMs: nowMs + stalledMs };
+    const { stall } = place;
+    if (nowMs < stall.probeAtMs) return;
+    stall.probeAtMs = Number.POSITIVE_INFINITY;
+    const hasRecords = await this.#owner.hasRecords(place, offset).catch(rethrowInvariantError);
+    if (hasRecords === false) place.end = Math.min(place.end, offset) as Offset;
+    stall.probeAtMs = this.#context.ports.clock.monotonicMs() + stalledMs;
   }
 
   #release(position: PartitionPosition): void {
@@ -187,9 +182,10 @@ export function ownProgress(positions: readonly PartitionPosition[]): ReadProgre
   const find = ({ topic, partition }: TopicPlace) =>
     positions.find((position) => position.partition === partition && position.topic === topic);
   return {
-    isFinished(place) {
+    finishedBelow(place) {
       const position = find(place);
-      return position === undefined || position.hasDelivered(place.end);
+      if (position === undefined || position.hasDelivered(place.end)) return place.end;
+      return position.state === "reading" ? position.next : 0;
     },
     isExempt(place) {
       const position = find(place);

@@ -9,13 +9,15 @@ import { consumerBounds, withDefaults } from "../../base/options/options.ts";
 import { RetryState } from "../../base/retries/retry-state.ts";
 import type { ClientContext, Heap } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { listPositions } from "../../connection/routing/list-positions.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import { assign, type ResolvedAssignment, resolveAssignments, startIndependently } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch, type OnDamage } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import { Fetcher } from "./fetcher.ts";
-import { GrowthGate, ownProgress } from "./growth-gate.ts";
+import { GrowthGate, ownProgress, type TopicPlace } from "./growth-gate.ts";
 import { endLookup, type Located, locate, locateStarts, type Place, type PlacedPartition } from "./locator.ts";
 import { awaitEnd } from "./pending-end.ts";
 import { type Resolved, resolveRange } from "./places.ts";
@@ -40,6 +42,8 @@ export interface AddedPartition extends TopicPartition, Located {
 /** Where `until` stops reading a partition, if it does. "pending" if that end is unknown below min ISR. */
 export type ReadEnd = Offset | "pending" | undefined;
 
+const probeMsMax = 5_000;
+const probeBytesMax = 65_536;
 const noLease: ResponseLease = { hold: () => {}, release: () => {} };
 
 export class PartitionReader implements BatchSource {
@@ -104,7 +108,13 @@ export class PartitionReader implements BatchSource {
       failed: (error) => this.#end({ kind: "failed", error }),
     });
     const progress = this.#group?.progress ?? ownProgress(this.positions);
-    this.#gate = new GrowthGate(context, progress, this.#ending.signal, () => this.#fetcher.schedule());
+    this.#gate = new GrowthGate(context, progress, {
+      released: () => this.#fetcher.schedule(),
+      hasRecords: (place, from) =>
+        withDeadline(context.ports.clock, probeMsMax, "reading a former partition", this.#ending.signal, (signal) =>
+          this.#hasRecords(place, from, signal),
+        ),
+    });
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
       isolation: this.#isolation,
@@ -342,6 +352,29 @@ export class PartitionReader implements BatchSource {
       compression: this.#context.ports.compression,
       onDamage,
     });
+  }
+
+  async #hasRecords({ topic, partition, end: point }: TopicPlace, from: number, signal: AbortSignal): Promise<boolean> {
+    const context = this.#context;
+    const offsetAt = async (position: "earliest" | "latest") =>
+      (await listPositions(context, [{ topic, partition, position }], signal))[0]!.offset!;
+    const { isMirrored } = await context.metadata.resolveFresh(topic, signal);
+    // A mirror may not have copied up to the point yet.
+    const end = isMirrored ? point : Math.min(point, await offsetAt("latest"));
+    let offset = Math.max(from, await offsetAt("earliest")) as Offset;
+    const options = { isolation: this.#options.isolation, partitionMaxBytes: probeBytesMax };
+    const reader = new PartitionReader(context, [{ topic, partition, from: { offset } }], options, () => {});
+    try {
+      while (offset < end) {
+        const batch = (await reader.take(undefined, signal))!;
+        const [record] = batch;
+        if (record !== undefined) return record.offset < end;
+        offset = batch.nextOffset;
+      }
+      return false;
+    } finally {
+      reader.close();
+    }
   }
 
   #skipTo(position: PartitionPosition, nextOffset: Offset): void {
