@@ -7,12 +7,13 @@ import {
   ClusterError,
   failureOf,
   featureLevels,
+  InvariantError,
   type NodeId,
   type PartitionId,
   rethrowInvariantError,
   type TopicId,
 } from "@varve/model";
-import { anySignal, type Clock, sleep } from "@varve/runtime";
+import { anySignal, type Clock, KeyedMutex, retryUntilAborted, sleep } from "@varve/runtime";
 import { type CreatePartitionsRequest, createPartitions } from "./decide/create-partitions.ts";
 import type { Decide } from "./decide/decision.ts";
 import { findTopic } from "./decide/find-topic.ts";
@@ -39,8 +40,8 @@ export class TopicGrowth {
   readonly #ports: GrowthPorts;
   /** Aborted when this controller stops being active. Its successor undoes the growths that were under way. */
   #term = new AbortController();
-  /** By topic name, resolves when the last growth that was requested has ended. */
-  readonly #running = new Map<string, Promise<void>>();
+  /** By topic name. */
+  readonly #turns = new KeyedMutex();
 
   constructor(ports: GrowthPorts) {
     this.#ports = ports;
@@ -52,7 +53,7 @@ export class TopicGrowth {
     if (!isActive) return;
     const { signal } = this.#term;
     for (const { topicId, name, growingTo } of this.#ports.image().topics.values())
-      if (growingTo !== undefined) void this.#inTurn(name, () => this.#undo(topicId, signal));
+      if (growingTo !== undefined) void this.#turns.run(name, () => this.#undo(topicId, signal));
     this.#forgetRegularly(signal).catch(rethrowInvariantError);
   }
 
@@ -65,7 +66,7 @@ export class TopicGrowth {
     if (image().featureLevel < featureLevels.growthPoints)
       return loop.submit((current) => createPartitions(current, request), caller);
     const { signal } = this.#term;
-    return this.#inTurn(request.topicName, async () => {
+    return this.#turns.run(request.topicName, async () => {
       caller.throwIfAborted();
       const topicId = await this.#submit((current) => beginGrowth(current, request), signal);
       if (request.validateOnly) return;
@@ -81,15 +82,6 @@ export class TopicGrowth {
     });
   }
 
-  #inTurn(name: string, work: () => Promise<void>): Promise<void> {
-    const result = this.#running.get(name)?.then(work) ?? work();
-    const ended = result.catch(rethrowInvariantError).then(() => {
-      if (this.#running.get(name) === ended) this.#running.delete(name);
-    });
-    this.#running.set(name, ended);
-    return result;
-  }
-
   /** Submits a decision that must not be made in a later term, when another growth may have begun. */
   #submit<Response>(decide: Decide<Response>, term: AbortSignal): Promise<Response> {
     const inTerm: Decide<Response> = (image) => {
@@ -100,15 +92,10 @@ export class TopicGrowth {
   }
 
   /** Retries while this controller is active, since the topic's keyed writes wait for it. */
-  async #undo(topicId: TopicId, term: AbortSignal): Promise<void> {
-    while (!term.aborted) {
-      try {
-        return await this.#submit((image) => undoGrowth(image, topicId), term);
-      } catch (error) {
-        rethrowInvariantError(error);
-        await sleep(this.#ports.clock, retryMs, term).catch(rethrowInvariantError);
-      }
-    }
+  #undo(topicId: TopicId, term: AbortSignal): Promise<void> {
+    const shouldRetry = (error: unknown) => !(error instanceof InvariantError);
+    const undo = () => this.#submit((image) => undoGrowth(image, topicId), term);
+    return retryUntilAborted(undo, { clock: this.#ports.clock, signal: term, backoff: retryMs, shouldRetry });
   }
 
   async #forgetRegularly(term: AbortSignal): Promise<void> {

@@ -1,7 +1,7 @@
 // The steps by which a topic grows and keeps each key's order (docs/decisions/0074-growth-points.md).
 
 import { effectiveMinInSync, type MetadataImage, type MetadataRecord, type TopicImage } from "@varve/metadata";
-import { ClusterError, type Growth, growthPointsMax, type Offset, type TopicId } from "@varve/model";
+import { ClusterError, type Growth, growthPointCount, growthPointsMax, type Offset, type TopicId } from "@varve/model";
 import { type CreatePartitionsRequest, createPartitions } from "./create-partitions.ts";
 import type { Decision } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
@@ -21,7 +21,7 @@ export function beginGrowth(image: MetadataImage, request: CreatePartitionsReque
     if (state.inSyncReplicas.length < effectiveMinInSync(config["min.insync.replicas"], state))
       throw new ClusterError("POLICY_VIOLATION", `${cannot} is below min.insync.replicas; ${advice}`);
   }
-  if (growths.reduce((count, { points }) => count + points.length, partitions.size) > growthPointsMax) {
+  if (growthPointCount(growths) + partitions.size > growthPointsMax) {
     const problem = `${name} has grown ${growths.length} times, and would keep over ${growthPointsMax} growth points`;
     throw new ClusterError("POLICY_VIOLATION", `${problem}; wait until retention has deleted its oldest records`);
   }
