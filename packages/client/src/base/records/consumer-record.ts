@@ -158,3 +158,11 @@ function base64Of(bytes: Uint8Array): string {
   for (let at = 0; at < bytes.length; at += step) latin1 += String.fromCharCode(...bytes.subarray(at, at + step));
   return btoa(latin1);
 }
+
+/** Copies a record's bytes, so that keeping the record does not keep its whole fetch response in memory. */
+export function detached(record: ConsumerRecord): ConsumerRecord {
+  const { topic, partition, offset, timestamp, key, value, headers, leaderEpoch, topicId } = record;
+  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
+  const copied = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copied, leaderEpoch, topicId);
+}

@@ -3,7 +3,7 @@
 import type { JobPage, JobQuery, JobState, JobSummary } from "@varve/api";
 import { type Offset, offsetZero } from "@varve/model";
 import { recordBytesBound } from "@varve/record";
-import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { type ConsumerRecord, detached } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { Consumer } from "../../log/consumer/consumer.ts";
@@ -225,31 +225,4 @@ export async function* recordsAt<Item extends { readonly offset: Offset }>(
     // Millions of finished jobs can lie between two delayed ones.
     if (next.offset > nextOffset) await consumer.seek(partition, next.offset, { signal });
   }
-}
-
-/** Copies a record's bytes, so that keeping the record does not keep its whole fetch response in memory. */
-function detached({
-  topic,
-  partition,
-  offset,
-  timestamp,
-  key,
-  value,
-  headers,
-  leaderEpoch,
-  topicId,
-}: ConsumerRecord): ConsumerRecord {
-  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
-  const copiedHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
-  return new ConsumerRecord(
-    topic,
-    partition,
-    offset,
-    timestamp,
-    copy(key),
-    copy(value),
-    copiedHeaders,
-    leaderEpoch,
-    topicId,
-  );
 }

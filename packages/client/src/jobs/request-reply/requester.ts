@@ -4,7 +4,7 @@ import { brandClass, ClusterError, uuidToText, validateTopicName } from "@varve/
 import type { Timer } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDefaults } from "../../base/options/options.ts";
-import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { type ConsumerRecord, detached } from "../../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import { withHeaders } from "../../base/records/with-headers.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
@@ -206,21 +206,4 @@ class ReplyReader {
       if (reply !== undefined) expected.resolve(reply);
     }
   }
-}
-
-/** Copies a record's bytes, so that keeping the record does not keep its whole fetch response in memory. */
-function detached({
-  topic,
-  partition,
-  offset,
-  timestamp,
-  key,
-  value,
-  headers,
-  leaderEpoch,
-  topicId,
-}: ConsumerRecord): ConsumerRecord {
-  const copy = (field: Uint8Array | null) => field && new Uint8Array(field);
-  const copied = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
-  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copied, leaderEpoch, topicId);
 }

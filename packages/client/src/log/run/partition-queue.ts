@@ -2,7 +2,7 @@
 // below which all are finished. Records are decoded only when a worker asks for one.
 
 import type { Offset } from "@varve/model";
-import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { type ConsumerRecord, detached } from "../../base/records/consumer-record.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import type { Checkpoint } from "../group/group-options.ts";
 import { partitionOfKey } from "../producer/partitioner.ts";
@@ -88,7 +88,7 @@ export class PartitionQueue {
       this.#lastOfKey.set(task.keyHash, task);
       if (predecessor === undefined) return task;
       predecessor.successor = task;
-      task.record = detach(task.record);
+      task.record = detached(task.record);
     }
     return undefined;
   }
@@ -178,33 +178,6 @@ export class PartitionQueue {
     this.#cursorEpoch = batch.leaderEpoch;
     this.#options.batchEnded(batch);
   }
-}
-
-/** Copies a record that has to wait, so that it does not keep its whole batch in memory. */
-function detach({
-  topic,
-  partition,
-  offset,
-  timestamp,
-  key,
-  value,
-  headers,
-  leaderEpoch,
-  topicId,
-}: ConsumerRecord): ConsumerRecord {
-  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
-  const ownHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
-  return new ConsumerRecord(
-    topic,
-    partition,
-    offset,
-    timestamp,
-    copy(key),
-    copy(value),
-    ownHeaders,
-    leaderEpoch,
-    topicId,
-  );
 }
 
 function heapBytes({ key, value, headers }: ConsumerRecord): number {
