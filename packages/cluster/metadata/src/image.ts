@@ -3,13 +3,10 @@
 
 import {
   type Acl,
-  type Demotion,
   defaults,
   featureLevels,
-  type Generation,
   type Growth,
   type ListenerId,
-  type NamedListener,
   type NodeId,
   type QuotaValues,
   relayAddress,
@@ -21,43 +18,12 @@ import {
   type User,
 } from "@varve/model";
 import type { BalancePlan, RetiredBroker } from "./balance-records.ts";
-import type { ControllerEndpoint, PartitionState, SettingResourceType } from "./record.ts";
+import type { BrokerRecord, ControllerEndpoint, PartitionState, SettingResourceType } from "./record.ts";
 import { SortedMap } from "./sorted-map.ts";
 
-export interface BrokerImage {
+/** A broker's state, as its latest {@link BrokerRecord} has set it. */
+export interface BrokerImage extends Omit<BrokerRecord, "kind" | "brokerId"> {
   readonly id: NodeId;
-  /** The id of this run of the broker's process: a 22-character UUID, new at each start. */
-  readonly incarnation: string;
-  readonly epoch: number;
-  /** `host:port` of each gRPC listener; at least one. */
-  readonly addresses: readonly string[];
-  /** Client listeners of other protocols. Omitted when empty. */
-  readonly listeners?: readonly NamedListener[];
-  /** `host:port` of the inter-node listener; empty on a single node. */
-  readonly clusterAddress: string;
-  readonly rack: string;
-  readonly host: string;
-  /** The UUID of the broker's data directory. A new id means that its logs are lost. */
-  readonly directoryId: string;
-  /**
-   * Identifies which start (generation) of its data directory the broker is running, so that a restored older copy
-   * of the directory is detected. See `BrokerRecord.generation`.
-   */
-  readonly generation?: Generation;
-  /** Whether the broker is fenced. It then leads no partition and is in no ISR. */
-  readonly isFenced: boolean;
-  /**
-   * How often the broker has been fenced since it registered. Counted from the feature level of the catalog (the
-   * internal key-value store), whose entries lose their owner on fencing. Omitted when 0.
-   */
-  readonly fencings?: number;
-  /** Whether leaderships are moving off the broker, as in Kafka's controlled shutdown. */
-  readonly isDraining: boolean;
-  /**
-   * Why the controller has demoted the broker, as for a slow disk, if it has. The broker then leads a partition,
-   * or is in its ISR, only where no other replica can take its place.
-   */
-  readonly demotion?: Demotion;
 }
 
 export type PartitionImage = PartitionState;
