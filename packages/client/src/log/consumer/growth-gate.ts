@@ -51,8 +51,8 @@ export interface ReadProgress {
 export interface GateOwner {
   /** Called when a held partition may be fetched again. */
   released(): void;
-  /** Whether the reader would get any of the place's records from an offset on. */
-  hasRecords(place: TopicPlace, from: number): Promise<boolean>;
+  /** Looks up how far a place must be finished: to its end, unless no record is left there after the offset `from`. */
+  probeEnd(place: TopicPlace, from: number): Promise<number>;
 }
 
 export class GrowthGate {
@@ -156,8 +156,8 @@ export class GrowthGate {
     const { stall } = place;
     if (nowMs < stall.probeAtMs) return;
     stall.probeAtMs = Number.POSITIVE_INFINITY;
-    const hasRecords = await this.#owner.hasRecords(place, offset).catch(rethrowInvariantError);
-    if (hasRecords === false) place.end = Math.min(place.end, offset) as Offset;
+    const end = await this.#owner.probeEnd(place, offset).catch(rethrowInvariantError);
+    place.end = Math.min(place.end, end ?? place.end) as Offset;
     stall.probeAtMs = this.#context.ports.clock.monotonicMs() + stalledMs;
   }
 

@@ -6,11 +6,11 @@ import { Backoff, turn } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { DamagedRecordsError } from "../../base/errors/errors.ts";
 import { consumerBounds, withDefaults } from "../../base/options/options.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import { RetryState } from "../../base/retries/retry-state.ts";
 import type { ClientContext, Heap } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { listPositions } from "../../connection/routing/list-positions.ts";
-import { withDeadline } from "../../base/retries/deadline.ts";
 import { assign, type ResolvedAssignment, resolveAssignments, startIndependently } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch, type OnDamage } from "./consumed-batch.ts";
@@ -110,9 +110,9 @@ export class PartitionReader implements BatchSource {
     const progress = this.#group?.progress ?? ownProgress(this.positions);
     this.#gate = new GrowthGate(context, progress, {
       released: () => this.#fetcher.schedule(),
-      hasRecords: (place, from) =>
+      probeEnd: (place, from) =>
         withDeadline(context.ports.clock, probeMsMax, "reading a former partition", this.#ending.signal, (signal) =>
-          this.#hasRecords(place, from, signal),
+          this.#probeEnd(place, from, signal),
         ),
     });
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
@@ -354,13 +354,15 @@ export class PartitionReader implements BatchSource {
     });
   }
 
-  async #hasRecords({ topic, partition, end: point }: TopicPlace, from: number, signal: AbortSignal): Promise<boolean> {
+  async #probeEnd({ topic, partition, end: point }: TopicPlace, from: number, signal: AbortSignal): Promise<number> {
     const context = this.#context;
     const offsetAt = async (position: "earliest" | "latest") =>
       (await listPositions(context, [{ topic, partition, position }], signal))[0]!.offset!;
     const { isMirrored } = await context.metadata.resolveFresh(topic, signal);
     // A mirror may not have copied up to the point yet.
     const end = isMirrored ? point : Math.min(point, await offsetAt("latest"));
+    // This reader may still hold records that the log has deleted.
+    if (this.positions.some((own) => own.topic === topic && own.partition === partition)) return end;
     let offset = Math.max(from, await offsetAt("earliest")) as Offset;
     const options = { isolation: this.#options.isolation, partitionMaxBytes: probeBytesMax };
     const reader = new PartitionReader(context, [{ topic, partition, from: { offset } }], options, () => {});
@@ -368,10 +370,10 @@ export class PartitionReader implements BatchSource {
       while (offset < end) {
         const batch = (await reader.take(undefined, signal))!;
         const [record] = batch;
-        if (record !== undefined) return record.offset < end;
+        if (record !== undefined && record.offset < end) return end;
         offset = batch.nextOffset;
       }
-      return false;
+      return from;
     } finally {
       reader.close();
     }
