@@ -13,7 +13,7 @@ import {
   rethrowInvariantError,
   type TopicId,
 } from "@varve/model";
-import { anySignal, type Clock, KeyedMutex, retryUntilAborted, sleep } from "@varve/runtime";
+import { anySignal, type Clock, KeyedMutex, retryUntilAborted, sleep, withTimeout } from "@varve/runtime";
 import { type CreatePartitionsRequest, createPartitions } from "./decide/create-partitions.ts";
 import type { Decide } from "./decide/decision.ts";
 import { findTopic } from "./decide/find-topic.ts";
@@ -121,10 +121,7 @@ export class TopicGrowth {
     const { name, partitions } = findTopic(image(), { topicId });
     const found = new Map<number, LogBounds>();
     const missing = () => [...partitions.keys()].filter((partition) => !found.has(partition));
-    const late = new AbortController();
-    const timer = clock.setTimer(collectMsMax + partitionMs * partitions.size, () => late.abort());
-    const signal = anySignal([term, late.signal]);
-    try {
+    const askAll = async (signal: AbortSignal) => {
       for (;;) {
         const leaders = findTopic(image(), { topicId }).partitions;
         const calls = Array.from(
@@ -138,16 +135,15 @@ export class TopicGrowth {
         if (found.size === partitions.size) return Array.from(partitions.keys(), (partition) => found.get(partition)!);
         await sleep(clock, retryMs, signal);
       }
-    } catch (error) {
-      if (term.aborted || !late.signal.aborted) throw error;
-      const problem = `the leader of partition ${missing()[0]} did not commit its writes in time`;
-      throw new ClusterError(
-        "POLICY_VIOLATION",
-        `${name} has not grown: ${problem}; run \`varve cluster health\`, and try again`,
-      );
-    } finally {
-      timer.cancel();
-    }
+    };
+    return withTimeout(clock, collectMsMax + partitionMs * partitions.size, "no response", term, askAll).catch(
+      (error) => {
+        if (failureOf(error).code !== "REQUEST_TIMED_OUT") throw error;
+        const problem = `the leader of partition ${missing()[0]} did not commit its writes in time`;
+        const advice = "run `varve cluster health`, and try again";
+        throw new ClusterError("POLICY_VIOLATION", `${name} has not grown: ${problem}; ${advice}`);
+      },
+    );
   }
 
   /** Returns no bounds if the call fails. */

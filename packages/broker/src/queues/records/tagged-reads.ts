@@ -1,7 +1,7 @@
 // Reads a partition once for all groups whose filter is one header's value or item, as with temporary AMQP queues. Each
 // group takes its own records from an index, so N groups on a topic do not each decode the records of all N.
 
-import { comparedTextOf, invariant, type JobTag, listedItemsOf, queueHeaders } from "@varve/model";
+import { comparedTextOf, countWhile, invariant, type JobTag, listedItemsOf, queueHeaders } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { Timer } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
@@ -183,16 +183,6 @@ function pageAt(pages: readonly Page[], offset: number): Page | undefined {
  * The number of leading items for which `holds` is true, by binary search. It must be false for all later
  * items.
  */
-function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
-  let low = 0;
-  for (let high = items.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (holds(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 function recordsOf({ runs, indexes }: Page, tag: JobTag, from: number): RecordRun[] {
   const key = `${tag.isListed} ${tag.header}`;
   const index = indexes.get(key) ?? indexOf(runs, tag);

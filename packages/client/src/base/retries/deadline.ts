@@ -1,34 +1,20 @@
 // Timeouts and cancellation for promises.
 
-import { ClusterError } from "@varve/model";
-import type { Clock } from "@varve/runtime";
-import { onAbort } from "./on-abort.ts";
+import { type Clock, onAbort, withTimeout } from "@varve/runtime";
 
 /**
  * Runs `work` with a time limit.
  * @param work must settle promptly after its signal aborts.
  * @throws the signal's reason; REQUEST_TIMED_OUT after `timeoutMs`; any error from `work`.
  */
-export async function withDeadline<T>(
+export function withDeadline<T>(
   clock: Clock,
   timeoutMs: number,
   what: string,
   signal: AbortSignal | undefined,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  signal?.throwIfAborted();
-  const controller = new AbortController();
-  const abort = () => controller.abort(signal?.reason);
-  const stopListening = onAbort(signal, abort);
-  const timer = clock.setTimer(timeoutMs, () => {
-    controller.abort(new ClusterError("REQUEST_TIMED_OUT", `${what}: timed out after ${Math.round(timeoutMs)} ms`));
-  });
-  try {
-    return await work(controller.signal);
-  } finally {
-    timer.cancel();
-    stopListening();
-  }
+  return withTimeout(clock, timeoutMs, `${what}: timed out after ${Math.round(timeoutMs)} ms`, signal, work);
 }
 
 /** Settles like `promise`, or rejects when the signal aborts. The underlying work continues. */

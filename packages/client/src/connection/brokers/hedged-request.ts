@@ -2,9 +2,8 @@
 // wins, unless it is only a fallback.
 
 import { ClusterError, type ErrorCode } from "@varve/model";
-import type { Clock, Timer } from "@varve/runtime";
+import { type Clock, onAbort, type Timer } from "@varve/runtime";
 import { isAccessError, TlsError } from "@varve/transport-grpc";
-import { onAbort } from "../../base/retries/on-abort.ts";
 
 /** How long to wait for a response before also trying the next broker. */
 const hedgeDelayMs = 250;

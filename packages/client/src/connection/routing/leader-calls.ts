@@ -3,8 +3,8 @@
 
 import type { Outcome } from "@varve/api";
 import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
+import { onAbort } from "@varve/runtime";
 import { abandonable } from "../../base/retries/deadline.ts";
-import { onAbort } from "../../base/retries/on-abort.ts";
 import { silentMsMax } from "../../base/retries/retry-state.ts";
 import { FinalError } from "../brokers/brokers.ts";
 import type { Connection } from "../brokers/connections.ts";

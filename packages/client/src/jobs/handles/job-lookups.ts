@@ -2,8 +2,7 @@
 
 import type { JobDescription, JobLookup } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { anySignal } from "@varve/runtime";
-import { onAbort } from "../../base/retries/on-abort.ts";
+import { anySignal, onAbort } from "@varve/runtime";
 import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeQueue } from "../queue-state/describe.ts";

@@ -1,12 +1,11 @@
 // Adds the jobs and flows of one queue object, in call order, and finds out what became of each.
 
 import { ClusterError, type Offset } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { onAbort, type Timer } from "@varve/runtime";
 import type { MaybePromise } from "../../base/async/maybe-promise.ts";
 import { DeliveryError } from "../../base/errors/errors.ts";
 import type { Receipt } from "../../base/receipt.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import { onAbort } from "../../base/retries/on-abort.ts";
 import { JobChecks } from "../../log/job-records/job-checks.ts";
 import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
 import { isTopicGone } from "../handles/job-status.ts";

@@ -2,12 +2,11 @@
 // request of its own, and the queue deduplicates the jobs when it reads them after the commit.
 
 import { ClusterError, queueHeaders } from "@varve/model";
-import { Backoff } from "@varve/runtime";
+import { Backoff, onAbort } from "@varve/runtime";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { DeliveryError } from "../../base/errors/errors.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
-import { onAbort } from "../../base/retries/on-abort.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { retryIndefinitely } from "../../log/consumer/locator.ts";
 import { JobChecks } from "../../log/job-records/job-checks.ts";

@@ -62,7 +62,8 @@ export class GrowthProgress implements ReadProgress {
     this.#nextLookUpMs = Number.POSITIVE_INFINITY;
     const offsets = this.#offsets;
     try {
-      for (const { topic, partition, offset } of await (options.readPositions?.() ?? fetchOffsets(context, options.group, closing))) {
+      for (const { topic, partition, offset } of await (options.readPositions?.() ??
+        fetchOffsets(context, options.group, closing))) {
         const name = `${topic}-${partition}`;
         offsets.set(name, Math.max(offset, offsets.get(name) ?? 0));
       }

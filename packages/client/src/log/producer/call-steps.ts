@@ -2,10 +2,10 @@
 // has its place in its topic's line from the start, so a slow step cannot reorder it.
 
 import { toFailure } from "@varve/model";
+import { onAbort } from "@varve/runtime";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
 import { checkedHeaders, copyOf, namingRecord, type ProducerRecord } from "../../base/records/producer-record.ts";
-import { onAbort } from "../../base/retries/on-abort.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { JobChecks } from "../job-records/job-checks.ts";
 import { prepareJobs } from "../job-records/prepare-jobs.ts";

@@ -2,13 +2,13 @@
 
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec, type Failure, type TopicId, toFailure } from "@varve/model";
+import { onAbort } from "@varve/runtime";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { DeliveryError, Settled } from "../../base/errors/errors.ts";
 import type { Receipt } from "../../base/receipt.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
-import { onAbort } from "../../base/retries/on-abort.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { Accumulator } from "./accumulator.ts";
 import type { BatchFormat } from "./batch-format.ts";

@@ -1,7 +1,7 @@
 // Bounded waits for the ends of the logs, for commands that change subscriptions.
 
-import { ClusterError, type ProtocolName } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import type { ProtocolName } from "@varve/model";
+import { sleep, withTimeout } from "@varve/runtime";
 import type { BusCursor } from "../bus/contract.ts";
 import type { SubjectFilter } from "../bus/subject-filter.ts";
 import type { Gateway } from "../gateway.ts";
@@ -21,15 +21,8 @@ export async function locateWithin(
   filters: readonly SubjectFilter[],
   timeoutMs: number = gatewayRequestMs,
 ): Promise<BusCursor> {
-  const deadline = new AbortController();
-  const timer = ports.clock.setTimer(timeoutMs, () =>
-    deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "the topic for this subscription is unavailable")),
-  );
-  try {
-    return await bus.locate(protocol, filters, deadline.signal);
-  } finally {
-    timer.cancel();
-  }
+  const message = "the topic for this subscription is unavailable";
+  return withTimeout(ports.clock, timeoutMs, message, undefined, (signal) => bus.locate(protocol, filters, signal));
 }
 
 /**

@@ -1,7 +1,7 @@
 // Keeps one peer's copy of this node's subscription counts current, with one call in flight.
 
 import { ClusterError } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { type Clock, withTimeout } from "@varve/runtime";
 
 /** The levels of memory pressure that a peer reports: which gateway allocations its memory budget rejects. */
 export const peerPressures = { none: 0, rejectsGrowth: 1, rejectsEssential: 2 } as const;
@@ -101,20 +101,15 @@ export class InterestUpdater {
   }
 
   async #update(): Promise<void> {
-    const deadline = new AbortController();
-    const timer = this.#clock.setTimer(updateTimeoutMs, () =>
-      deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "the peer did not respond")),
-    );
     try {
-      if (!(await this.#sendChanges(deadline.signal))) {
+      await withTimeout(this.#clock, updateTimeoutMs, "the peer did not respond", undefined, async (signal) => {
+        if (await this.#sendChanges(signal)) return;
         this.#changed = undefined;
-        if (this.isServed) await this.#sendChanges(deadline.signal);
-      }
+        if (this.isServed) await this.#sendChanges(signal);
+      });
       this.#isFailing = false;
     } catch {
       this.#isFailing = true;
-    } finally {
-      timer.cancel();
     }
   }
 

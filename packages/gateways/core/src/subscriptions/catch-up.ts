@@ -1,8 +1,7 @@
 // Serves subscribers that lag, a few requests at a time and in turn: reads older records into the
 // cache, and checks that cached ones have not been deleted.
 
-import { ClusterError } from "@varve/model";
-import { type Clock, type Counter, sleep } from "@varve/runtime";
+import { type Clock, type Counter, sleep, withTimeout } from "@varve/runtime";
 import { FairQueue } from "../fairness/fair-queue.ts";
 import type { ChunkCache, FeedPartition } from "./chunk-cache.ts";
 import type { Feed } from "./feed.ts";
@@ -82,18 +81,13 @@ export class CatchUpReads {
    */
   async #attempt({ feed, partition, offset }: Read): Promise<unknown> {
     if (feed.isClosed || (offset !== "start" && partition.chunkAt(offset) !== undefined)) return undefined;
-    const deadline = new AbortController();
-    const timer = this.#clock.setTimer(readMsMax, () =>
-      deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "the read timed out")),
-    );
     try {
-      if (offset === "start") await this.#checkStart(feed, partition, deadline.signal);
-      else await this.#read(feed, partition, offset, deadline.signal);
+      await withTimeout(this.#clock, readMsMax, "the read timed out", undefined, (signal) =>
+        offset === "start" ? this.#checkStart(feed, partition, signal) : this.#read(feed, partition, offset, signal),
+      );
     } catch (error) {
       if (!isTransient(error)) return error;
       await sleep(this.#clock, retryMs);
-    } finally {
-      timer.cancel();
     }
     return undefined;
   }

@@ -4,7 +4,7 @@
 import type { Catalog, CatalogChange, CatalogEntry, CatalogOwner, CatalogWriteResult } from "@varve/api";
 import type { Gateway, ProtocolContext } from "@varve/gateway";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
-import { anySignal, type MemoryGate, sleep, untilAborted } from "@varve/runtime";
+import { anySignal, type MemoryGate, sleep, untilAborted, withTimeout } from "@varve/runtime";
 import { type ClaimHolder, type ClaimHost, isSameOwner, SessionClaim } from "./claim.ts";
 import { SessionMirror } from "./session-mirror.ts";
 import { SessionWriter } from "./session-writer.ts";
@@ -172,14 +172,9 @@ export class SessionStore implements ClaimHost {
   }
 
   /** The live nodes that serve MQTT and respond within `timeoutMs`, ascending. */
-  async promptServingNodes(timeoutMs: number): Promise<NodeId[]> {
-    const impatient = new AbortController();
-    const timer = this.#gateway.ports.clock.setTimer(timeoutMs, () =>
-      impatient.abort(new ClusterError("REQUEST_TIMED_OUT", "no response")),
-    );
-    const nodes = await this.servingNodes(impatient.signal);
-    timer.cancel();
-    return nodes;
+  promptServingNodes(timeoutMs: number): Promise<NodeId[]> {
+    const { clock } = this.#gateway.ports;
+    return withTimeout(clock, timeoutMs, "no response", undefined, (signal) => this.servingNodes(signal));
   }
 
   /**

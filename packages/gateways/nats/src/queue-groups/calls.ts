@@ -1,7 +1,8 @@
 // Calls between the NATS gateways of two nodes, with JSON in both directions.
 
 import type { Gateway } from "@varve/gateway";
-import { ClusterError, type NodeId } from "@varve/model";
+import type { NodeId } from "@varve/model";
+import { withTimeout } from "@varve/runtime";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -14,16 +15,10 @@ export async function callNode<Response>(
   request: unknown,
   timeoutMs: number,
 ): Promise<Response | undefined> {
-  const deadline = new AbortController();
-  const timer = ports.clock.setTimer(timeoutMs, () =>
-    deadline.abort(new ClusterError("REQUEST_TIMED_OUT", `node ${nodeId} did not respond within ${timeoutMs} ms`)),
-  );
-  try {
-    const response = await links.call(nodeId, service, encoder.encode(JSON.stringify(request)), deadline.signal);
-    return response && JSON.parse(decoder.decode(response));
-  } finally {
-    timer.cancel();
-  }
+  const call = (signal: AbortSignal) => links.call(nodeId, service, encoder.encode(JSON.stringify(request)), signal);
+  const message = `node ${nodeId} did not respond within ${timeoutMs} ms`;
+  const response = await withTimeout(ports.clock, timeoutMs, message, undefined, call);
+  return response && JSON.parse(decoder.decode(response));
 }
 
 export function serveJson<Request>(

@@ -1,7 +1,7 @@
 // Makes every node read a changed topic or schema before the change is confirmed. Publishes are validated against a
 // node's copy of the catalog, which lags, and a read stops the node from using an outdated row of it.
 
-import { ClusterError } from "@varve/model";
+import { withTimeout } from "@varve/runtime";
 import { decode } from "../wire/decode.ts";
 import { encode } from "../wire/encode.ts";
 import type { Registries } from "./registries.ts";
@@ -25,13 +25,8 @@ export function serveRefreshes({ gateway, topics, schemas }: Registries): Dispos
  */
 export async function refreshCopies({ gateway }: Registries, table: "topics" | "schemas", name: string): Promise<void> {
   const { links, nodeId, ports } = gateway;
-  const calls = new AbortController();
-  const timer = ports.clock.setTimer(refreshMsMax, () =>
-    calls.abort(new ClusterError("REQUEST_TIMED_OUT", "no response")),
-  );
   const others = links.liveNodes().filter((node) => node !== nodeId);
-  await Promise.allSettled(
-    others.map((node) => links.call(node, service, encode(notice, { table, name }), calls.signal)),
+  await withTimeout(ports.clock, refreshMsMax, "no response", undefined, (signal) =>
+    Promise.allSettled(others.map((node) => links.call(node, service, encode(notice, { table, name }), signal))),
   );
-  timer.cancel();
 }

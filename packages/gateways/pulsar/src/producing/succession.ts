@@ -3,7 +3,7 @@
 
 import type { Gateway, LocalBroker } from "@varve/gateway";
 import { ClusterError, type TopicId } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { type Timer, withTimeout } from "@varve/runtime";
 import type { LedPartition } from "../led-partition.ts";
 import { contenderOf, distance, mayBeDeadlocked, positionsIn, type Queue } from "./contenders.ts";
 import type { PartitionAccess } from "./partition-access.ts";
@@ -113,19 +113,17 @@ export class Succession {
     const { clock } = gateway.ports;
     const { topicId, topic } = place;
     const request: QueueRequest = { topicId, topic, idle: queue && { partition: id.partition, queue } };
-    const call = new AbortController();
-    const timer = clock.setTimer(callMsMax, () => call.abort(new ClusterError("REQUEST_TIMED_OUT", "no response")));
     try {
       const leader = broker.leaderOf({ topicId, partition: 0 });
       if (leader === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `${topic}-0 has no leader`);
-      const response = await gateway.links.call(leader.nodeId, service, encode(request), call.signal);
+      const response = await withTimeout(clock, callMsMax, "no response", undefined, (signal) =>
+        gateway.links.call(leader.nodeId, service, encode(request), signal),
+      );
       return response === undefined ? [] : decode<Queue>(response);
     } catch (error) {
       if (!(error instanceof ClusterError || gateway.node.signal.aborted)) throw error;
       this.#failedAtMs = clock.monotonicMs();
       return [];
-    } finally {
-      timer.cancel();
     }
   }
 }

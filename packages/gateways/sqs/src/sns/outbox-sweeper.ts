@@ -3,7 +3,7 @@
 
 import type { GatewayFinding, ProtocolContext } from "@varve/gateway";
 import { ClusterError, InvariantError } from "@varve/model";
-import { sleep, ThrottledLogger } from "@varve/runtime";
+import { sleep, ThrottledLogger, withTimeout } from "@varve/runtime";
 import type { SqsNode } from "../call.ts";
 import { sqsErrorOf } from "../errors.ts";
 import { sqsFindingsMax } from "../limits.ts";
@@ -103,12 +103,9 @@ export class OutboxSweeper {
   async #hasLowerSweeper(): Promise<boolean> {
     const { links, nodeId, ports } = this.#context.gateway;
     for (const other of links.liveNodes().filter((id) => id < nodeId)) {
-      const late = new AbortController();
-      const timer = ports.clock.setTimer(sweepMs, () =>
-        late.abort(new ClusterError("REQUEST_TIMED_OUT", `node ${other} has not responded`)),
+      const response = await withTimeout(ports.clock, sweepMs, `node ${other} has not responded`, undefined, (signal) =>
+        links.call(other, service, new Uint8Array(0), signal).catch(sqsErrorOf),
       );
-      const response = await links.call(other, service, new Uint8Array(0), late.signal).catch(sqsErrorOf);
-      timer.cancel();
       if (response instanceof Uint8Array) return true;
     }
     return false;
