@@ -1,10 +1,10 @@
 // Creates ACLs, and deletes them by filter.
 
-import type { Outcome } from "@varve/api";
+import { type Outcome, outcomeOf } from "@varve/api";
 import { aclFilterProblem, type MetadataImage, type MetadataRecord } from "@varve/metadata";
 import { type Acl, type AclFilter, aclKey, aclsMax, ClusterError, newAclProblem } from "@varve/model";
 import { AclFilterIndex } from "./acl-filter-index.ts";
-import { type Decision, outcomeOf } from "./decision.ts";
+import type { Decision } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
 /**

@@ -1,6 +1,6 @@
 // Defines a mirror, and applies what its brokers report of the source.
 
-import type { CopiedChange, MirrorChange, Outcome } from "@varve/api";
+import { type CopiedChange, type MirrorChange, type Outcome, outcomeOf } from "@varve/api";
 import {
   type CopiedRecord,
   copiedKeyOf,
@@ -35,7 +35,7 @@ import { createAcl } from "./alter-acls.ts";
 import { alterSettings } from "./alter-settings.ts";
 import { copyGrowths } from "./copy-growths.ts";
 import type { TopicDefaults } from "./create-topics.ts";
-import { type Decision, outcomeOf } from "./decision.ts";
+import type { Decision } from "./decision.ts";
 import { applyAction, beginPromotion, finishPromotion } from "./mirror-lifecycle.ts";
 import { Draft, followTopic } from "./mirrored-topics.ts";
 

@@ -1,6 +1,6 @@
 // Creates topics in request order. Each succeeds or fails independently.
 
-import type { NewTopic, Outcome, TopicSummary } from "@varve/api";
+import { type NewTopic, type Outcome, outcomeOf, type TopicSummary } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
 import { canCollide, effectiveSetting, mirrorsOf, replayAll, unifiedName } from "@varve/metadata";
 import type { TopicId } from "@varve/model";
@@ -13,7 +13,7 @@ import {
   validateTopicName,
 } from "@varve/model";
 import { removedTopicsMax, requestTopicsMax, topicsMax } from "../limits.ts";
-import { type Decision, outcomeOf } from "./decision.ts";
+import type { Decision } from "./decision.ts";
 import { checkAssignments } from "./manual-assignments.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
 import { expectedCount, place, placementOrder, upCount } from "./placement.ts";

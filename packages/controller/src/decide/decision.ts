@@ -1,9 +1,8 @@
 // The result of a controller operation, like KRaft's ControllerResult. Each operation is a pure
 // function from image and request to records and response.
 
-import type { Outcome } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
-import { failureOf, type Steps } from "@varve/model";
+import type { Steps } from "@varve/model";
 
 /**
  * The result of a controller operation: metadata records to append atomically, and the response to send once they
@@ -24,13 +23,4 @@ export type Decide<Response> = (image: MetadataImage) => Decision<Response> | St
 export function* decideInSteps<Response>(decide: Decide<Response>, image: MetadataImage): Steps<Decision<Response>> {
   const result = decide(image);
   return "records" in result ? result : yield* result;
-}
-
-/** Runs one item of a request, turning a `ClusterError` into a per-item failure. */
-export function outcomeOf<Value>(decide: () => Value): Outcome<Value> {
-  try {
-    return { kind: "ok", value: decide() };
-  } catch (error) {
-    return { kind: "failed", failure: failureOf(error) };
-  }
 }

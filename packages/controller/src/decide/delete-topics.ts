@@ -1,12 +1,12 @@
 // Deletes topics independently, in request order. Brokers delete a topic's data only on this
 // record.
 
-import type { DeletedTopic, Outcome, TopicReference } from "@varve/api";
+import { type DeletedTopic, type Outcome, outcomeOf, type TopicReference } from "@varve/api";
 import { deletionRecords, type MetadataImage, type MetadataRecord } from "@varve/metadata";
 import type { TopicId } from "@varve/model";
 import { ClusterError } from "@varve/model";
 import { requestTopicsMax } from "../limits.ts";
-import { type Decision, outcomeOf } from "./decision.ts";
+import type { Decision } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
 
 /**

@@ -1,10 +1,10 @@
 // Runs a multi-partition request in order. Each partition succeeds or fails independently.
 
-import type { Outcome } from "@varve/api";
+import { type Outcome, outcomeOf } from "@varve/api";
 import type { MetadataImage, MetadataRecord, PartitionState, TopicImage } from "@varve/metadata";
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
 import { requestPartitionsMax } from "../limits.ts";
-import { type Decision, outcomeOf } from "./decision.ts";
+import type { Decision } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
 import { changedPartition, type PartitionChange, type PartitionRules, rulesFor } from "./partition-change.ts";
 

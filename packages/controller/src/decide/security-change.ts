@@ -1,10 +1,10 @@
 // What the changes to users, ACLs and quotas share: the request limit, and their order.
 
-import type { Outcome } from "@varve/api";
+import { type Outcome, outcomeOf } from "@varve/api";
 import { type MetadataImage, type MetadataRecord, replay } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
 import { requestSecurityChangesMax } from "../limits.ts";
-import { type Decision, outcomeOf } from "./decision.ts";
+import type { Decision } from "./decision.ts";
 
 /**
  * Checks the size of a request that changes users, ACLs or quotas.

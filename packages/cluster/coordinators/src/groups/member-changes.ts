@@ -1,11 +1,11 @@
 // Schedules the joins and leaves of one shard. Each runs the assignor over its whole group, so a
 // large group collects them for a moment and rebalances once. All of them run in short steps.
 
+import { outcomeOf } from "@varve/api";
 import type { Clock } from "@varve/runtime";
 import { StepQueue } from "../shard/index.ts";
 import type { MemberChange } from "./decide/change-members.ts";
 import { largeGroupSizeMin } from "./limits.ts";
-import { outcomeOf } from "./outcome.ts";
 import type { Group, Groups } from "./state.ts";
 
 /**

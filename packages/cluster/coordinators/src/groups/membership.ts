@@ -9,6 +9,7 @@ import {
   joinEpoch,
   type LeavingMember,
   type Outcome,
+  outcomeOf,
   type PartitionRestore,
   type Rebalance,
   staticLeaveEpoch,
@@ -29,7 +30,6 @@ import { repairMembership } from "./decide/repair.ts";
 import { requireSubscription, validateHeartbeat } from "./decide/validate.ts";
 import { type AdmissionContext, admitGroup } from "./group-admission.ts";
 import { MemberChanges } from "./member-changes.ts";
-import { outcomeOf } from "./outcome.ts";
 import { assignedTopics } from "./queries.ts";
 import type { GroupRecord } from "./records/record.ts";
 import { Session } from "./session.ts";

@@ -4,14 +4,15 @@
 // A group is written when its phase changes, not on every join. The stored member list can thus
 // trail during a rebalance, but it is empty exactly when the group is.
 
-import type {
-  JoinGroupRequest,
-  JoinGroupResponse,
-  LeavingMember,
-  MemberGeneration,
-  Outcome,
-  SyncGroupRequest,
-  SyncGroupResponse,
+import {
+  type JoinGroupRequest,
+  type JoinGroupResponse,
+  type LeavingMember,
+  type MemberGeneration,
+  type Outcome,
+  outcomeOf,
+  type SyncGroupRequest,
+  type SyncGroupResponse,
 } from "@varve/api";
 import { failureOf } from "@varve/model";
 import { type Clock, EntityAmounts, sleep, type Timer } from "@varve/runtime";
@@ -27,7 +28,6 @@ import {
 } from "../limits.ts";
 import { collectMsOf } from "../member-changes.ts";
 import { retryBackoffMs } from "../membership.ts";
-import { outcomeOf } from "../outcome.ts";
 import type { GroupRecord } from "../records/record.ts";
 import {
   type Group,

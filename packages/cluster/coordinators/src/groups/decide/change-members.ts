@@ -1,9 +1,8 @@
 // Adds and removes many members with one rebalance.
 
-import type { MemberSettings, RebalanceCause } from "@varve/api";
+import { type MemberSettings, outcomeOf, type RebalanceCause } from "@varve/api";
 import type { Decision } from "../../shard/index.ts";
 import { groupTopicsMax } from "../limits.ts";
-import { outcomeOf } from "../outcome.ts";
 import type { GroupRecord } from "../records/record.ts";
 import type { Group } from "../state.ts";
 import type { DecisionContext } from "./context.ts";

@@ -1,11 +1,10 @@
 // Commits the offsets of a Kafka client. As in Kafka, a member of the current generation or epoch
 // may commit any partition, and each partition succeeds or fails alone.
 
-import type { MemberGeneration, NamedOffset, Outcome } from "@varve/api";
+import { type MemberGeneration, type NamedOffset, type Outcome, outcomeOf } from "@varve/api";
 import { ClusterError, type Offset, partitionKey } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { ClassicGroup } from "../classic/classic-group.ts";
-import { outcomeOf } from "../outcome.ts";
 import type { OffsetRecord } from "../records/record.ts";
 import { type Groups, groupOrNew, isClassic } from "../state.ts";
 import { checkCommit, checkCommitSize } from "./commit-offsets.ts";

@@ -1,7 +1,7 @@
 // Deletes offsets and groups, on request or by expiry (KIP-211). Every prefix of the records is a
 // valid state, so a large deletion can span batches.
 
-import type { CommittedOffset, NamedPartition, Outcome, TopicPartitions } from "@varve/api";
+import { type CommittedOffset, type NamedPartition, type Outcome, outcomeOf, type TopicPartitions } from "@varve/api";
 import { pipelineTopicOf } from "@varve/metadata";
 import {
   ClusterError,
@@ -14,7 +14,6 @@ import {
 import type { Decision } from "../../shard/index.ts";
 import { byTopic, flatten } from "../assignment.ts";
 import { consumerProtocolType, decodeSubscription } from "../classic/consumer-protocol.ts";
-import { outcomeOf } from "../outcome.ts";
 import type { GroupRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers, requireNoMembers } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
