@@ -2,10 +2,10 @@
 // partitions, and by the committed offsets in the others.
 
 import { ClusterError } from "@varve/model";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import type { OwnWaits } from "../../connection/waits/wait-reporter.ts";
 import type { ReadProgress, TopicPlace } from "../consumer/growth-gate.ts";
 import type { PartitionPosition } from "../consumer/position.ts";
-import { fetchOffsets } from "../group-admin/queries.ts";
 import type { Ownership, OwnershipHost } from "./ownership.ts";
 
 /** The least time between two lookups of the group's offsets. */
@@ -62,8 +62,7 @@ export class GrowthProgress implements ReadProgress {
     this.#nextLookUpMs = Number.POSITIVE_INFINITY;
     const offsets = this.#offsets;
     try {
-      for (const { topic, partition, offset } of await (options.readPositions?.() ??
-        fetchOffsets(context, options.group, closing))) {
+      for (const { topic, partition, offset } of await (options.readPositions?.() ?? this.#committed())) {
         const name = `${topic}-${partition}`;
         offsets.set(name, Math.max(offset, offsets.get(name) ?? 0));
       }
@@ -71,5 +70,16 @@ export class GrowthProgress implements ReadProgress {
       if (!(error instanceof ClusterError || closing.aborted)) this.#member.fail(error);
     }
     this.#nextLookUpMs = context.ports.clock.monotonicMs() + lookUpIntervalMs;
+  }
+
+  async #committed(): Promise<(TopicPartition & { readonly offset: number })[]> {
+    const { context, options, closing: signal } = this.#member;
+    const offsets = await context.coordinators.call(
+      options.group,
+      "fetching offsets",
+      (groups, within) => groups.fetchOffsets(options.group, undefined, within),
+      { signal },
+    );
+    return offsets.map(({ topicName, id, offset }) => ({ topic: topicName, partition: id.partition, offset }));
   }
 }
