@@ -289,6 +289,8 @@ export class Simulation implements WorkloadHost {
         return this.#corruption.has(id.topicId, id.partition) || !this.#isGuaranteed(partitionKey(id));
       },
       mayBeStale: () => this.servers.length > 1 && !this.#isStable,
+      partitionCountOf: ({ topicId }) =>
+        (topicId && this.observer.committed?.image.topics.get(topicId)?.partitions.size) || 0,
       isDroppedEverywhere: (topicId) =>
         this.servers.every(({ view }) => view?.broker?.metadata.image.topics.has(topicId) !== true),
       isAppliedEverywhere: ({ topicId }, durability) =>

@@ -60,6 +60,8 @@ class Sender {
   readonly #plan: ProducerPlan;
   #producer: Producer;
   #number: number;
+  /** By topic id, a partition count that the client is known to have learnt. */
+  readonly #knownCounts = new Map<Topic["topicId"], number>();
 
   constructor(context: ClientContext, varve: Varve, plan: ProducerPlan) {
     this.#context = context;
@@ -89,7 +91,15 @@ class Sender {
     for (const { value, timestampMs } of planned)
       if (timestampMs !== undefined) shared.timestamps.set(value, timestampMs);
     invoke(shared, process, operation);
-    const value = await Promise.all(await this.#submitAll(topic, planned));
+    const { topicId } = topic;
+    const countBefore = shared.partitionCountOf(topic);
+    let value = await Promise.all(await this.#submitAll(topic, planned));
+    const keyOf = (send: Send) => recordOf(send.value, 0).key;
+    if (isPlaced && shared.partitionCountOf(topic) > (this.#knownCounts.get(topicId) ?? topic.plan.partitionCount))
+      value = value.map((send) => ({ ...send, movedKey: keyOf(send) }));
+    // A leader acks a keyed record only under the current count.
+    if (value.some((send) => send.outcome === "ok" && keyOf(send) !== null))
+      this.#knownCounts.set(topicId, countBefore);
     const type = value.every(({ outcome }) => outcome === "ok")
       ? "ok"
       : value.every(({ outcome }) => outcome === "fail")

@@ -21,6 +21,8 @@ export interface SharedState {
   mayBeStale(): boolean;
   /** Whether every running broker has dropped the topic. */
   isDroppedEverywhere(topicId: TopicId): boolean;
+  /** The topic's partition count in the committed metadata; 0 if it does not exist. */
+  partitionCountOf(topic: Topic): number;
   /** Whether every running broker has applied this durability setting. */
   isAppliedEverywhere(topic: Topic, durability: TopicConfig["durability"]): boolean;
   /** Partitions without a leader or an eligible replica after healing, whose faults exceeded their guarantee. */

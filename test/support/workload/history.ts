@@ -19,6 +19,11 @@ export interface Send {
   readonly outcome: SendOutcome;
   /** The partitioner chose the partition, so an unacked value may be in any of them. */
   readonly isPlaced?: boolean;
+  /**
+   * The record's own key, if its producer may have placed it again because the topic has grown. Within its call, it
+   * is then in order only with the records of that key.
+   */
+  readonly movedKey?: string | null;
   /** Set for CreateTime topics. */
   readonly timestampMs?: number;
   readonly error?: string;

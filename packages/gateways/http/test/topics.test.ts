@@ -54,7 +54,8 @@ test("settings are set and reset, partitions added, and the topic deleted", asyn
   ).toBe(204);
   const { settings } = (await call("GET /v1/topics/life/settings")).json;
   expect(settings.filter(({ isSet }) => isSet)).toMatchObject([{ key: "cleanup.policy", value: "compact" }]);
-  expect((await call("POST /v1/topics/life/partitions", { partitions: 2 })).status).toBe(204);
+  expect((await call("POST /v1/topics/life/partitions", { partitions: 2 })).json.detail).toContain("is compacted");
+  expect((await call("POST /v1/topics/life/partitions", { partitions: 2, force: true })).status).toBe(204);
   expect((await call("POST /v1/topics/life/records", { key: "k", value: 1, partition: 1 })).json.records).toEqual([
     { partition: 1, offset: 0 },
   ]);

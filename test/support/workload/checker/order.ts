@@ -53,14 +53,15 @@ export function checkSendOrder(prepared: Prepared, versions: Versions, report: R
     // A value that is known at no offset says nothing about order: Jepsen's rule, "delta counts as 1".
     if ((send.isPlaced && send.outcome !== "ok") || versions.settled.get(send.key)?.index(send.value) === undefined)
       continue;
-    const series = `${send.producer} ${send.key}`;
+    if (send.movedKey === null) continue;
+    const series = `${send.producer} ${send.key} ${send.movedKey ?? ""}`;
     const before = last.get(series);
     last.set(series, send);
     if (before === undefined) continue;
     const step = distance(versions, send.key, before.value, send.value);
     const isInside = before.call === send.call;
     const where = `producer ${send.producer} sent value ${before.value} before value ${send.value}`;
-    if (step > 1 && isInside) report("int-send-skip", send.key, where);
+    if (step > 1 && isInside && send.movedKey === undefined) report("int-send-skip", send.key, where);
     if (step < 1) report(isInside ? "int-nonmonotonic-send" : "nonmonotonic-send", send.key, where);
   }
 }

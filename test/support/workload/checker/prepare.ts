@@ -35,6 +35,7 @@ export interface SentValue extends Span {
   readonly offset: number | null;
   readonly outcome: SendOutcome;
   readonly isPlaced?: boolean;
+  readonly movedKey?: string | null;
   readonly timestampMs?: number;
   readonly acks: Acks;
   readonly isIdempotent: boolean;
