@@ -93,6 +93,10 @@ describe.skipIf(server === undefined)("on a real server", { timeout }, () => {
     await pool.query("CREATE DATABASE original");
     const seed = poolOf("original");
     const shop = await openShop(varve, seed);
+    // Without a row of the sink, the copy's sink would stop for missing positions once the original has committed.
+    const earlier = shop.sink({}, shop.copy, varve, seed);
+    await earlier.ready();
+    await stop(earlier);
     await seed.end();
     await pool.query("CREATE DATABASE staging TEMPLATE original");
     const [original, staging] = [poolOf("original"), poolOf("staging")];
@@ -107,6 +111,7 @@ describe.skipIf(server === undefined)("on a real server", { timeout }, () => {
     runs.push(shop.relay(varve, original), shop.sink({}, shop.copy, varve, original));
     await order(1);
     await expect.poll(() => shop.stored(), patiently).toEqual([0, 1]);
+    await expect.poll(async () => (await varve.admin.groups.lag(shop.sinkName.id)).lag, patiently).toBe(0);
     runs.push(shop.sink({}, shop.copy, varve, staging));
     await shop.untilError(/has a member that is no sink of this database/);
     await Promise.all(runs.map(stop));
