@@ -7,7 +7,7 @@ import { closeAtShutdown, createTopics, read, removeAll } from "./resources.ts";
 
 const keyCount = 5;
 const config = { "cleanup.policy": "compact", "segment.ms": 2_000, "min.cleanable.dirty.ratio": 0 };
-/** It outlasts a seed's pauses. */
+/** The compaction lag, which outlasts a seed's pauses. */
 const lagMs = 100 * 86_400_000;
 
 const countOf = (value: string) => Number(value.split("-")[1]);
