@@ -70,13 +70,12 @@ function signal(servers: readonly SupervisedServer[]): readonly SupervisedServer
 }
 
 test.each([
-  ["all partitions", "readiness", partitions, 1],
-  ["all partitions", "only the end of each startup", partitions, 1],
-  // With about half of all seeds, one write of this case waits 1.1 to 1.2 s.
-  ["one partition", "readiness", 1, 3],
-])("a rolling restart with a backlog in %s that follows %s stalls no write", (_, follows, spread, seed) =>
+  ["all partitions", "readiness", partitions],
+  ["all partitions", "only the end of each startup", partitions],
+  ["one partition", "readiness", 1],
+])("a rolling restart with a backlog in %s that follows %s stalls no write", (_, follows, spread) =>
   inSmallCluster(
-    seed,
+    1,
     3,
     async (small) => {
       const { world, servers } = small;

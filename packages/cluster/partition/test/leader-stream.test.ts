@@ -249,6 +249,13 @@ describe("beside partitions that catch up outside the ISR", () => {
     expect(await grant(large)).toEqual([`1: ${large}`]);
   });
 
+  test("an in-sync partition finds credit that they have left", async () => {
+    const { append, grant } = await catchingUp(2);
+    expect(await grant(large + 2 * batchBytes)).toEqual([`1: ${large}`]);
+    append(0);
+    expect(await grant(0)).toEqual([`0: ${batchBytes}`]);
+  });
+
   test("an in-sync partition that fills the link still leaves them turns", async () => {
     const { append, grant } = await catchingUp(2);
     for (let batch = 0; batch < 20; batch += 1) append(0, large);

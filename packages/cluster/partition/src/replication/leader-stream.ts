@@ -42,6 +42,11 @@ export const coldReadsMax = 4;
 /** The most credit (bytes that the leader may send) that a follower can accumulate. */
 export const replicationCreditBytesMax = 67_108_864;
 /**
+ * The credit that a catch-up leaves, so that a write does not wait for the follower's next grant. A catch-up needs
+ * twice as much to go on, and a follower grants more before the leader is left with less than that.
+ */
+const reservedCreditBytes = linkWindowBytesMin / 4;
+/**
  * The most unsent responses on one replication stream. The limit guards against a follower that keeps sending its
  * log positions but never reads.
  */
@@ -322,7 +327,11 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
 
   #flush(): void {
     // A sender that still lags is re-queued, and this loop visits it again.
-    while (this.#queue.size > 0 && this.#hasCredit) this.#serve(this.#queue.take()!);
+    while (this.#hasCredit) {
+      const sender = this.#queue.take(this.#creditBytes > 2 * reservedCreditBytes);
+      if (sender === undefined) break;
+      this.#serve(sender);
+    }
     while (!this.#isFull && !this.#isClosed && (this.#responses.length > 0 || this.#message.length > 0)) this.#send();
   }
 
@@ -353,7 +362,9 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
         replicationMessageBytesMax,
         admittedBytes,
         config["segment.bytes"],
-        Math.max(this.#creditBytes, linkWindowBytesMin),
+        sender.isAwaited
+          ? Math.max(this.#creditBytes, linkWindowBytesMin)
+          : Math.max(this.#creditBytes - reservedCreditBytes, reservedCreditBytes),
       );
       const read = log.read(sender.next, bytesMax, log.logEnd, "pooled");
       if (read instanceof Promise) void this.#fetch(sender, read);

@@ -47,10 +47,11 @@ export class SenderQueue {
   /**
    * Removes and returns the partition to send next. Those whose commits wait for the follower come first, unless
    * one that is only catching up is overdue.
+   * @param hasSpareCredit whether one that is only catching up may be served before it is overdue.
    */
-  take(): ReplicaSender | undefined {
+  take(hasSpareCredit = true): ReplicaSender | undefined {
     const isCatchUpDue = this.#catchingUp.size > 0 && this.#awaitedBytes >= awaitedBytesMax;
-    const senders = isCatchUpDue || this.#awaited.size === 0 ? this.#catchingUp : this.#awaited;
+    const senders = isCatchUpDue || (hasSpareCredit && this.#awaited.size === 0) ? this.#catchingUp : this.#awaited;
     if (senders === this.#catchingUp) this.#awaitedBytes = 0;
     const [sender] = senders;
     if (sender !== undefined) senders.delete(sender);
