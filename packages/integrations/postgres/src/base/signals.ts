@@ -10,6 +10,9 @@ export function sleep(durationMs: number, signal: AbortSignal): Promise<void> {
   return setTimeout(durationMs, undefined, { signal }).catch(() => signal.throwIfAborted());
 }
 
+/** Shared, since the stack trace of a new error would cost each transaction more than its timers do. */
+const disposed = new DOMException("This operation was aborted", "AbortError");
+
 /** An `AbortController` that also aborts with any of its parent signals, and when it is disposed. */
 export class Scope extends AbortController implements Disposable {
   readonly #parents: readonly AbortSignal[];
@@ -24,6 +27,6 @@ export class Scope extends AbortController implements Disposable {
 
   [Symbol.dispose](): void {
     for (const parent of this.#parents) parent.removeEventListener("abort", this.#follow);
-    this.abort();
+    this.abort(disposed);
   }
 }

@@ -60,20 +60,21 @@ export class Positions {
    * @throws {PositionMoved} unless the stored position is `from`.
    */
   async move({ run }: Session, from: Position | undefined, to: Position): Promise<void> {
-    const given = `json_to_record($1::text::json) AS given(sink text, topic text, partition integer, "topicId" text,
-      next bigint, "leaderEpoch" integer, stored json)`;
+    // Every library passes text alike, and PostgreSQL plans this faster than a join with a JSON record.
+    const values = [this.#sinkId, to.topic, to.partition, to.topicId, to.next, to.leaderEpoch ?? ""].map(String);
+    const [key, position] = [
+      "$1::text, $2::text, $3::text::integer",
+      "$4::text, $5::text::bigint, nullif($6::text, '')::integer",
+    ];
     const sql =
       from === undefined
         ? `INSERT INTO ${this.#table} (sink, topic, partition, topic_id, next_offset, leader_epoch)
-           SELECT sink, topic, partition, "topicId", next, "leaderEpoch" FROM ${given}
-           WHERE EXISTS (SELECT FROM ${this.#table} p WHERE p.sink = given.sink AND p.topic = '') ON CONFLICT DO NOTHING`
-        : `UPDATE ${this.#table} p SET topic_id = "topicId", next_offset = next, leader_epoch = "leaderEpoch" FROM ${given}
-           WHERE (p.sink, p.topic, p.partition) = (given.sink, given.topic, given.partition)
-             AND (topic_id, next_offset, leader_epoch) IS NOT DISTINCT FROM
-               (given.stored->>'topicId', (given.stored->>'next')::bigint, (given.stored->>'leaderEpoch')::integer)`;
-    const rows = await run(`${sql} RETURNING 'true' AS json`, [
-      JSON.stringify({ ...to, sink: this.#sinkId, stored: from }),
-    ]);
+           SELECT ${key}, ${position} WHERE EXISTS (SELECT FROM ${this.#table} WHERE sink = $1 AND topic = '')
+           ON CONFLICT DO NOTHING`
+        : `UPDATE ${this.#table} SET (topic_id, next_offset, leader_epoch) = (${position})
+           WHERE (sink, topic, partition) = (${key}) AND concat(topic_id, ' ', next_offset, ' ', leader_epoch) = $7::text`;
+    if (from !== undefined) values.push(`${from.topicId} ${from.next} ${from.leaderEpoch ?? ""}`);
+    const rows = await run(`${sql} RETURNING 'true' AS json`, values);
     if (rows.length === 0) throw new PositionMoved(`the stored position in ${nameOf(to)} has changed`);
   }
 
