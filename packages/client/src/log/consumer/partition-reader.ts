@@ -6,18 +6,17 @@ import { Backoff, turn } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { DamagedRecordsError } from "../../base/errors/errors.ts";
 import { consumerBounds, withDefaults } from "../../base/options/options.ts";
-import { withDeadline } from "../../base/retries/deadline.ts";
 import { RetryState } from "../../base/retries/retry-state.ts";
 import type { ClientContext, Heap } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
-import { listPositions } from "../../connection/routing/list-positions.ts";
 import { assign, type ResolvedAssignment, resolveAssignments, startIndependently } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch, type OnDamage } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import { Fetcher } from "./fetcher.ts";
-import { GrowthGate, ownProgress, type TopicPlace } from "./growth-gate.ts";
+import { type OpenReader, probeFormerEnd } from "./former-end.ts";
+import { GrowthGate, ownProgress } from "./growth-gate.ts";
 import { endLookup, type Located, locate, locateStarts, type Place, type PlacedPartition } from "./locator.ts";
 import { awaitEnd } from "./pending-end.ts";
 import { type Resolved, resolveRange } from "./places.ts";
@@ -42,8 +41,6 @@ export interface AddedPartition extends TopicPartition, Located {
 /** Where `until` stops reading a partition, if it does. "pending" if that end is unknown below min ISR. */
 export type ReadEnd = Offset | "pending" | undefined;
 
-const probeMsMax = 5_000;
-const probeBytesMax = 65_536;
 const noLease: ResponseLease = { hold: () => {}, release: () => {} };
 
 export class PartitionReader implements BatchSource {
@@ -110,10 +107,14 @@ export class PartitionReader implements BatchSource {
     const progress = this.#group?.progress ?? ownProgress(this.positions);
     this.#gate = new GrowthGate(context, progress, {
       released: () => this.#fetcher.schedule(),
-      probeEnd: (place, from) =>
-        withDeadline(context.ports.clock, probeMsMax, "reading a former partition", this.#ending.signal, (signal) =>
-          this.#probeEnd(place, from, signal),
-        ),
+      probeEnd: (place, from) => {
+        const isRead = this.positions.some(
+          ({ topic, partition }) => topic === place.topic && partition === place.partition,
+        );
+        const open: OpenReader = (assignment, limits) =>
+          new PartitionReader(context, [assignment], { ...limits, isolation: options.isolation }, () => {});
+        return probeFormerEnd(context, place, from, isRead ? undefined : open, this.#ending.signal);
+      },
     });
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
@@ -352,31 +353,6 @@ export class PartitionReader implements BatchSource {
       compression: this.#context.ports.compression,
       onDamage,
     });
-  }
-
-  async #probeEnd({ topic, partition, end: point }: TopicPlace, from: number, signal: AbortSignal): Promise<number> {
-    const context = this.#context;
-    const offsetAt = async (position: "earliest" | "latest") =>
-      (await listPositions(context, [{ topic, partition, position }], signal))[0]!.offset!;
-    const { isMirrored } = await context.metadata.resolveFresh(topic, signal);
-    // A mirror may not have copied up to the point yet.
-    const end = isMirrored ? point : Math.min(point, await offsetAt("latest"));
-    // This reader may still hold records that the log has deleted.
-    if (this.positions.some((own) => own.topic === topic && own.partition === partition)) return end;
-    let offset = Math.max(from, await offsetAt("earliest")) as Offset;
-    const options = { isolation: this.#options.isolation, partitionMaxBytes: probeBytesMax };
-    const reader = new PartitionReader(context, [{ topic, partition, from: { offset } }], options, () => {});
-    try {
-      while (offset < end) {
-        const batch = (await reader.take(undefined, signal))!;
-        const [record] = batch;
-        if (record !== undefined && record.offset < end) return end;
-        offset = batch.nextOffset;
-      }
-      return from;
-    } finally {
-      reader.close();
-    }
   }
 
   #skipTo(position: PartitionPosition, nextOffset: Offset): void {
