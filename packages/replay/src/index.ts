@@ -9,6 +9,7 @@ export { ReplayError, type ReplayErrorKind } from "./error.ts";
 export { compileFilter, type FilterFailures, type RecordFilter } from "./filter.ts";
 export { planReplay, type ReplayPlan } from "./plan.ts";
 export { type ReplayResult, type RunOptions, runReplay } from "./run.ts";
-export type { Bound, Handler, ReplaySpec, ReplayTarget, Selection } from "./spec.ts";
+export type { Bound, Selection } from "./selection.ts";
+export type { Handler, ReplaySpec, ReplayTarget } from "./spec.ts";
 export type { TypedReplaySpec, TypedSelection } from "./typed.ts";
 export { verifyReplay } from "./verify.ts";

@@ -4,7 +4,7 @@ import type { Isolation, Place, TopicDescription, TopicId } from "@varve/client"
 import { resolveLogPlace } from "@varve/client/tooling";
 import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
-import type { Bound, Selection } from "./spec.ts";
+import type { Bound, Selection } from "./selection.ts";
 
 export interface PartitionRange {
   readonly partition: number;

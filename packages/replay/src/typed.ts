@@ -8,7 +8,8 @@ import {
   type TopicRef,
   topicName,
 } from "@varve/client";
-import type { Handler, HandlerTarget, ReplaySpec, ReplayTarget, Selection, TopicTarget } from "./spec.ts";
+import type { Selection } from "./selection.ts";
+import type { Handler, HandlerTarget, ReplaySpec, ReplayTarget, TopicTarget } from "./spec.ts";
 
 export interface TypedSelection<T extends TopicRef = TopicRef> extends Omit<Selection, "topic"> {
   readonly topic: T;

@@ -2,7 +2,8 @@
 
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, isolationFlags } from "../../definition/flag-tables.ts";
-import { checkpointFlags, deliveryFlags, diffFlags, reportFlags, runFlags, selectionFlags } from "./flags.ts";
+import { checkpointFlags, deliveryFlags, reportFlags, runFlags } from "./flags.ts";
+import { diffFlags, selectionFlags } from "./selection-flags.ts";
 
 const common = { ...formatFlags, ...connectionFlags, ...selectionFlags, ...isolationFlags };
 const shared = ["format", "bootstrap", "timeout", "state-dir"];

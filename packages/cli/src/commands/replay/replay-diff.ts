@@ -4,9 +4,10 @@ import { type Bound, diffTopics } from "@varve/replay";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { rethrow } from "./errors.ts";
-import type { diffFlags, reportFlags, SelectionFlags } from "./flags.ts";
+import type { reportFlags } from "./flags.ts";
 import { printReport } from "./print.ts";
-import { parseBound, selectionOf } from "./spec.ts";
+import { parseBound, selectionOf } from "./selection.ts";
+import type { diffFlags, SelectionFlags } from "./selection-flags.ts";
 
 export async function run(
   invocation: Invocation<SelectionFlags & typeof diffFlags & typeof reportFlags>,

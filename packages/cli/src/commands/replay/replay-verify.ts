@@ -4,9 +4,11 @@ import { verifyReplay } from "@varve/replay";
 import { withCluster } from "../../connecting/connection.ts";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { rethrow } from "./errors.ts";
-import type { checkpointFlags, reportFlags, SelectionFlags } from "./flags.ts";
+import type { checkpointFlags, reportFlags } from "./flags.ts";
 import { printReport } from "./print.ts";
-import { selectionOf, stateDirectoryOf } from "./spec.ts";
+import { selectionOf } from "./selection.ts";
+import type { SelectionFlags } from "./selection-flags.ts";
+import { stateDirectoryOf } from "./spec.ts";
 
 export async function run(
   invocation: Invocation<SelectionFlags & typeof checkpointFlags & typeof reportFlags>,

@@ -3,38 +3,12 @@
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { Bound, Handler, ReplaySpec, ReplayTarget, Selection } from "@varve/replay";
+import type { Handler, ReplaySpec, ReplayTarget } from "@varve/replay";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { rejectDirectory } from "../../failures/failure.ts";
-import { parsePartitions } from "../../parsing/ids.ts";
-import { parsePosition } from "../../parsing/positions.ts";
 import { printable } from "../../terminal/table.ts";
-import type { checkpointFlags, PlanFlags, SelectionFlags } from "./flags.ts";
-
-/**
- * Parses a replay's --from or --until. A relative time stays relative, so that the same command names the same
- * replay later.
- */
-export function parseBound(flag: string, text: string): Bound {
-  if (text.startsWith("group:")) return { group: text.slice("group:".length) };
-  const nowMs = Date.now();
-  const place = parsePosition(flag, text, nowMs);
-  if (typeof place === "string" || !("timestamp" in place) || /^\s*\d/.test(text)) return place;
-  // The parser clamps at the Unix epoch, and that does not move with the clock.
-  return place.timestamp <= 0 ? { timestamp: 0 } : { agoMs: nowMs - place.timestamp };
-}
-
-export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Selection {
-  return {
-    topic: args[0]!,
-    from: parseBound("--from", flags.from),
-    until: parseBound("--until", flags.until),
-    partitions: parsePartitions(flags.partition),
-    where: flags.where,
-    isolation: flags.isolation,
-    skipExpired: flags["skip-expired"],
-  };
-}
+import type { checkpointFlags, PlanFlags } from "./flags.ts";
+import { selectionOf } from "./selection.ts";
 
 export function stateDirectoryOf({ flags, environment }: Invocation<typeof checkpointFlags>): string {
   return (

@@ -1,0 +1,32 @@
+// Turns the selection flags into the library's options.
+
+import type { Bound, Selection } from "@varve/replay";
+import type { Invocation } from "../../definition/command.ts";
+import { parsePartitions } from "../../parsing/ids.ts";
+import { parsePosition } from "../../parsing/positions.ts";
+import type { SelectionFlags } from "./selection-flags.ts";
+
+/**
+ * Parses a replay's --from or --until. A relative time stays relative, so that the same command names the same
+ * replay later.
+ */
+export function parseBound(flag: string, text: string): Bound {
+  if (text.startsWith("group:")) return { group: text.slice("group:".length) };
+  const nowMs = Date.now();
+  const place = parsePosition(flag, text, nowMs);
+  if (typeof place === "string" || !("timestamp" in place) || /^\s*\d/.test(text)) return place;
+  // The parser clamps at the Unix epoch, and that does not move with the clock.
+  return place.timestamp <= 0 ? { timestamp: 0 } : { agoMs: nowMs - place.timestamp };
+}
+
+export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Selection {
+  return {
+    topic: args[0]!,
+    from: parseBound("--from", flags.from),
+    until: parseBound("--until", flags.until),
+    partitions: parsePartitions(flags.partition),
+    where: flags.where,
+    isolation: flags.isolation,
+    skipExpired: flags["skip-expired"],
+  };
+}
