@@ -4,6 +4,7 @@
 import type { Varve } from "@varve/client";
 import { byteLengthOf } from "@varve/runtime";
 import { type Directory, openExisting, openOrCreate, writeAt } from "./context.ts";
+import type { RejectedRecord, UnsentRecords } from "./deliveries.ts";
 import { ReplayError } from "./error.ts";
 import { cleanUpExchange, exchange } from "./exchange.ts";
 import { Hash } from "./hash.ts";
@@ -16,7 +17,7 @@ export interface ReplayCounts {
   written: number;
   /** Bytes of the written keys and values. */
   bytes: number;
-  /** The number of records that the filter left out, including those that it could not evaluate. */
+  /** The number of records that the filter left out or could not evaluate, and of redriven copies that were skipped. */
   filtered: number;
   /** The number of offsets skipped because retention had deleted them. */
   expired: number;
@@ -32,6 +33,9 @@ export interface Checkpoint {
   readonly range: TopicRange;
   /** The offsets that are left to read after the records in `step`. */
   readonly remaining: readonly PartitionRange[];
+  /** The progress beyond the start of `remaining`, where records have finished out of order. */
+  readonly unsent?: readonly UnsentRecords[];
+  readonly rejected?: readonly RejectedRecord[];
   readonly counts: ReplayCounts;
   readonly isFinished: boolean;
   /** The warnings about the records that have been copied so far. A rerun and a verification repeat them. */

@@ -6,6 +6,7 @@ import { invariant } from "@varve/model";
 import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
 import { type Checkpoint, commitCheckpoint, type ReplayCounts, saveCheckpoint, stageCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
+import { Deliveries, type RejectedRecord, type UnsentRecords } from "./deliveries.ts";
 import { EncodedRecords } from "./encoded-records.ts";
 import { eraOf } from "./era.ts";
 import { FlowRuns } from "./flow-runs.ts";
@@ -13,10 +14,11 @@ import { readByTimestamp } from "./merge.ts";
 import { Pacer } from "./pacer.ts";
 import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
 import { endsOf, type FetchedSlice, readRange, type Slice } from "./reader.ts";
+import { originalOf } from "./redriven.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { Sink } from "./targets/target.ts";
-import { compactionWarnings, orphanWarning, splitFlowWarning } from "./warnings.ts";
+import { compactionWarnings, orphanWarning, rejectionWarnings, splitFlowWarning } from "./warnings.ts";
 
 export interface ReplayProgress extends Readonly<ReplayCounts> {
   /** The number of offsets in the replay's range. */
@@ -32,6 +34,9 @@ interface CopyOptions {
   readonly remaining: readonly PartitionRange[];
   /** The replay's totals so far, which the loop updates in place. */
   readonly counts: ReplayCounts;
+  /** The records that have been set aside, which the loop also updates in place. */
+  readonly rejected: RejectedRecord[];
+  readonly unsent: readonly UnsentRecords[];
   readonly sink: Sink;
   readonly directory: Directory | undefined;
   /** Aborts the replay's signal, so that a failed write interrupts reading and pacing. */
@@ -66,6 +71,8 @@ export class CopyLoop {
    */
   readonly #slicer: TimeSlicer;
   readonly #pacer: Pacer | undefined;
+  /** Holds the records on their way to a target that takes several at once. */
+  readonly #deliveries: Deliveries | undefined;
   /** By source partition, the first offset that has not been handed to the target. */
   readonly #next: number[] = [];
   readonly #startedMs: number;
@@ -96,6 +103,10 @@ export class CopyLoop {
     this.#startedMs = this.#clock.monotonicMs();
     this.#warnings = new Set(options.warnings);
     for (const { partition, from } of options.remaining) this.#next[partition] = from;
+    const { concurrent } = replay.target;
+    const onDelivered = (record: ConsumerRecord) => this.#countWritten(record);
+    this.#deliveries =
+      concurrent && new Deliveries({ ...options, ...concurrent, readsAhead: !this.#pacer, onDelivered });
   }
 
   /**
@@ -106,7 +117,7 @@ export class CopyLoop {
     // Freezes the range before the first record is delivered.
     await this.#flush();
     try {
-      await this.#copyRange();
+      await this.#copyRange().finally(() => this.#finishDeliveries());
     } finally {
       // Also after an error, so that the next run starts at the record that failed.
       await this.#flush().catch(async (error: unknown) => {
@@ -119,6 +130,8 @@ export class CopyLoop {
     for (const warning of await compactionWarnings(this.#replay, this.#options.range, this.#options.counts))
       this.#warnings.add(warning);
     for (const warning of (await this.#options.sink.finalWarnings?.(this.#options.range)) ?? [])
+      this.#warnings.add(warning);
+    for (const warning of rejectionWarnings(this.#options.range.topic, this.#options.rejected))
       this.#warnings.add(warning);
     await this.#flush(true);
     return [...this.#warnings];
@@ -138,6 +151,13 @@ export class CopyLoop {
         if (isOutOfRange) await checkSource(this.#replay, this.#options.range, this.#remaining.partitions);
         if (!isOutOfRange || !(await this.#skipExpired())) throw error;
       }
+    }
+  }
+
+  async #finishDeliveries(): Promise<void> {
+    while (this.#deliveries?.isEmpty === false) {
+      await this.#deliveries.waitForOne();
+      await this.#sealIfDue();
     }
   }
 
@@ -202,17 +222,23 @@ export class CopyLoop {
   async #copySlice({ partition, records, nextOffset }: Slice): Promise<void> {
     const { sink, counts, range } = this.#options;
     const lastEra = this.#lastEraOf(partition);
-    const { varve, filter, signal } = this.#replay;
+    const { varve, filter, signal, target } = this.#replay;
     const [needs, readMs] = [filter?.needs, this.#clock.monotonicMs()];
-    const [slicer, flows] = [this.#slicer, this.#flows];
-    for (const record of records) {
+    const [slicer, flows, deliveries] = [this.#slicer, this.#flows, this.#deliveries];
+    for (let record of records) {
       if (record.offset >= nextOffset) break;
-      if (record.offset < this.#next[partition]!) continue;
+      if (record.offset < this.#next[partition]! || deliveries?.wasHandled(record)) continue;
       if (eraOf(record.leaderEpoch) > lastEra) throw sourceLossError(range.topic, partition);
       // A replay may share its event loop with a broker.
       if (record.offset % recordsPerClockRead === 0 && slicer.shouldYield) await slicer.yieldNow();
       const decoding = needs && varve.admin.schemas.decoder.decode(record, needs, readMs, signal);
-      const isSelected = this.#matches(record, decoding instanceof Promise ? await decoding : decoding);
+      const decoded = decoding instanceof Promise ? await decoding : decoding;
+      let isSelected = this.#matches(record, decoded);
+      const original = isSelected ? originalOf(record, range.topicId) : undefined;
+      if (original !== undefined) {
+        if (this.#isInRange(original) && this.#matches(original, decoded)) isSelected = !target.isConsumer;
+        else record = sink.asOriginal?.(record) ?? record;
+      }
       if (flows?.startOf(partition) !== undefined && (!isSelected || flows.interrupts(record)))
         await this.#copyFlow(partition);
       if (!isSelected) {
@@ -226,7 +252,7 @@ export class CopyLoop {
         continue;
       }
       if (this.#pacer !== undefined) await this.#pace(this.#pacer, record);
-      const delivery = sink.add(record);
+      const delivery = (deliveries ?? sink).add(record);
       if (delivery !== undefined) await delivery;
       this.#noteTaken(record);
       if (sink.isFull || delivery !== undefined) await this.#sealIfDue();
@@ -259,12 +285,22 @@ export class CopyLoop {
     if (sink.isFull) await this.#sealIfDue();
   }
 
-  #noteTaken({ partition, offset, key, value }: ConsumerRecord): void {
-    const { counts } = this.#options;
+  #noteTaken(record: ConsumerRecord): void {
+    const { partition, offset } = record;
     invariant(offset >= this.#next[partition]!, "a replay copies a record twice, or out of order");
+    if (this.#deliveries === undefined) this.#countWritten(record);
+    this.#next[partition] = offset + 1;
+  }
+
+  #countWritten({ key, value }: ConsumerRecord): void {
+    const { counts } = this.#options;
     counts.written += 1;
     counts.bytes += (key?.length ?? 0) + (value?.length ?? 0);
-    this.#next[partition] = offset + 1;
+  }
+
+  #isInRange({ partition, offset }: ConsumerRecord): boolean {
+    const range = this.#options.range.partitions.find((each) => each.partition === partition);
+    return range !== undefined && range.from <= offset && offset < range.until;
   }
 
   #matches({ partition, offset, timestamp, key, value, headers }: ConsumerRecord, decoded?: DecodedRecord): boolean {
@@ -276,12 +312,18 @@ export class CopyLoop {
     this.#dueMs = pacer.schedule(timestamp, this.#clock.monotonicMs());
     const leftMs = () => this.#dueMs - this.#clock.monotonicMs();
     if (leftMs() > 0) await this.#seal();
-    while (leftMs() > 0)
-      await sleep(this.#clock, Math.min(Math.max(leftMs(), waitMsMin), waitMsMax), this.#replay.signal);
+    while (leftMs() > 0) {
+      // A record in flight may fail or finish long before the next one is due.
+      const isSending = this.#deliveries?.isEmpty === false;
+      const waitMs = Math.min(Math.max(leftMs(), waitMsMin), isSending ? stepMsMax : waitMsMax);
+      await sleep(this.#clock, waitMs, this.#replay.signal);
+      if (isSending) await this.#sealIfDue();
+    }
   }
 
   async #sealIfDue(): Promise<void> {
     this.#replay.signal.throwIfAborted();
+    if (this.#deliveries !== undefined) await this.#deliveries.throwIfFailed();
     if (this.#options.sink.isFull) await this.#seal();
     // Waits for the write, which a handler that never yields to I/O would otherwise starve.
     else if (this.#clock.monotonicMs() - this.#sealedMs >= stepMsMax) await this.#flush();
@@ -293,13 +335,16 @@ export class CopyLoop {
    */
   async #seal(isFinished = false): Promise<void> {
     await this.#saving;
-    const { range, counts, sink, failure } = this.#options;
+    const { range, counts, rejected, sink, failure } = this.#options;
     for (const warning of sink.warnings ?? []) this.#warnings.add(warning);
-    const remaining = this.#remaining.partitions;
+    const unread = this.#remaining.partitions;
+    const { remaining, unsent } = this.#deliveries?.progress(unread) ?? { remaining: unread, unsent: [] };
     const checkpoint = {
       specId: this.#replay.specId,
       range,
       remaining,
+      unsent,
+      rejected: [...rejected],
       counts: { ...counts },
       isFinished,
       warnings: this.#warnings.size > 0 || isFinished ? [...this.#warnings] : undefined,

@@ -3,6 +3,7 @@
 export type { ReplayCounts } from "./checkpoint.ts";
 export type { ReplayOptions, ReplayPorts } from "./context.ts";
 export type { ReplayProgress } from "./copy-loop.ts";
+export type { RejectedRecord } from "./deliveries.ts";
 export { type DiffOptions, diffTopics } from "./diff/compare.ts";
 export type { Difference, DiffReport, FieldDifference, RecordLocation } from "./diff/report.ts";
 export { ReplayError, type ReplayErrorKind } from "./error.ts";

@@ -5,6 +5,7 @@ import { anySignal, DiskError, type DiskLock } from "@varve/runtime";
 import { type Checkpoint, type ReplayCounts, recoverDirectory, saveCheckpoint } from "./checkpoint.ts";
 import type { Directory, ReplayOptions } from "./context.ts";
 import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
+import type { RejectedRecord } from "./deliveries.ts";
 import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
 import { prepare, type ReplayPlan } from "./plan.ts";
@@ -26,6 +27,8 @@ export interface RunOptions extends ReplayOptions {
 export interface ReplayResult extends Readonly<ReplayCounts> {
   /** The replay's plan as of the start of this run. */
   readonly plan: ReplayPlan;
+  /** The records that `skipRejected` has set aside, in all runs. */
+  readonly rejected: readonly RejectedRecord[];
   /** The numbers of records that the filter could not evaluate in this run, by cause. */
   readonly filterFailures: Readonly<FilterFailures> | undefined;
   /**
@@ -75,6 +78,7 @@ export async function runReplay<T extends TopicRef>(
   options.onPlan?.(plan);
   const saved = isRebuilt ? await completeCheckpoint(replay, directory!, found as TopicCheckpoint) : found;
   const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
+  const rejected = [...(saved?.rejected ?? [])];
   const warnings = [...(plan.warnings ?? [])];
   if (plan.status !== "finished") {
     const frozen = range.eras === undefined ? await withEras(replay, range) : range;
@@ -85,6 +89,8 @@ export async function runReplay<T extends TopicRef>(
       range: frozen,
       remaining,
       counts,
+      rejected,
+      unsent: saved?.unsent ?? [],
       sink,
       directory,
       failure,
@@ -93,7 +99,7 @@ export async function runReplay<T extends TopicRef>(
     });
     warnings.push(...(await loop.run()).filter((warning) => !warnings.includes(warning)));
   }
-  return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning(), warnings };
+  return { ...counts, plan, rejected, filterFailures: filter?.failures, filterWarning: filter?.warning(), warnings };
 }
 
 /** Replaces a checkpoint that omits records by one that holds every pending batch whole. */

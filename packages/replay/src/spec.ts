@@ -35,6 +35,16 @@ export interface HttpTarget {
   readonly attempts?: number | undefined;
   /** The time limit for one HTTP request. Default 10,000. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * The most requests at a time, from 1 to 256. Default 8. Records with the same key are sent one after another, and
+   * so are a partition's records without a key.
+   */
+  readonly concurrency?: number | undefined;
+  /**
+   * Sets up to this many records aside that the URL rejects, counted over all runs, instead of stopping at them. The
+   * result lists them. From 0, the default, to 10,000.
+   */
+  readonly skipRejected?: number | undefined;
 }
 
 /**

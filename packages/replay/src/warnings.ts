@@ -3,6 +3,7 @@
 import { ClusterError } from "@varve/client";
 import type { ReplayCounts } from "./checkpoint.ts";
 import type { Context } from "./context.ts";
+import type { RejectedRecord } from "./deliveries.ts";
 import { listStarts, logBounds, offsetCount, type TopicRange } from "./range.ts";
 import type { Sibling, StateLocation, StateLookup } from "./state-path.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
@@ -14,6 +15,18 @@ export const orphanWarning: string =
 export const splitFlowWarning: string =
   "A flow did not fit one batch of the target, so a queue may dead-letter its parent. " +
   "Redrive such parents, and raise the target's max.message.bytes for later replays.";
+
+const listedRejectionsMax = 8;
+
+/** Warns if records have been set aside. */
+export function rejectionWarnings(topic: string, rejected: readonly RejectedRecord[]): string[] {
+  if (rejected.length === 0) return [];
+  const listed = rejected
+    .slice(0, listedRejectionsMax)
+    .map(({ partition, offset, status }) => `offset ${offset} of ${topic}-${partition} (status ${status})`);
+  const more = rejected.length > listed.length ? ` and ${rejected.length - listed.length} more` : "";
+  return [`The target lacks records that it rejected and that were set aside: ${listed.join(", ")}${more}.`];
+}
 
 /** Warns if an open transaction ended the range before the requested end. */
 export function transactionWarnings({ topic, withheld }: TopicRange): string[] {

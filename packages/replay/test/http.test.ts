@@ -48,7 +48,7 @@ test("a long wait is reported with its cause, and a short one is not", () =>
         retryAfters.length > 0 ? { status: 429, headers: { "retry-after": retryAfters.shift()! } } : {},
       );
     const waits: string[] = [];
-    await replay({ to: { url } }, { onWait: (message) => waits.push(message) });
+    await replay({ to: { url, concurrency: 1 } }, { onWait: (message) => waits.push(message) });
     expect(waits).toEqual([
       "POST http://127.0.0.1/orders failed: status 429 (attempt 2); waiting 5 minutes because of Retry-After",
     ]);

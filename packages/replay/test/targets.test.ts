@@ -76,7 +76,7 @@ test("HTTP retries timeouts, 429 and 5xx, and stops at other statuses or the las
       if (typeof status === "number") return new Response(null, { status, headers: { "retry-after": "2" } });
       return new Promise((_, reject) => signal!.addEventListener("abort", () => reject(signal!.reason)));
     };
-    const spec = { to: { url, attempts: 3, timeoutMs: 500 } };
+    const spec = { to: { url, attempts: 3, timeoutMs: 500, concurrency: 1 } };
     for (const failure of ["400 (attempt 1)", "302 (attempt 1)", "503 (attempt 3)"]) {
       await expect(replay(spec)).rejects.toThrow(
         `offset 1 of orders-0: POST http://127.0.0.1/orders failed: status ${failure}`,

@@ -65,6 +65,8 @@ export const placeBoundHeaders: readonly string[] = Object.entries(queueHeaders)
 
 /** A prefix that makes a job's flow header malformed on purpose, so that a queue dead-letters the job. */
 const partialPrefix = "partial ";
+/** A prefix that makes a redriven record's scope name no topic, so that every reader gets the record. */
+const unmarkedPrefix = "unmarked ";
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
@@ -78,6 +80,11 @@ export function movedHeaders(record: Content, { from, to }: TopicCopy): readonly
   const value = new Uint8Array(scope.value!);
   encoder.encodeInto(to, value);
   return record.headers.map((header) => (header === scope ? { key: scope.key, value } : header));
+}
+
+/** Returns the headers for a copy of a redriven record that replaces its original, and so is for every reader. */
+export function unmarkedHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
+  return withPrefix(headers, queueHeaders.onlyGroupScope, unmarkedPrefix);
 }
 
 /**
@@ -96,9 +103,7 @@ export function flowNodeOf({ headers }: Pick<Content, "headers">): FlowNode | un
  * invalid, so that it cannot mistake other jobs for them.
  */
 export function orphanedHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
-  const flow = lastHeader(headers, queueHeaders.flow)!;
-  const value = joinBytes([encoder.encode(partialPrefix), flow.value!]);
-  return headers.map((header) => (header === flow ? { key: flow.key, value } : header));
+  return withPrefix(headers, queueHeaders.flow, partialPrefix);
 }
 
 /**
@@ -111,13 +116,15 @@ export function isOrphanedFlow(text: string): boolean {
 
 /**
  * Normalizes a record's headers for comparison with its copy in another topic. The results are equal, unless the
- * record is a redriven dead letter for only one queue and the copy has lost that restriction.
+ * record is a redriven dead letter for only one queue and the copy has lost that restriction by accident.
  */
 export function comparableHeaders(record: Content, topicId: TopicId): readonly RecordHeader[] {
   const scope = ownScopeOf(record, topicId);
   return record.headers.map((header) => {
     const { key, value } = header;
     if (header === scope) return { key, value: value!.subarray(topicId.length) };
+    const isUnmarked = key === queueHeaders.onlyGroupScope && value && decoder.decode(value).startsWith(unmarkedPrefix);
+    if (isUnmarked) return { key, value: value.subarray(unmarkedPrefix.length + topicId.length) };
     const isOrphaned = key === queueHeaders.flow && value && isOrphanedFlow(decoder.decode(value));
     return isOrphaned ? { key, value: value.subarray(partialPrefix.length) } : header;
   });
@@ -177,6 +184,12 @@ export function* translateBatches(
 function ownScopeOf(record: Content, topicId: TopicId): RecordHeader | undefined {
   const isInForce = record.headers.length > 1 && redriveMarkOf(record, topicId)?.isScoped === true;
   return isInForce ? lastHeader(record.headers, queueHeaders.onlyGroupScope) : undefined;
+}
+
+function withPrefix(headers: readonly RecordHeader[], key: string, prefix: string): readonly RecordHeader[] {
+  const changed = lastHeader(headers, key)!;
+  const value = joinBytes([encoder.encode(prefix), changed.value!]);
+  return headers.map((header) => (header === changed ? { key, value } : header));
 }
 
 function lastHeader(headers: readonly RecordHeader[], name: string): RecordHeader | undefined {

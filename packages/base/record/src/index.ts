@@ -33,6 +33,7 @@ export {
   placeBoundHeaders,
   type TopicCopy,
   translateBatches,
+  unmarkedHeaders,
 } from "./copied-records.ts";
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
@@ -70,7 +71,7 @@ export {
   type ProduceBounds,
 } from "./produced-batch.ts";
 export { type LogRecord, readRecords } from "./read-records.ts";
-export { idempotencyKeyOf, originHeaders } from "./record-identity.ts";
+export { idempotencyKeyOf, originHeaders, redrivenFrom } from "./record-identity.ts";
 export { type OpenOptions, OversizedRecordError, type RecordHeader, RecordReader } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
 export { consumerGroupHeader, type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";

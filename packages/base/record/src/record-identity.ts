@@ -52,6 +52,12 @@ export function originHeaders(letter: Content, topicId: string, origin: RecordOr
   return [[originHeader, `${scope} ${origin.partition} ${origin.offset} ${origin.timestamp}`]];
 }
 
+/** Returns where the original of a redriven copy was stored. Undefined if the record does not say so for this topic. */
+export function redrivenFrom(record: Content, topicId: string): RecordOrigin | undefined {
+  const hasOrigin = record.headers.some(({ key }) => key === originHeader);
+  return hasOrigin ? redrivenOriginOf(record, scopeOf(record, topicId)) : undefined;
+}
+
 function redrivenOriginOf({ headers }: Content, scope: string): RecordOrigin | undefined {
   for (const { key, value } of headers) {
     if (key !== originHeader || value === null) continue;

@@ -14,6 +14,7 @@ export function handlerTarget<State>(
   return {
     label,
     identity: label,
+    isConsumer: true,
     plan: async () => ({ guarantee: "at least once", notes: [] }),
     open: async () => ({
       isFull: false,

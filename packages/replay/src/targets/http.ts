@@ -1,7 +1,6 @@
-// An HTTP endpoint as target: one POST per record, in order, with the value as its body.
+// An HTTP endpoint as target: one POST per record, with the value as its body.
 
-import type { ConsumerRecord } from "@varve/client";
-import { successorEpochMin } from "@varve/client/tooling";
+import type { ConsumerRecord, TopicId } from "@varve/client";
 import { printableUrl, roundedDuration } from "@varve/model";
 import { exactBackoff, parseRetryAfterMs, sleep } from "@varve/runtime";
 import { type Context, type ReplayPorts, withTimeout } from "../context.ts";
@@ -9,14 +8,21 @@ import { ReplayError } from "../error.ts";
 import { Hash } from "../hash.ts";
 import { checkPositive, type HttpTarget } from "../spec.ts";
 import { handlerTarget } from "./handler.ts";
+import { recordHeaders } from "./http-record.ts";
 import { describeBody, describeRedirect, excerpt, secretsOf } from "./http-response.ts";
-import type { Target } from "./target.ts";
+import { RecordRejection, type Target } from "./target.ts";
 
 const backoff = exactBackoff(250, 60_000);
 const defaultAttempts = 5;
+const defaultConcurrency = 8;
+const concurrencyMax = 256;
+/** Bounds the list of rejected records, which every checkpoint holds. */
+const skipRejectedMax = 10_000;
+/** The client errors that are about the caller or the moment, and not about one record. */
+const unspecificStatuses = [401, 403, 407, 408, 429];
 /** How long a throttled record is retried if the caller has not chosen a number of attempts. */
 const throttledMsMax = 60_000;
-/** The shortest wait that is reported. It also bounds the rate of the reports, since waits do not overlap. */
+/** The shortest wait that is reported. It is also the shortest time between two reports. */
 const reportedWaitMsMin = 5_000;
 
 /** What a checkpoint says about a replay's URL. Checkpoints of older versions have null instead. */
@@ -27,6 +33,7 @@ interface HttpState {
 
 interface FailedAttempt {
   readonly reason: string;
+  readonly status?: number;
   /** What the response adds to its status. */
   readonly detail?: string | undefined;
   readonly isRetriable: boolean;
@@ -38,16 +45,19 @@ export function httpTarget(
   context: Context,
   ports: ReplayPorts,
   target: HttpTarget,
-  sourceId: string,
+  sourceId: TopicId,
 ): Target<HttpState | null> {
-  const { attempts = defaultAttempts, timeoutMs = 10_000 } = target;
+  const { attempts = defaultAttempts, timeoutMs = 10_000, concurrency = defaultConcurrency, skipRejected = 0 } = target;
   checkPositive({ attempts, timeoutMs });
+  checkInteger("concurrency", concurrency, 1, concurrencyMax);
+  checkInteger("skipRejected", skipRejected, 0, skipRejectedMax);
   const url = parseUrl(target.url);
   const fixed = parseHeaders(target.headers ?? {});
   const secrets = secretsOf(url, fixed);
   const label = `POST ${printableUrl(url.href)}`;
   const { clock } = context.varve.raw.ports;
   const timedOut = () => new Error(`no response within ${timeoutMs} ms`);
+  let reportedMs = Number.NEGATIVE_INFINITY;
 
   async function post(
     headers: Headers,
@@ -62,6 +72,7 @@ export function httpTarget(
       if (response.ok) return undefined;
       return {
         reason: `status ${status}`,
+        status,
         detail: status < 400 ? describeRedirect(response, url) : await describeBody(response, clock, url, secrets),
         isRetriable: status >= 500 || status === 408 || status === 429,
         isThrottled: status === 429 || status === 503,
@@ -75,7 +86,7 @@ export function httpTarget(
   }
 
   async function deliver(record: ConsumerRecord): Promise<void> {
-    const headers = recordHeaders(record, sourceId);
+    const headers = await recordHeaders(context, record, sourceId);
     for (const [name, value] of fixed) headers.set(name, value);
     let wasThrottled = false;
     let waitedMs = 0;
@@ -87,7 +98,8 @@ export function httpTarget(
       const outlastsThrottling = target.attempts === undefined && wasThrottled && waitedMs < throttledMsMax;
       if (!failure.isRetriable || (attempt >= attempts && !outlastsThrottling)) throw finalError(failure, attempt);
       const waitMs = Math.max(backoff.delayMs(attempt), failure.retryAfterMs);
-      if (waitMs >= reportedWaitMsMin) {
+      if (Math.min(waitMs, clock.monotonicMs() - reportedMs) >= reportedWaitMsMin) {
+        reportedMs = clock.monotonicMs();
         const wait = `${roundedDuration(waitMs)}${waitMs === failure.retryAfterMs ? " because of Retry-After" : ""}`;
         context.onWait?.(`${label} failed: ${failure.reason} (attempt ${attempt}); waiting ${wait}`);
       }
@@ -100,15 +112,23 @@ export function httpTarget(
   return {
     ...handlerTarget<HttpState | null>(context, label, deliver, { endpointId }),
     identity: url.href,
+    concurrent: { concurrency, skipRejected },
     isSameEndpoint: ({ state }) => state?.endpointId === endpointId,
     plan: async () => ({ guarantee: "at least once", notes: [], warnings: headerWarnings(fixed, url) }),
   };
 }
 
-function finalError({ reason, detail, isRetriable }: FailedAttempt, attempt: number): Error {
+function finalError({ reason, status = 0, detail, isRetriable }: FailedAttempt, attempt: number): Error {
   // The CLI replaces the option's name by that of its flag.
   const advice = isRetriable && "the option `attempts` allows more";
-  return new Error([`${reason} (attempt ${attempt})`, advice, detail].filter(Boolean).join("; "));
+  const message = [`${reason} (attempt ${attempt})`, advice, detail].filter(Boolean).join("; ");
+  const isAboutRecord = status >= 400 && status <= 500 && !unspecificStatuses.includes(status);
+  return isAboutRecord ? new RecordRejection(message, status) : new Error(message);
+}
+
+function checkInteger(name: string, value: number, min: number, max: number): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return;
+  throw new ReplayError("invalid", `${name} must be an integer from ${min} to ${max}, not ${value}`);
 }
 
 /** Warns of the given headers that Node's `fetch` replaces, or for which it fails a request. */
@@ -145,54 +165,4 @@ function parseHeaders(given: Readonly<Record<string, string>>): Headers {
     }
   }
   return headers;
-}
-
-/**
- * Builds the HTTP headers for a record's POST. Record headers are prefixed and percent-encoded, so a record cannot
- * set or inject a real one.
- */
-function recordHeaders(record: ConsumerRecord, sourceId: string): Headers {
-  const { topic, partition, offset, timestamp, key, value } = record;
-  const headers = new Headers({
-    "content-type": isJson(record) ? "application/json" : "application/octet-stream",
-    "idempotency-key": idempotencyKey(record, sourceId),
-    "varve-topic": topic,
-    "varve-partition": String(partition),
-    "varve-offset": String(offset),
-    "varve-timestamp": String(timestamp),
-  });
-  if (key !== null) headers.set("varve-key", percentEncode(key));
-  if (value === null) headers.set("varve-tombstone", "true");
-  for (const header of record.headers) {
-    headers.append(
-      `varve-header-${percentEncode(new TextEncoder().encode(header.key))}`,
-      percentEncode(header.value ?? []),
-    );
-  }
-  return headers;
-}
-
-/**
- * Builds the idempotency key of a record's POST. A record written after a mirror failover or a restore may have a
- * lost record's offset, so its key adds the leader epoch.
- */
-function idempotencyKey({ partition, offset, leaderEpoch = 0 }: ConsumerRecord, sourceId: string): string {
-  const place = `${sourceId}:${partition}:${offset}`;
-  return leaderEpoch < successorEpochMin ? place : `${place}:${leaderEpoch}`;
-}
-
-function percentEncode(bytes: Iterable<number>): string {
-  return Array.from(bytes, (byte) => {
-    const character = String.fromCharCode(byte);
-    return /[\w.~-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
-  }).join("");
-}
-
-function isJson(record: ConsumerRecord): boolean {
-  try {
-    record.json();
-    return true;
-  } catch {
-    return false;
-  }
 }

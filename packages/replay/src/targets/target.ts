@@ -28,11 +28,22 @@ export interface TargetPlan {
   readonly warnings?: readonly string[];
 }
 
+/** How a target that has no buffer gets several records at once. */
+export interface ConcurrentDelivery {
+  /** The most calls of `Sink.add` at a time. */
+  readonly concurrency: number;
+  /** How many records with a {@link RecordRejection} the replay may set aside, over all its runs. */
+  readonly skipRejected: number;
+}
+
 export interface Target<State = unknown> {
   /** Names the target in messages. It holds no secrets. */
   readonly label: string;
   /** Identifies the target, as part of the replay's id. */
   readonly identity: string;
+  /** Whether the target acts on each record, so that it must not get both a record and its redriven copy. */
+  readonly isConsumer?: boolean;
+  readonly concurrent?: ConcurrentDelivery;
   /** Whether the target's topic or file has been deleted since the checkpoint `saved`. */
   isGone?(saved: Step<State>): Promise<boolean>;
   /** Whether `saved`, the checkpoint of another replay, is for a URL with this target's origin and path. */
@@ -57,6 +68,8 @@ export interface Sink<State = unknown> {
    * target it shares.
    */
   add(record: ConsumerRecord, root?: ConsumerRecord): Promise<void> | void;
+  /** Returns the record to add for a redriven copy whose original the replay does not select. */
+  asOriginal?(copy: ConsumerRecord): ConsumerRecord;
   /** Called for each record that the filter leaves out. */
   noteFiltered?(record: ConsumerRecord): void;
   /** Warnings that the records copied so far may act differently in the target than in the source. */
@@ -90,6 +103,16 @@ export interface Sink<State = unknown> {
   /** Writes a checkpointed group of records to the target. Once this has succeeded, its buffers may be reused. */
   write?(step: Step<State>): Promise<void>;
   close?(): Promise<void>;
+}
+
+/** A URL's response that may be about one record only, so that the next record can succeed. */
+export class RecordRejection extends Error {
+  readonly status: number;
+
+  constructor(message: string, status: number) {
+    super(message);
+    this.status = status;
+  }
 }
 
 export function rejected({ topic, partition, offset }: ConsumerRecord, why: string, cause?: unknown): ReplayError {

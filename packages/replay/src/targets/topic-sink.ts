@@ -17,16 +17,18 @@ import {
   recordBytesBound,
   sequencePlus,
   type TopicCopy,
+  unmarkedHeaders,
 } from "@varve/record";
 import type { Context } from "../context.ts";
 import type { PartitionRange, TopicRange } from "../range.ts";
+import { withHeaders } from "../redriven.ts";
 import { OriginTracker, reduceStep } from "./batch-origins.ts";
 import { BatchSender } from "./batch-sender.ts";
 import { CopiedJobs } from "./copied-jobs.ts";
 import { completeStep } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 import type { BatchOrigin, TopicState } from "./topic-state.ts";
-import { jobWarnings, workerWarnings } from "./topic-warnings.ts";
+import { hiddenRedriveWarning, jobWarnings, workerWarnings } from "./topic-warnings.ts";
 
 interface TopicSinkOptions {
   readonly topic: string;
@@ -121,6 +123,13 @@ export class TopicSink implements Sink<TopicState> {
   async finalWarnings(range: TopicRange): Promise<string[]> {
     const ofWorkers = this.#hasCopiedCancel ? await workerWarnings(this.#context, this.#options.topic) : [];
     return [...ofWorkers, ...(await this.#jobs.warnings(this.#context, range))];
+  }
+
+  asOriginal(copy: ConsumerRecord): ConsumerRecord {
+    if (!this.#options.needsKeys) return withHeaders(copy, unmarkedHeaders(copy.headers));
+    // Without its mark, compaction would keep the copy instead of a newer value of its key.
+    this.warnings.add(hiddenRedriveWarning);
+    return copy;
   }
 
   noteFiltered(record: ConsumerRecord): void {

@@ -1,0 +1,70 @@
+// The HTTP headers that describe a record to a URL.
+
+import type { ConsumerRecord, TopicId } from "@varve/client";
+import { successorEpochMin } from "@varve/client/tooling";
+import { redrivenFrom } from "@varve/record";
+import type { Context } from "../context.ts";
+import { logBounds, withoutExpired } from "../range.ts";
+import { readRange } from "../reader.ts";
+
+/**
+ * Builds the HTTP headers for a record's POST. Record headers are prefixed and percent-encoded, so a record cannot
+ * set or inject a real one.
+ */
+export async function recordHeaders(context: Context, record: ConsumerRecord, sourceId: TopicId): Promise<Headers> {
+  const { topic, partition, offset, timestamp, key, value } = record;
+  const headers = new Headers({
+    "content-type": isJson(record) ? "application/json" : "application/octet-stream",
+    "idempotency-key": await idempotencyKey(context, record, sourceId),
+    "varve-topic": topic,
+    "varve-partition": String(partition),
+    "varve-offset": String(offset),
+    "varve-timestamp": String(timestamp),
+  });
+  if (key !== null) headers.set("varve-key", percentEncode(key));
+  if (value === null) headers.set("varve-tombstone", "true");
+  for (const header of record.headers) {
+    headers.append(
+      `varve-header-${percentEncode(new TextEncoder().encode(header.key))}`,
+      percentEncode(header.value ?? []),
+    );
+  }
+  return headers;
+}
+
+/** Builds the idempotency key of a record's POST. A redriven copy has the key of its original. */
+async function idempotencyKey(context: Context, record: ConsumerRecord, topicId: TopicId): Promise<string> {
+  const origin = redrivenFrom(record, topicId);
+  const { partition, offset, timestamp } = origin ?? record;
+  const place = `${topicId}:${partition}:${offset}`;
+  // A record written after a mirror failover or a restore may have a lost record's offset, so its key adds the epoch.
+  const keyIn = (leaderEpoch = 0) => (leaderEpoch < successorEpochMin ? place : `${place}:${leaderEpoch}`);
+  if (origin === undefined || keyIn(record.leaderEpoch) === place) return keyIn(record.leaderEpoch);
+  // The original may be from before the failover, and only its batch has its epoch.
+  const [end] = await logBounds(context, record.topic, "latest", [partition]);
+  const partitions = [{ partition, from: offset, until: offset < end! ? offset + 1 : offset }];
+  const range = { topic: record.topic, topicId, partitionCount: 0, partitions, isolation: "read-uncommitted" } as const;
+  for await (const { records } of readRange(context, await withoutExpired(context, range, true), {
+    partitionMaxBytes: 1,
+  })) {
+    for (const each of records)
+      if (each.offset === offset && each.timestamp === timestamp) return keyIn(each.leaderEpoch);
+  }
+  return `${place}:t${timestamp}`;
+}
+
+function percentEncode(bytes: Iterable<number>): string {
+  return Array.from(bytes, (byte) => {
+    const character = String.fromCharCode(byte);
+    return /[\w.~-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
+  }).join("");
+}
+
+function isJson(record: ConsumerRecord): boolean {
+  try {
+    record.json();
+    return true;
+  } catch {
+    return false;
+  }
+}

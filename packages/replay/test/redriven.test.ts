@@ -1,0 +1,86 @@
+// A replay passes on each original record once: itself, or a redriven copy in its place.
+
+import type { ConsumerRecord, Varve } from "@varve/client";
+import { originHeaders, redriveHeaders } from "@varve/record";
+import { expect, test } from "vitest";
+import { type ReplaySpec, verifyReplay } from "../src/index.ts";
+import { defaultSpec, onStage, orders, recordsOf, type Stage } from "./stage.ts";
+
+const totalOf = (record: ConsumerRecord) => (record.json() as { total: number }).total;
+
+/** Writes ten orders, and then the first three again, as releases have redriven them for the queue "billing". */
+async function createWithRedrives({ varve, create }: Stage, { config = {}, hasOrigins = true } = {}): Promise<void> {
+  await create("orders", orders(10), { partitions: 1, config });
+  const { topicId } = await varve.admin.describeTopic("orders");
+  const copies = (await recordsOf(varve, "orders")).slice(0, 3).map((record) => ({
+    key: record.key,
+    value: record.value,
+    headers: [
+      ...(hasOrigins ? originHeaders(record, topicId, record) : []),
+      ...redriveHeaders(record, topicId, "billing"),
+    ],
+  }));
+  await varve.send("orders", copies);
+}
+
+async function readAsGroup(varve: Varve): Promise<number[]> {
+  return (await Array.fromAsync(varve.consume("copy", { group: "repair", from: "earliest", until: "end" }))).map(
+    totalOf,
+  );
+}
+
+test.for([
+  { selection: { from: { offset: 5 } }, totals: [5, 6, 7, 8, 9, 0, 1, 2] },
+  { selection: { from: { offset: 5 } }, hasOrigins: false, totals: [5, 6, 7, 8, 9, 0, 1, 2] },
+  { selection: { from: { offset: 2 } }, totals: [2, 3, 4, 5, 6, 7, 8, 9, 0, 1] },
+  { selection: { where: "offset >= 9" }, totals: [9, 0, 1, 2] },
+  { selection: { where: '"varve.queue.group" in headers' }, totals: [0, 1, 2] },
+  { selection: {}, hasOrigins: false, totals: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9] },
+])("a group, a queue and a handler get each selected order once: %j", ({ selection, hasOrigins, totals }) =>
+  onStage(async (stage) => {
+    const { cluster, varve, ports, replay } = stage;
+    await createWithRedrives(stage, { hasOrigins });
+    await replay(selection);
+    expect(await readAsGroup(varve)).toEqual(totals);
+    expect(await verifyReplay(varve, { ...defaultSpec, ...selection }, { ports })).toMatchObject({ equal: true });
+
+    const jobs: number[] = [];
+    void varve.work("copy", { group: "workers", from: "earliest" }, (job) => void jobs.push(totalOf(job)));
+    await cluster.pass(5_000);
+    expect(jobs.sort()).toEqual(totals.toSorted());
+
+    const handled: number[] = [];
+    await replay({ ...selection, to: { name: "repair", handler: (record) => handled.push(totalOf(record)) } });
+    expect(handled).toEqual(totals);
+  }),
+);
+
+test("a compacted target keeps a redriven record hidden, since it could replace a newer value, and warns", () =>
+  onStage(async (stage) => {
+    await createWithRedrives(stage, { config: { "cleanup.policy": "compact" } });
+    const { warnings } = await stage.replay({ from: { offset: 5 } });
+    expect(warnings).toEqual([expect.stringContaining("redriven")]);
+    expect(await readAsGroup(stage.varve)).toEqual([5, 6, 7, 8, 9]);
+  }));
+
+test("a URL and a handler get a redriven copy under the idempotency key of its original", () =>
+  onStage(async (stage) => {
+    await createWithRedrives(stage);
+    let keys: string[] = [];
+    stage.ports.fetch = async (_url, request) => {
+      keys.push(new Headers(request!.headers).get("idempotency-key")!);
+      return new Response();
+    };
+    async function keysOf(spec: Partial<ReplaySpec>): Promise<string[]> {
+      keys = [];
+      await stage.replay(spec);
+      return keys.sort();
+    }
+    const handler = (record: ConsumerRecord) => keys.push(record.idempotencyKey);
+    for (const to of [{ url: "http://127.0.0.1/orders" }, { name: "keys", handler }]) {
+      const all = await keysOf({ to });
+      expect(all).toHaveLength(10);
+      expect(new Set(all).size).toBe(10);
+      expect(await keysOf({ to, from: { offset: 10 } })).toEqual(all.slice(0, 3));
+    }
+  }));
