@@ -131,6 +131,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "QueueStateWrite.unread_entries": { range: 0, isOptional: true },
   "QuorumReplica.match_index": { range: "unchecked" },
   "Reassignment.throttle_bytes_per_second": { range: 0, isOptional: true },
+  "OffsetHistoryEntry.cause": { displayedAs: "api.OffsetHistoryCause" },
   "Rebalance.cause": { displayedAs: "api.RebalanceCause" },
   "Rebalance.time_ms": { range: "unchecked" },
   "RecordToSkip.offset": { range: 0 },

@@ -139,6 +139,7 @@ export type {
 export { GroupAdmin } from "./log/group-admin/group-admin.ts";
 export type { GroupSubscription } from "./log/group-admin/group-progress.ts";
 export type { GroupLag, LagOptions, OfflinePartition, PartitionLag } from "./log/group-admin/lag.ts";
+export type { HandledOptions, HandledRange } from "./log/group-admin/offset-history.ts";
 export type { GroupOffset } from "./log/group-admin/queries.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./log/group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./log/group-admin/seek-target.ts";

@@ -1,10 +1,9 @@
 // The scheduling and checkpoints of `run` for one partition, without a cluster.
 
-import { offsetMetadataBytesMax, toOffset } from "@varve/model";
+import { finishedSpanMax, offsetMetadataBytesMax, toOffset } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Checkpoint, type ConsumedBatch, ConsumerRecord } from "../src/index.ts";
-import { finishedSpanMax } from "../src/log/run/finished-offsets.ts";
 import { PartitionQueue, type Task } from "../src/log/run/partition-queue.ts";
 
 const origin: Checkpoint = { offset: toOffset(0), leaderEpoch: undefined, metadata: "" };

@@ -1,6 +1,7 @@
 // Consumer group operations: membership (KIP-848), committed offsets and administration.
 
 import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { OffsetHistoryEntry } from "./offset-history.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PartitionRestore, PipelineStatus, PipelineSummary } from "./pipelines.ts";
 import type { ClientWait, RecordToSkip, WaitReport } from "./waits.ts";
@@ -332,6 +333,11 @@ export interface GroupApi {
    * for an unknown group.
    */
   exportGroup(groupId: string, signal: AbortSignal): Promise<ExportedGroup>;
+  /**
+   * Returns a group's offset history, oldest first. The last entry is the present state.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND; UNSUPPORTED_VERSION below feature level 9.
+   */
+  offsetHistory(groupId: string, signal: AbortSignal): Promise<readonly OffsetHistoryEntry[]>;
   /**
    * Deletes a group's offsets in these partitions.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC.

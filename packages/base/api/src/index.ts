@@ -26,6 +26,7 @@ export * from "./memory.ts";
 export * from "./mirror-source.ts";
 export * from "./mirrors.ts";
 export * from "./observations.ts";
+export type * from "./offset-history.ts";
 export * from "./outcome.ts";
 export * from "./peers.ts";
 export type * from "./pipelines.ts";

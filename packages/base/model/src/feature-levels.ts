@@ -19,6 +19,8 @@ export const featureLevels = {
   accessKeys: 5,
   /** Write times of segments, decommissioned nodes, pinned queue settings and a deleted queue's start. */
   safeDefaults: 9,
+  /** A group's offset history. */
+  offsetHistory: 9,
   /** A topic's growth points. */
   growthPoints: 9,
 } as const;

@@ -36,6 +36,7 @@ export * from "./errors.ts";
 export * from "./extra-brokers.ts";
 export * from "./feature-gates.ts";
 export * from "./feature-levels.ts";
+export * from "./finished-offsets.ts";
 export * from "./flow-node.ts";
 export * from "./generation.ts";
 export * from "./groups.ts";

@@ -7892,6 +7892,50 @@ export interface GroupSummary {
   _deadLetterTopic?: "deadLetterTopic" | undefined;
 }
 
+export interface HistoryPositionInput {
+  partition?: number | undefined;
+  /**
+   * The committed offset, or -1.
+   */
+  offset?: number | undefined;
+  /**
+   * The committed offset before this entry's seek, or -1. Equals `offset` if the entry did not move it.
+   */
+  before?: number | undefined;
+  /**
+   * With the exclusive `until`, covers the records that the group has finished since the previous entry.
+   */
+  from?: number | undefined;
+  until?: number | undefined;
+}
+
+export interface HistoryPosition {
+  partition: number;
+  /**
+   * The committed offset, or -1.
+   */
+  offset: number;
+  /**
+   * The committed offset before this entry's seek, or -1. Equals `offset` if the entry did not move it.
+   */
+  before: number;
+  /**
+   * With the exclusive `until`, covers the records that the group has finished since the previous entry.
+   */
+  from: number;
+  until: number;
+}
+
+export interface HistoryTopicInput {
+  topicName?: string | undefined;
+  positions?: readonly HistoryPositionInput[] | undefined;
+}
+
+export interface HistoryTopic {
+  topicName: string;
+  positions: readonly HistoryPosition[];
+}
+
 export interface KnownTopicInput {
   topicId?: Uint8Array | undefined;
   topicName?: string | undefined;
@@ -8220,6 +8264,62 @@ export interface OffsetCommitResultInput {
 
 export interface OffsetCommitResult {
   error: Error | null;
+}
+
+export interface OffsetHistoryEntryInput {
+  /**
+   * "interval", "join", "leave", "seek", "start" or "now". Later versions may add causes.
+   */
+  cause?: string | undefined;
+  timeMs?: number | undefined;
+  /**
+   * The time of the last commit. The group stood at these offsets from then until `time_ms`.
+   */
+  sinceMs?: number | undefined;
+  /**
+   * No member was running, so no handled record was waiting for its commit.
+   */
+  isIdle?: boolean | undefined;
+  topics?: readonly HistoryTopicInput[] | undefined;
+}
+
+export interface OffsetHistoryEntry {
+  /**
+   * "interval", "join", "leave", "seek", "start" or "now". Later versions may add causes.
+   */
+  cause: string;
+  timeMs: number;
+  /**
+   * The time of the last commit. The group stood at these offsets from then until `time_ms`.
+   */
+  sinceMs: number;
+  /**
+   * No member was running, so no handled record was waiting for its commit.
+   */
+  isIdle: boolean;
+  topics: readonly HistoryTopic[];
+}
+
+export interface OffsetHistoryRequestInput {
+  groupId?: string | undefined;
+}
+
+export interface OffsetHistoryRequest {
+  groupId: string;
+}
+
+export interface OffsetHistoryResponseInput {
+  /**
+   * Oldest first. The last one is the present state.
+   */
+  entries?: readonly OffsetHistoryEntryInput[] | undefined;
+}
+
+export interface OffsetHistoryResponse {
+  /**
+   * Oldest first. The last one is the present state.
+   */
+  entries: readonly OffsetHistoryEntry[];
 }
 
 /**

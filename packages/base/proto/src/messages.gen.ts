@@ -28588,6 +28588,492 @@ return d;
 };
 return KnownTopic;
 })();
+v1.OffsetHistoryRequest = (function() {
+function OffsetHistoryRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+OffsetHistoryRequest.prototype.groupId = "";
+OffsetHistoryRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+return w;
+};
+OffsetHistoryRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetHistoryRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+OffsetHistoryRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+return d;
+};
+return OffsetHistoryRequest;
+})();
+v1.OffsetHistoryResponse = (function() {
+function OffsetHistoryResponse(p) {
+this.entries = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+OffsetHistoryResponse.prototype.entries = $util.emptyArray;
+OffsetHistoryResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.entries != null && m.entries.length) {
+for (var i = 0; i < m.entries.length; ++i)
+$root.varve.v1.OffsetHistoryEntry.encode(m.entries[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+OffsetHistoryResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetHistoryResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.entries && m.entries.length))
+m.entries = [];
+m.entries.push($root.varve.v1.OffsetHistoryEntry.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+OffsetHistoryResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.entries = [];
+}
+if (m.entries && m.entries.length) {
+d.entries = [];
+for (var j = 0; j < m.entries.length; ++j) {
+d.entries[j] = $root.varve.v1.OffsetHistoryEntry.toObject(m.entries[j], o, q + 1);
+}
+}
+return d;
+};
+return OffsetHistoryResponse;
+})();
+v1.OffsetHistoryEntry = (function() {
+function OffsetHistoryEntry(p) {
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+OffsetHistoryEntry.prototype.cause = "";
+OffsetHistoryEntry.prototype.timeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+OffsetHistoryEntry.prototype.sinceMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+OffsetHistoryEntry.prototype.isIdle = false;
+OffsetHistoryEntry.prototype.topics = $util.emptyArray;
+OffsetHistoryEntry.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(10).string(m.cause);
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs"))
+w.uint32(16).int64(m.timeMs);
+if (m.sinceMs != null && Object.hasOwnProperty.call(m, "sinceMs"))
+w.uint32(24).int64(m.sinceMs);
+if (m.isIdle != null && Object.hasOwnProperty.call(m, "isIdle"))
+w.uint32(32).bool(m.isIdle);
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.HistoryTopic.encode(m.topics[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+return w;
+};
+OffsetHistoryEntry.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetHistoryEntry();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.cause = r.string();
+break;
+}
+case 2: {
+m.timeMs = r.int64();
+break;
+}
+case 3: {
+m.sinceMs = r.int64();
+break;
+}
+case 4: {
+m.isIdle = r.bool();
+break;
+}
+case 5: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.HistoryTopic.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+OffsetHistoryEntry.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+}
+if (o.defaults) {
+d.cause = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.timeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.timeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.sinceMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.sinceMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.isIdle = false;
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.timeMs = typeof m.timeMs === "number" ? BigInt(m.timeMs) : $util.Long.fromBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0, false).toBigInt();
+else if (typeof m.timeMs === "number")
+d.timeMs = o.longs === String ? String(m.timeMs) : m.timeMs;
+else
+d.timeMs = o.longs === String ? $util.Long.prototype.toString.call(m.timeMs) : o.longs === Number ? new $util.LongBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0).toNumber() : m.timeMs;
+}
+if (m.sinceMs != null && Object.hasOwnProperty.call(m, "sinceMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.sinceMs = typeof m.sinceMs === "number" ? BigInt(m.sinceMs) : $util.Long.fromBits(m.sinceMs.low >>> 0, m.sinceMs.high >>> 0, false).toBigInt();
+else if (typeof m.sinceMs === "number")
+d.sinceMs = o.longs === String ? String(m.sinceMs) : m.sinceMs;
+else
+d.sinceMs = o.longs === String ? $util.Long.prototype.toString.call(m.sinceMs) : o.longs === Number ? new $util.LongBits(m.sinceMs.low >>> 0, m.sinceMs.high >>> 0).toNumber() : m.sinceMs;
+}
+if (m.isIdle != null && Object.hasOwnProperty.call(m, "isIdle")) {
+d.isIdle = m.isIdle;
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.HistoryTopic.toObject(m.topics[j], o, q + 1);
+}
+}
+return d;
+};
+return OffsetHistoryEntry;
+})();
+v1.HistoryTopic = (function() {
+function HistoryTopic(p) {
+this.positions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HistoryTopic.prototype.topicName = "";
+HistoryTopic.prototype.positions = $util.emptyArray;
+HistoryTopic.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(10).string(m.topicName);
+if (m.positions != null && m.positions.length) {
+for (var i = 0; i < m.positions.length; ++i)
+$root.varve.v1.HistoryPosition.encode(m.positions[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+HistoryTopic.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HistoryTopic();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicName = r.string();
+break;
+}
+case 2: {
+if (!(m.positions && m.positions.length))
+m.positions = [];
+m.positions.push($root.varve.v1.HistoryPosition.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HistoryTopic.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.positions = [];
+}
+if (o.defaults) {
+d.topicName = "";
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.positions && m.positions.length) {
+d.positions = [];
+for (var j = 0; j < m.positions.length; ++j) {
+d.positions[j] = $root.varve.v1.HistoryPosition.toObject(m.positions[j], o, q + 1);
+}
+}
+return d;
+};
+return HistoryTopic;
+})();
+v1.HistoryPosition = (function() {
+function HistoryPosition(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HistoryPosition.prototype.partition = 0;
+HistoryPosition.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+HistoryPosition.prototype.before = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+HistoryPosition.prototype.from = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+HistoryPosition.prototype.until = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+HistoryPosition.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(8).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(16).int64(m.offset);
+if (m.before != null && Object.hasOwnProperty.call(m, "before"))
+w.uint32(24).int64(m.before);
+if (m.from != null && Object.hasOwnProperty.call(m, "from"))
+w.uint32(32).int64(m.from);
+if (m.until != null && Object.hasOwnProperty.call(m, "until"))
+w.uint32(40).int64(m.until);
+return w;
+};
+HistoryPosition.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HistoryPosition();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.partition = r.int32();
+break;
+}
+case 2: {
+m.offset = r.int64();
+break;
+}
+case 3: {
+m.before = r.int64();
+break;
+}
+case 4: {
+m.from = r.int64();
+break;
+}
+case 5: {
+m.until = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HistoryPosition.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.before = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.before = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.from = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.from = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.until = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.until = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.before != null && Object.hasOwnProperty.call(m, "before")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.before = typeof m.before === "number" ? BigInt(m.before) : $util.Long.fromBits(m.before.low >>> 0, m.before.high >>> 0, false).toBigInt();
+else if (typeof m.before === "number")
+d.before = o.longs === String ? String(m.before) : m.before;
+else
+d.before = o.longs === String ? $util.Long.prototype.toString.call(m.before) : o.longs === Number ? new $util.LongBits(m.before.low >>> 0, m.before.high >>> 0).toNumber() : m.before;
+}
+if (m.from != null && Object.hasOwnProperty.call(m, "from")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.from = typeof m.from === "number" ? BigInt(m.from) : $util.Long.fromBits(m.from.low >>> 0, m.from.high >>> 0, false).toBigInt();
+else if (typeof m.from === "number")
+d.from = o.longs === String ? String(m.from) : m.from;
+else
+d.from = o.longs === String ? $util.Long.prototype.toString.call(m.from) : o.longs === Number ? new $util.LongBits(m.from.low >>> 0, m.from.high >>> 0).toNumber() : m.from;
+}
+if (m.until != null && Object.hasOwnProperty.call(m, "until")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.until = typeof m.until === "number" ? BigInt(m.until) : $util.Long.fromBits(m.until.low >>> 0, m.until.high >>> 0, false).toBigInt();
+else if (typeof m.until === "number")
+d.until = o.longs === String ? String(m.until) : m.until;
+else
+d.until = o.longs === String ? $util.Long.prototype.toString.call(m.until) : o.longs === Number ? new $util.LongBits(m.until.low >>> 0, m.until.high >>> 0).toNumber() : m.until;
+}
+return d;
+};
+return HistoryPosition;
+})();
 v1.DeleteOffsetsRequest = (function() {
 function DeleteOffsetsRequest(p) {
 this.topics = [];

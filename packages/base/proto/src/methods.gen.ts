@@ -100,6 +100,7 @@ export const groupMethods: {
   readonly CommitOffsets: MethodCodec<contract.CommitOffsetsRequestInput, contract.CommitOffsetsRequest, contract.CommitOffsetsResponseInput, contract.CommitOffsetsResponse>;
   readonly FetchOffsets: MethodCodec<contract.FetchOffsetsRequestInput, contract.FetchOffsetsRequest, contract.FetchOffsetsResponseInput, contract.FetchOffsetsResponse>;
   readonly ExportGroup: MethodCodec<contract.ExportGroupRequestInput, contract.ExportGroupRequest, contract.ExportGroupResponseInput, contract.ExportGroupResponse>;
+  readonly OffsetHistory: MethodCodec<contract.OffsetHistoryRequestInput, contract.OffsetHistoryRequest, contract.OffsetHistoryResponseInput, contract.OffsetHistoryResponse>;
   readonly DeleteOffsets: MethodCodec<contract.DeleteOffsetsRequestInput, contract.DeleteOffsetsRequest, contract.DeleteOffsetsResponseInput, contract.DeleteOffsetsResponse>;
   readonly ListGroups: MethodCodec<contract.ListGroupsRequestInput, contract.ListGroupsRequest, contract.ListGroupsResponseInput, contract.ListGroupsResponse>;
   readonly DescribeGroup: MethodCodec<contract.DescribeGroupRequestInput, contract.DescribeGroupRequest, contract.DescribeGroupResponseInput, contract.DescribeGroupResponse>;
@@ -112,6 +113,7 @@ export const groupMethods: {
   CommitOffsets: ["CommitOffsetsRequest", "CommitOffsetsResponse"],
   FetchOffsets: ["FetchOffsetsRequest", "FetchOffsetsResponse"],
   ExportGroup: ["ExportGroupRequest", "ExportGroupResponse"],
+  OffsetHistory: ["OffsetHistoryRequest", "OffsetHistoryResponse"],
   DeleteOffsets: ["DeleteOffsetsRequest", "DeleteOffsetsResponse"],
   ListGroups: ["ListGroupsRequest", "ListGroupsResponse"],
   DescribeGroup: ["DescribeGroupRequest", "DescribeGroupResponse"],

@@ -62,6 +62,8 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       confirmed(partitionOf(groupId), signal, (shard) => shard.fetchOffsets(groupId, topics)),
     exportGroup: async (groupId, signal) =>
       confirmed(partitionOf(groupId), signal, (shard) => shard.exportGroup(groupId)),
+    offsetHistory: async (groupId, signal) =>
+      confirmed(partitionOf(groupId), signal, (shard) => shard.offsetHistory(groupId)),
     deleteOffsets: async (groupId, topics, signal) =>
       confirmed(partitionOf(groupId), signal, (shard) => shard.deleteOffsets(groupId, topics)),
     listGroups: (partition, after, signal) => confirmed(partition, signal, (shard) => shard.listGroups(after)),

@@ -1,6 +1,12 @@
 // Sets up the group coordinator: its topic, shards and metrics.
 
-import { GroupShard, type GroupShardOptions, groupsPerShardMax, TopicCatalog } from "@varve/coordinators";
+import {
+  GroupShard,
+  type GroupShardOptions,
+  groupsPerShardMax,
+  offsetHistoryBytesMax,
+  TopicCatalog,
+} from "@varve/coordinators";
 import { settingsOf } from "@varve/metadata";
 import { groupConfigOf, offsetsTopicName } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
@@ -11,6 +17,8 @@ import type { LocalFinding } from "../health-sources.ts";
 
 /** The most abandoned groups that one health finding names. */
 const namedGroupsMax = 20;
+/** The heap that the offset histories on a large node share equally, so that they never crowd out new groups. */
+const allHistoriesBytesMax = 67_108_864;
 
 export interface GroupOptions
   extends Pick<GroupShardOptions, "groupSizeMax" | "offsetsRetentionMs" | "keepsSdkGroups" | "expiryIntervalMs"> {
@@ -46,9 +54,8 @@ export function groupCoordinator(
     help: "Consumer group rebalances, by cause.",
     labels: ["cause"],
   });
-  metrics.gauge({ name: "varve_groups", help: "Consumer groups that this broker coordinates." }, () =>
-    host.shards().reduce((sum, shard) => sum + shard.groupCount, 0),
-  );
+  const groupCount = () => host.shards().reduce((sum, shard) => sum + shard.groupCount, 0);
+  metrics.gauge({ name: "varve_groups", help: "Consumer groups that this broker coordinates." }, groupCount);
   metrics.gauge(
     {
       name: "varve_groups_fill_ratio",
@@ -64,6 +71,8 @@ export function groupCoordinator(
     topics: new TopicCatalog(() => metadata.image),
     memory: context.memory.gate("groups"),
     isMemoryShort: () => context.memory.spareBytes("lasting") <= 0,
+    historyBytesMax: () =>
+      Math.min(offsetHistoryBytesMax, context.memory.sheddableBytes(allHistoriesBytesMax) / (groupCount() + 1)),
     configOf: (groupId) => groupConfigOf(settingsOf(metadata.image, "group", groupId)),
     uniqueId: () => `${context.nodeId}-${clock.wallMs().toString(36)}-${idCount++}`,
     onRebalance(group, { groupEpoch, cause, detail, movedPartitions }) {

@@ -358,6 +358,11 @@ export const grpcRules: Rules<GrpcClient> = {
     lists: "topic",
     call: ({ groups }, { group }) => groups.exportGroup(group, signal),
   },
+  "Groups/OffsetHistory": {
+    needs: ["describe group", "describe topic"],
+    lists: "topic",
+    call: ({ groups }, { group }) => groups.offsetHistory(group, signal),
+  },
   "Groups/DeleteOffsets": {
     needs: ["delete group", "read topic"],
     call: ({ groups }, target) => groups.deleteOffsets(target.group, partitionsOf(target), signal),

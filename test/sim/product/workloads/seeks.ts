@@ -57,6 +57,17 @@ function stepsOf({ name, random, report }: Round): Step[] {
       (record) => early.includes(record.text()),
     );
 
+  async function checkHistory(client: Client): Promise<void> {
+    const { groups } = client.varve.admin;
+    const commits = await groups.offsets(first);
+    const ranges = await groups.handledBetween(first, { topic }).catch((error) => {
+      if (error.code !== "UNSUPPORTED_VERSION") throw error;
+    });
+    for (const { partition, offset } of commits)
+      if (ranges && ranges[partition]!.until < offset)
+        report([`the history of ${first} ends before its offset ${offset}`]);
+  }
+
   let stored: readonly ConsumerRecord[] = [];
   let isBefore: (record: ConsumerRecord) => boolean = () => false;
   let plan: SeekPlan | undefined;
@@ -89,6 +100,7 @@ function stepsOf({ name, random, report }: Round): Step[] {
     ({ varve }) => varve.admin.groups.seek(copy, { group: first }),
     readingDue(copy),
     readingDue(first),
+    checkHistory,
     planSeekBack,
     ({ varve }) => varve.admin.groups.applySeek(plan!),
     reading(

@@ -9,6 +9,7 @@ import { describeTopics } from "../../connection/routing/partition-ranges.ts";
 import { type TopicRef, topicName, type WithTopicRefs, withTopicNames } from "../typed/topic.ts";
 import { type GroupSubscription, readProgress } from "./group-progress.ts";
 import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
+import { type HandledOptions, type HandledRange, handledBetween } from "./offset-history.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
 import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
 import type { SeekTarget } from "./seek-target.ts";
@@ -63,6 +64,16 @@ export class GroupAdmin {
    */
   lag(groupId: string, options: LagOptions = {}): Promise<GroupLag> {
     return groupLag(this.#context, groupId, options);
+  }
+
+  /**
+   * Returns, for each partition of a topic, one range of offsets that covers the records which the group handled in a
+   * span of time. It may cover more. If the span ends about now and the group runs, the call waits up to 6 s for its commits.
+   * @throws {ClusterError} OFFSET_OUT_OF_RANGE for a time before the group's history; GROUP_ID_NOT_FOUND, also for a
+   * queue; INVALID_CONFIG if the group has not read the topic; UNSUPPORTED_VERSION below feature level 9.
+   */
+  handledBetween(groupId: string, options: HandledOptions): Promise<readonly HandledRange[]> {
+    return handledBetween(this.#context, groupId, { ...options, topic: topicName(options.topic) });
   }
 
   /**

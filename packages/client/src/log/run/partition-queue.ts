@@ -2,11 +2,11 @@
 // below which all are finished. Records are decoded only when a worker asks for one.
 
 import type { Offset } from "@varve/model";
+import { decodeFinished, encodeFinished, type FinishedOffsets, finishedSpanMax } from "@varve/model";
 import { type ConsumerRecord, detached } from "../../base/records/consumer-record.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import type { Checkpoint } from "../group/group-options.ts";
 import { partitionOfKey } from "../producer/partitioner.ts";
-import { decodeFinished, encodeFinished, type FinishedOffsets, finishedSpanMax } from "./finished-offsets.ts";
 
 /** Estimated heap size of a decoded record or of a header, without its bytes. */
 const objectBytes = 400;

@@ -22,6 +22,7 @@ import type {
   MemberGeneration,
   NamedOffset,
   NamedPartition,
+  OffsetHistoryEntry,
   Outcome,
   PipelineStatus,
   QueueReader,
@@ -58,6 +59,7 @@ import {
 import { Membership, type MembershipOptions } from "./membership.ts";
 import { MixedGroups } from "./migration/mixed-groups.ts";
 import { MirrorCommits } from "./mirror-commits.ts";
+import { type HistoryContext, offsetHistoryOf, withOffsetHistory } from "./offset-history/recording.ts";
 import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
 import { pipelineOf } from "./pipelines.ts";
 import { deadLetterFieldOf, hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
@@ -69,6 +71,7 @@ export interface GroupShardOptions
   extends CoordinatorPorts,
     Omit<DecisionContext, "nowMs">,
     Pick<AbandonedGroupsOptions, "isMemoryShort">,
+    Pick<HistoryContext, "historyBytesMax">,
     Pick<MembershipOptions, "configOf">,
     Pick<ClassicMembershipOptions, "onRebalance" | "uniqueId"> {
   readonly expiryIntervalMs: number;
@@ -124,9 +127,12 @@ export class GroupShard {
    * @throws {ClusterError} if the log cannot be read or repaired.
    */
   static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
+    const { clock, topics, historyBytesMax } = options;
+    const translate = (groups: Groups, records: readonly GroupRecord[]) =>
+      withOffsetHistory(groups, records, { nowMs: clock.wallMs(), topics, historyBytesMax });
     return new GroupShard(
       options,
-      await ReplicatedState.load(options, log, { initial: () => new Groups(), replay, encode, decode }),
+      await ReplicatedState.load(options, log, { initial: () => new Groups(), replay, translate, encode, decode }),
     );
   }
 
@@ -183,6 +189,10 @@ export class GroupShard {
       offsets: offsetsOf(groups.get(groupId), this.#options.topics),
       history: historyOf(groups.get(groupId), this.#context()),
     }));
+  }
+
+  offsetHistory(groupId: string): Promise<readonly OffsetHistoryEntry[]> {
+    return this.#store.read((groups) => offsetHistoryOf(groups, groupId, this.#context()));
   }
 
   async fetchOffsets(

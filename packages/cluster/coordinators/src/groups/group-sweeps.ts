@@ -7,10 +7,11 @@ import type { AbandonedGroups } from "./abandoned-groups.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { expireOffsets } from "./decide/delete.ts";
 import { type Membership, retryBackoffMs } from "./membership.ts";
+import { type HistoryContext, trimHistory } from "./offset-history/recording.ts";
 import type { GroupRecord } from "./records/record.ts";
 import type { Group, Groups } from "./state.ts";
 
-export interface GroupSweepsOptions {
+export interface GroupSweepsOptions extends Pick<HistoryContext, "historyBytesMax"> {
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
   readonly membership: Pick<Membership, "refreshTopics">;
@@ -50,7 +51,7 @@ export class GroupSweeps {
    * something in them is due to expire.
    */
   async #expirePeriodically(): Promise<void> {
-    const { clock, store, context, expiryIntervalMs } = this.#options;
+    const { clock, store, context, expiryIntervalMs, historyBytesMax } = this.#options;
     const groups = store.state;
     let last: { readonly idleVersion: number; readonly topicsVersion: unknown; dueMs: number } | undefined;
     for (;;) {
@@ -59,6 +60,7 @@ export class GroupSweeps {
       const isUnchanged = last?.idleVersion === now.idleVersion && last.topicsVersion === now.topicsVersion;
       const skipsIdle = isUnchanged && deletionTimeMs(clock) < last!.dueMs;
       const isComplete = await this.#forEach(skipsIdle ? groups.active : groups.values(), (group) => {
+        store.accept(trimHistory(group, { ...context(), historyBytesMax }), true);
         const { records, dueMs } = expireOffsets(group, { ...context(), nowMs: deletionTimeMs(clock) });
         now.dueMs = Math.min(now.dueMs, dueMs);
         store.accept(records, true);

@@ -7,13 +7,14 @@ import type {
   CurrentAssignment,
   GroupMetadata,
   GroupTopic,
+  HistoryEntry,
   PendingOffsetRecord,
   StoredClassicGroup,
   StoredOffset,
 } from "./records/record.ts";
 
 /** The estimated heap of a group without any state, not counting its id. */
-export const groupBytes = 270;
+export const groupBytes = 278;
 /** The estimated heap of a `Map`, not counting its entries. */
 export const mapBytes = 150;
 const wideCharacter = /[\u0100-\uffff]/;
@@ -43,6 +44,10 @@ export function metadataBytes(metadata: GroupMetadata | undefined): number {
   if (metadata === undefined) return 0;
   const namesBytes = textBytes(metadata.lastPattern) + textBytes(metadata.deadLetterTopic);
   return 50 + namesBytes + listBytes(metadata.rebalances, ({ detail }) => 140 + textBytes(detail));
+}
+
+export function historyEntryBytes(entry: HistoryEntry | undefined): number {
+  return entry === undefined ? 0 : 170 + entry.positions.length;
 }
 
 export function topicsBytes(topics: ReadonlyMap<unknown, GroupTopic>): number {

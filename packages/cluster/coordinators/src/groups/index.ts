@@ -2,7 +2,7 @@
 
 export type { GroupList, GroupPositions, TopicPositions } from "./group-positions.ts";
 export { GroupShard, type GroupShardOptions } from "./group-shard.ts";
-export { groupsPerShardMax, outputTopicsMax } from "./limits.ts";
+export { groupsPerShardMax, offsetHistoryBytesMax, outputTopicsMax } from "./limits.ts";
 export type { CommitTransaction } from "./offset-transactions.ts";
 export { offsetPlaceOf } from "./records/codec.ts";
 export type { OffsetPlace } from "./records/record.ts";

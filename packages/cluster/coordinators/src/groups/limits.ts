@@ -16,6 +16,8 @@ export const patternProgramSizeMax = 2_000;
 export const patternExpandedLengthMax = 10_000;
 export const rebalanceHistoryMax = 20;
 export const rebalanceDetailLengthMax = 400;
+/** The most heap of one group's offset history. */
+export const offsetHistoryBytesMax = 65_536;
 export const groupsPerPageMax = 1_000;
 /** The longest delay that a timer supports. */
 export const timeoutMsMax = 2_147_483_647;

@@ -20,6 +20,7 @@ import {
   topicsBytes,
 } from "./heap-bytes.ts";
 import { groupsPerShardMax } from "./limits.ts";
+import { OffsetHistory } from "./offset-history/entries.ts";
 import { OffsetTable } from "./offset-table.ts";
 import type {
   CurrentAssignment,
@@ -52,6 +53,8 @@ export interface Group {
    */
   owners: ReadonlyMap<string, { readonly memberId: string; readonly sinceEpoch: number }>;
   readonly offsets: OffsetTable;
+  /** Undefined while it has no entry. */
+  offsetHistory: OffsetHistory | undefined;
   /** The offsets that wait for their transactions, by `pendingKey`, in the order of their writes. */
   pending: ReadonlyMap<string, PendingOffset>;
   /** An estimate of the heap that the whole group retains. */
@@ -91,7 +94,7 @@ export function pendingKey({ producerId, topicName, partition }: Omit<PendingOff
   return `${producerId}/${offsetKey(topicName, partition)}`;
 }
 
-function emptyGroup(groupId: string): Group {
+export function emptyGroup(groupId: string): Group {
   return {
     groupId,
     metadata: undefined,
@@ -102,6 +105,7 @@ function emptyGroup(groupId: string): Group {
     current: none,
     owners: none,
     offsets: new OffsetTable(),
+    offsetHistory: undefined,
     pending: none,
     heapBytes: groupBytes + textBytes(groupId),
   };
@@ -187,7 +191,7 @@ export function replay(groups: Groups, record: GroupRecord): void {
     );
   const hasMembers = isActive(group);
   const entries = group.offsets.size + group.pending.size + group.topics.size;
-  const exists = hasMembers || entries > 0 || (group.metadata ?? group.classic) !== undefined;
+  const exists = hasMembers || entries > 0 || (group.metadata ?? group.classic ?? group.offsetHistory) !== undefined;
   if (stored === undefined && !exists) return;
   if (!exists || record.kind === "group") groups.delete(group.groupId);
   if (exists) groups.set(group.groupId, group);
@@ -225,6 +229,14 @@ function apply(group: Group, record: GroupRecord): void {
       group.heapBytes += metadataBytes(record.value) - metadataBytes(group.metadata);
       group.metadata = record.value;
       break;
+    case "history": {
+      const history = group.offsetHistory ?? new OffsetHistory();
+      group.heapBytes -= history.heapBytes;
+      history.set(record.slot, record.value);
+      group.heapBytes += history.heapBytes;
+      group.offsetHistory = history.newest && history;
+      break;
+    }
     case "topics":
       group.heapBytes -= topicsBytes(group.topics);
       group.topics = record.value?.length ? new Map(record.value.map((topic) => [topic.topicId, topic])) : none;

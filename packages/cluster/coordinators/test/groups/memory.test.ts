@@ -35,6 +35,10 @@ const kinds = {
   members: (rig, id) => rig.join("member", {}, id),
   "members without partitions": (rig, id) => rig.join("member", { topicNames: ["none"] }, id),
   "members that left": async (rig, id) => (await rig.join("member", {}, id)).heartbeat({ memberEpoch: -1 }),
+  histories: async (rig, id) => {
+    rig.image = { ...rig.image, featureLevel: 9 };
+    for (let seek = 0; seek < 30; seek++) await commit(rig, id, 3);
+  },
   "classic members": (rig, groupId) => stableGroup(rig, { groupId }, { groupId }),
 };
 
@@ -60,7 +64,7 @@ test(
     await rig.setTopic("t", partitionCount);
     for (const [kind, create] of Object.entries(kinds)) await create(rig, kind);
     await rig.shard.transactions.end({ producerId: 1, transactionNumber: 1, outcome: "commit" });
-    expect(rig.shard.groupCount).toBe(7);
+    expect(rig.shard.groupCount).toBe(8);
     await rig.pass(2 * retentionMs);
     expect(rig.shard).toMatchObject({ groupCount: 0, heapBytes: 0 });
   }),

@@ -53,6 +53,7 @@ class Member {
 class Rig {
   image = emptyImage;
   groupSettings = {};
+  historyBytesMax = 65_536;
   batches = [];
   memory = {
     wouldReject() {},
@@ -95,6 +96,7 @@ class Rig {
       topics,
       memory: this.memory,
       isMemoryShort: () => this.memory.wouldReject("new"),
+      historyBytesMax: () => this.historyBytesMax,
       ...limits,
       ...changedLimits,
       uniqueId,

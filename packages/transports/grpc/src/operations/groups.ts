@@ -40,6 +40,7 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
         encode: (group) => group,
       },
     },
+    offsetHistory: { route: "coordinator", request: ["groupId"], result: "entries" },
     deleteOffsets: {
       route: "coordinator",
       request: {

@@ -105,6 +105,7 @@ export interface GroupService {
   readonly commitOffsets: Rpc<ValueCodec<CommitOffsetsRequestInput, CommitOffsetsRequest, "offsets" | "redriveTargets" | "topics">, ValueCodec<CommitOffsetsResponseInput, CommitOffsetsResponse, "results">>;
   readonly fetchOffsets: Rpc<ValueCodec<FetchOffsetsRequestInput, FetchOffsetsRequest, "topics" | "partitions">, ValueCodec<FetchOffsetsResponseInput, FetchOffsetsResponse, "offsets">>;
   readonly exportGroup: Rpc<ValueCodec<ExportGroupRequestInput, ExportGroupRequest, never>, ValueCodec<ExportGroupResponseInput, ExportGroupResponse, "offsets" | "topics">>;
+  readonly offsetHistory: Rpc<ValueCodec<OffsetHistoryRequestInput, OffsetHistoryRequest, never>, ValueCodec<OffsetHistoryResponseInput, OffsetHistoryResponse, "entries" | "topics" | "positions">>;
   readonly deleteOffsets: Rpc<ValueCodec<DeleteOffsetsRequestInput, DeleteOffsetsRequest, "topics" | "partitions">, ValueCodec<DeleteOffsetsResponseInput, DeleteOffsetsResponse, never>>;
   readonly listGroups: Rpc<ValueCodec<ListGroupsRequestInput, ListGroupsRequest, never>, ValueCodec<ListGroupsResponseInput, ListGroupsResponse, "groups" | "inputs">>;
   readonly describeGroup: Rpc<ValueCodec<DescribeGroupRequestInput, DescribeGroupRequest, never>, ValueCodec<DescribeGroupResponseInput, DescribeGroupResponse, "members" | "rebalances" | "waits" | "assigned" | "revoking" | "target" | "topicNames" | "partitions" | "inputs" | "topics">>;
@@ -118,6 +119,7 @@ return {
   commitOffsets: rpc(proto.groupMethods.CommitOffsets, toCommitOffsetsRequest, fromCommitOffsetsRequest, toCommitOffsetsResponse, fromCommitOffsetsResponse),
   fetchOffsets: rpc(proto.groupMethods.FetchOffsets, toFetchOffsetsRequest, fromFetchOffsetsRequest, toFetchOffsetsResponse, fromFetchOffsetsResponse),
   exportGroup: rpc(proto.groupMethods.ExportGroup, toExportGroupRequest, fromExportGroupRequest, toExportGroupResponse, fromExportGroupResponse),
+  offsetHistory: rpc(proto.groupMethods.OffsetHistory, toOffsetHistoryRequest, fromOffsetHistoryRequest, toOffsetHistoryResponse, fromOffsetHistoryResponse),
   deleteOffsets: rpc(proto.groupMethods.DeleteOffsets, toDeleteOffsetsRequest, fromDeleteOffsetsRequest, toDeleteOffsetsResponse, fromDeleteOffsetsResponse),
   listGroups: rpc(proto.groupMethods.ListGroups, toListGroupsRequest, fromListGroupsRequest, toListGroupsResponse, fromListGroupsResponse),
   describeGroup: rpc(proto.groupMethods.DescribeGroup, toDescribeGroupRequest, fromDescribeGroupRequest, toDescribeGroupResponse, fromDescribeGroupResponse),
@@ -4150,6 +4152,127 @@ return {
 };
 }
 export function fromExportGroupRequest(value: ExportGroupRequestInput): contract.ExportGroupRequestInput {
+return {
+  groupId: value.groupId,
+};
+}
+
+export type OffsetHistoryResponse = {
+  readonly entries: readonly OffsetHistoryEntry[];
+};
+export type OffsetHistoryResponseInput = {
+  readonly entries?: readonly OffsetHistoryEntryInput[] | undefined;
+};
+export function toOffsetHistoryResponse(message: contract.OffsetHistoryResponse, bounds: Bounds): OffsetHistoryResponse {
+return {
+  entries: withinBound(message.entries, "entries", bounds.entries).map((item) => toOffsetHistoryEntry(item, bounds)),
+};
+}
+export function fromOffsetHistoryResponse(value: OffsetHistoryResponseInput): contract.OffsetHistoryResponseInput {
+return {
+  entries: value.entries === undefined ? undefined : value.entries.map((item) => fromOffsetHistoryEntry(item)),
+};
+}
+
+export type OffsetHistoryEntry = {
+  readonly cause: api.OffsetHistoryCause;
+  readonly timeMs: number;
+  readonly sinceMs: number;
+  readonly isIdle: boolean;
+  readonly topics: readonly HistoryTopic[];
+};
+export type OffsetHistoryEntryInput = {
+  readonly cause?: api.OffsetHistoryCause | undefined;
+  readonly timeMs?: number | undefined;
+  readonly sinceMs?: number | undefined;
+  readonly isIdle?: boolean | undefined;
+  readonly topics?: readonly HistoryTopicInput[] | undefined;
+};
+export function toOffsetHistoryEntry(message: contract.OffsetHistoryEntry, bounds: Bounds): OffsetHistoryEntry {
+return {
+  cause: message.cause as api.OffsetHistoryCause,
+  timeMs: toSafeInteger(message.timeMs, "time_ms"),
+  sinceMs: toSafeInteger(message.sinceMs, "since_ms"),
+  isIdle: message.isIdle,
+  topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toHistoryTopic(item, bounds)),
+};
+}
+export function fromOffsetHistoryEntry(value: OffsetHistoryEntryInput): contract.OffsetHistoryEntryInput {
+return {
+  cause: value.cause,
+  timeMs: value.timeMs,
+  sinceMs: value.sinceMs,
+  isIdle: value.isIdle,
+  topics: value.topics === undefined ? undefined : value.topics.map((item) => fromHistoryTopic(item)),
+};
+}
+
+export type HistoryTopic = {
+  readonly topicName: string;
+  readonly positions: readonly HistoryPosition[];
+};
+export type HistoryTopicInput = {
+  readonly topicName?: string | undefined;
+  readonly positions?: readonly HistoryPositionInput[] | undefined;
+};
+export function toHistoryTopic(message: contract.HistoryTopic, bounds: Bounds): HistoryTopic {
+return {
+  topicName: message.topicName,
+  positions: withinBound(message.positions, "positions", bounds.positions).map((item) => toHistoryPosition(item, bounds)),
+};
+}
+export function fromHistoryTopic(value: HistoryTopicInput): contract.HistoryTopicInput {
+return {
+  topicName: value.topicName,
+  positions: value.positions === undefined ? undefined : value.positions.map((item) => fromHistoryPosition(item)),
+};
+}
+
+export type HistoryPosition = {
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly before: number;
+  readonly from: number;
+  readonly until: number;
+};
+export type HistoryPositionInput = {
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+  readonly before?: number | undefined;
+  readonly from?: number | undefined;
+  readonly until?: number | undefined;
+};
+export function toHistoryPosition(message: contract.HistoryPosition, _bounds: Bounds): HistoryPosition {
+return {
+  partition: message.partition,
+  offset: toOffset(message.offset, "offset"),
+  before: toSafeInteger(message.before, "before"),
+  from: toSafeInteger(message.from, "from"),
+  until: toSafeInteger(message.until, "until"),
+};
+}
+export function fromHistoryPosition(value: HistoryPositionInput): contract.HistoryPositionInput {
+return {
+  partition: value.partition,
+  offset: value.offset,
+  before: value.before,
+  from: value.from,
+  until: value.until,
+};
+}
+
+export type OffsetHistoryRequest = {
+  readonly groupId: string;
+};
+export type OffsetHistoryRequestInput = {
+  readonly groupId?: string | undefined;
+};
+export function toOffsetHistoryRequest(message: contract.OffsetHistoryRequest, _bounds: Bounds): OffsetHistoryRequest {
+return {
+  groupId: message.groupId,
+};
+}
+export function fromOffsetHistoryRequest(value: OffsetHistoryRequestInput): contract.OffsetHistoryRequestInput {
 return {
   groupId: value.groupId,
 };

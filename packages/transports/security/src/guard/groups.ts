@@ -143,6 +143,11 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       const { offsets, history } = await groups.exportGroup(groupId, signal);
       return { offsets: offsets.filter(isNameVisible), history: visibleHistory(history) };
     },
+    async offsetHistory(groupId, signal) {
+      requireGroup("describe", groupId);
+      const entries = await groups.offsetHistory(groupId, signal);
+      return entries.map((entry) => ({ ...entry, topics: entry.topics.filter(isNameVisible) }));
+    },
     async fetchNamedOffsets(groupId, signal) {
       requireGroup("describe", groupId);
       return (await groups.fetchNamedOffsets(groupId, signal)).filter(isNameVisible);

@@ -24,6 +24,7 @@ export function commitOffsets(
   const committer =
     member === undefined || sequence === undefined ? outsideCommitter : { memberId: member.memberId, sequence };
   const redriveEnds = redriveEndsOf(request, context);
+  const move = member !== undefined ? undefined : request.isStart ? "start" : "seek";
   const records: OffsetRecord[] = [];
   const response = offsets.map((commit): Outcome<void> => {
     const failure = checkCommit(group, member, commit, context);
@@ -44,7 +45,7 @@ export function commitOffsets(
       redriveEnds,
     };
     if (!isOvertaken(value, previous))
-      records.push({ kind: "offset", groupId, topicName, partition: id.partition, value });
+      records.push({ kind: "offset", groupId, topicName, partition: id.partition, value, move });
     return { kind: "ok", value: undefined };
   });
   return { records, response };

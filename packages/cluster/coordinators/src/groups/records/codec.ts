@@ -5,6 +5,7 @@ import type { AssignorName, RebalanceCause } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { type StoredRecord, schema } from "../../shard/index.ts";
 import { byTopic, flatten, type OwnedPartition } from "../assignment.ts";
+import { bytesToText } from "../offset-history/positions.ts";
 import { fromOffsetValue, offsetValue, toOffsetValue } from "./offset-value.ts";
 import type { GroupRecord, OffsetPlace } from "./record.ts";
 
@@ -35,6 +36,7 @@ function required<T>(value: T | undefined): T {
   return value;
 }
 
+const historyCauses = ["interval", "join", "leave", "seek", "start", "now"] as const;
 const groupKey = keyStruct({ groupId: keyString });
 const memberKey = keyStruct({ groupId: keyString, memberId: keyString });
 const ownedTopics = array(struct({ topicId, partitions: array(int32), epochs: tagged(1000, array(int32)) }));
@@ -281,6 +283,29 @@ export const layouts: readonly Layout[] = [
       version: required(stored.assignmentVersion),
       assigned: fromOwnedTopics(stored.assignedPartitions),
       revoking: fromOwnedTopics(stored.partitionsPendingRevocation),
+    }),
+  }),
+  layout({
+    kind: "history",
+    type: 1001,
+    version: 0,
+    key: keyStruct({ groupId: keyString, slot: int32 }),
+    value: struct({ sequence: schema.long, cause: int8, timeMs: int64, sinceMs: int64, isIdle: int8, positions: blob }),
+    toStored: ({ sequence, cause, timeMs, sinceMs, isIdle, positions }) => ({
+      sequence,
+      cause: historyCauses.indexOf(cause),
+      timeMs: BigInt(timeMs),
+      sinceMs: BigInt(sinceMs),
+      isIdle: Number(isIdle),
+      positions: new Uint8Array(positions.length).map((_, at) => positions.charCodeAt(at)),
+    }),
+    fromStored: ({ sequence, cause, timeMs, sinceMs, isIdle, positions }) => ({
+      sequence,
+      cause: historyCauses[cause] ?? "interval",
+      timeMs: Number(timeMs),
+      sinceMs: Number(sinceMs),
+      isIdle: isIdle === 1,
+      positions: bytesToText(positions),
     }),
   }),
 ];

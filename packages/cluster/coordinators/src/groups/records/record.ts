@@ -1,7 +1,14 @@
 // The records of the offsets topic. Each replaces the previous one with its key; an undefined
 // value is a tombstone.
 
-import type { ClientIdentity, MemberIdentity, MemberSettings, ProducerIdentity, Rebalance } from "@varve/api";
+import type {
+  ClientIdentity,
+  MemberIdentity,
+  MemberSettings,
+  OffsetHistoryEntry,
+  ProducerIdentity,
+  Rebalance,
+} from "@varve/api";
 import type { Offset, PartitionId, TopicId } from "@varve/model";
 import type { OwnedPartition } from "../assignment.ts";
 
@@ -112,6 +119,16 @@ export interface StoredClassicGroup {
   readonly members: readonly StoredClassicMember[];
 }
 
+export interface HistoryEntry extends Omit<OffsetHistoryEntry, "topics"> {
+  /** Orders the entries of a group's offset history. */
+  readonly sequence: number;
+  /** The group's position in each partition, as `pack` writes them. */
+  readonly positions: string;
+}
+
+/** Tells the offset history that a commit skips records, instead of having handled them. It is not stored. */
+export type OffsetMove = "seek" | "start" | undefined;
+
 export interface OffsetPlace {
   readonly groupId: string;
   readonly topicName: string;
@@ -122,6 +139,7 @@ export interface OffsetPlace {
 export interface OffsetRecord extends OffsetPlace {
   readonly kind: "offset";
   readonly value: StoredOffset;
+  readonly move?: OffsetMove;
 }
 
 /** An offset that takes effect if its transaction commits. */
@@ -137,10 +155,12 @@ export type GroupRecord = { readonly groupId: string } & (
       readonly topicName: string;
       readonly partition: number;
       readonly value: StoredOffset | undefined;
+      readonly move?: OffsetMove;
     }
   | PendingOffsetRecord
   | { readonly kind: "classic"; readonly value: StoredClassicGroup | undefined }
   | { readonly kind: "group"; readonly value: GroupMetadata | undefined }
+  | { readonly kind: "history"; readonly slot: number; readonly value: HistoryEntry | undefined }
   | { readonly kind: "topics"; readonly value: readonly GroupTopic[] | undefined }
   | { readonly kind: "member"; readonly memberId: string; readonly value: MemberSettings | undefined }
   | { readonly kind: "target"; readonly memberId: string; readonly value: readonly PartitionId[] | undefined }

@@ -46,7 +46,7 @@ export function decodeFinished(committed: number, metadata: string): FinishedOff
   const [, base, leaderEpoch, digits] = /^finished:(\d+):(\d{1,10}):([0-9a-f]+)$/.exec(metadata) ?? [];
   if (digits === undefined || Number(base) !== committed) return undefined;
   return {
-    end: committed + 4 * digits.length,
+    end: committed + 4 * (digits.length - 1) + 32 - Math.clz32(Number.parseInt(digits.at(-1)!, 16)),
     leaderEpoch: Number(leaderEpoch),
     has(offset) {
       const at = offset - committed;
