@@ -10,13 +10,16 @@ export {
   retryBounds,
   runBounds,
 } from "./base/options/options.ts";
+export { OffsetSet } from "./base/records/offset-set.ts";
 export { forEachDecoded } from "./facade/decode-batch.ts";
 export { requestBounds } from "./jobs/request-reply/request-protocol.ts";
 export { workBounds } from "./jobs/settings/work-options.ts";
 export { healthProblems, healthWarnings } from "./log/admin/health-problems.ts";
 export { isSplitFrom } from "./log/admin/mirror-admin.ts";
 export { assignmentText } from "./log/group-admin/assignment-text.ts";
+export { finishedOffsetsOf } from "./log/group-admin/finished-set.ts";
 export { rebalanceNotes } from "./log/group-admin/rebalance-notes.ts";
+export type { RepairCommit } from "./log/group-admin/repair-commit.ts";
 export { decodedJson, decodedSize } from "./log/schemas/record-decoder.ts";
 export { SchemaCache, schemaCacheLimits } from "./log/schemas/schema-cache.ts";
 export { parseSchemaSelector } from "./log/schemas/selector.ts";

@@ -1,7 +1,7 @@
 import { offsetMetadataBytesMax } from "@varve/model";
 import { Random } from "@varve/sim";
 import { expect, test } from "vitest";
-import { OffsetSet } from "../src/jobs/dead-letters/offset-set.ts";
+import { OffsetSet } from "../src/base/records/offset-set.ts";
 
 test("a set agrees with a list of its offsets, also after it was encoded", () => {
   const random = new Random(7);

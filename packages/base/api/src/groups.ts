@@ -4,6 +4,7 @@ import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 import type { OffsetHistoryEntry } from "./offset-history.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PartitionRestore, PipelineStatus, PipelineSummary } from "./pipelines.ts";
+import type { PartitionRepair, WithholdTopicRequest } from "./repairs.ts";
 import type { ClientWait, RecordToSkip, WaitReport } from "./waits.ts";
 
 /** The `memberEpoch` of a heartbeat that joins the group. */
@@ -117,6 +118,8 @@ export interface GroupHeartbeatRequest {
    * none yet.
    */
   readonly deadLetterTopic?: string | undefined;
+  /** Whether the member skips what a `PartitionRepair` marks as finished. */
+  readonly appliesRepairs?: boolean | undefined;
 }
 
 export interface GroupHeartbeatResponse {
@@ -134,6 +137,11 @@ export interface OffsetCommit {
   /** The leader epoch of the last record read, if known. */
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
+  /**
+   * The repair that starts with this administrative commit, or is still running at this committed offset. The group may
+   * have members, but none may hold the partition.
+   */
+  readonly repair?: PartitionRepair | undefined;
 }
 
 export interface CommitOffsetsRequest {
@@ -366,4 +374,10 @@ export interface GroupApi {
    * @throws {ClusterError} INVALID_REQUEST if no sink offers to skip the record.
    */
   skipRecord(record: RecordToSkip, signal: AbortSignal): Promise<void>;
+  /**
+   * Revokes a topic's partitions from the group's members for a while. A change of coordinator ends that early.
+   * @returns the partitions that a member or an open transaction still holds.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND; UNSUPPORTED_VERSION if a node or a member cannot apply a repair.
+   */
+  withholdTopic(request: WithholdTopicRequest, signal: AbortSignal): Promise<readonly number[]>;
 }

@@ -32,6 +32,7 @@ export * from "./peers.ts";
 export type * from "./pipelines.ts";
 export * from "./queue-peers.ts";
 export * from "./queues.ts";
+export * from "./repairs.ts";
 export * from "./replication.ts";
 export * from "./restore.ts";
 export * from "./schedules.ts";

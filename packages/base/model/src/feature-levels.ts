@@ -23,6 +23,8 @@ export const featureLevels = {
   offsetHistory: 9,
   /** A topic's growth points. */
   growthPoints: 9,
+  /** A group's repairs. */
+  repairs: 9,
 } as const;
 
 /** The lowest and highest feature level at which a node can run, both inclusive. */

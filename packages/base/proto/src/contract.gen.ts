@@ -7600,6 +7600,7 @@ export interface CommittedOffsetInput {
   metadata?: string | undefined;
   topicName?: string | undefined;
   commitTimeMs?: number | undefined;
+  repair?: PartitionRepairInput | null | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
 
@@ -7611,6 +7612,7 @@ export interface CommittedOffset {
   metadata: string;
   topicName: string;
   commitTimeMs: number;
+  repair: PartitionRepair | null;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
 
@@ -8066,8 +8068,13 @@ export interface MemberHeartbeatInput {
    * Where the member writes dead letters. From feature level 8, the group keeps that of the latest member to join.
    */
   deadLetterTopic?: string | undefined;
+  /**
+   * Whether the member skips what a `PartitionRepair` marks as finished.
+   */
+  appliesRepairs?: boolean | undefined;
   _reason?: "reason" | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
+  _appliesRepairs?: "appliesRepairs" | undefined;
 }
 
 export interface MemberHeartbeat {
@@ -8112,8 +8119,13 @@ export interface MemberHeartbeat {
    * Where the member writes dead letters. From feature level 8, the group keeps that of the latest member to join.
    */
   deadLetterTopic?: string | undefined;
+  /**
+   * Whether the member skips what a `PartitionRepair` marks as finished.
+   */
+  appliesRepairs?: boolean | undefined;
   _reason?: "reason" | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
+  _appliesRepairs?: "appliesRepairs" | undefined;
 }
 
 export interface MemberHeartbeatResultInput {
@@ -8240,6 +8252,10 @@ export interface OffsetCommitInput {
    */
   leaderEpoch?: number | undefined;
   metadata?: string | undefined;
+  /**
+   * Only in an administrative commit, and then on all of its offsets.
+   */
+  repair?: PartitionRepairInput | null | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
 
@@ -8255,6 +8271,10 @@ export interface OffsetCommit {
    */
   leaderEpoch?: number | undefined;
   metadata: string;
+  /**
+   * Only in an administrative commit, and then on all of its offsets.
+   */
+  repair: PartitionRepair | null;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
 
@@ -8320,6 +8340,44 @@ export interface OffsetHistoryResponse {
    * Oldest first. The last one is the present state.
    */
   entries: readonly OffsetHistoryEntry[];
+}
+
+/**
+ * Says which records after a committed offset are finished. See docs/formats/consumer-offsets.md.
+ */
+export interface PartitionRepairInput {
+  id?: string | undefined;
+  /**
+   * The committed offset that the repair replaces.
+   */
+  position?: number | undefined;
+  /**
+   * The repair ends when the group commits this offset.
+   */
+  until?: number | undefined;
+  leaderEpoch?: number | undefined;
+  finished?: string | undefined;
+  firsts?: string | undefined;
+  renewed?: string | undefined;
+}
+
+/**
+ * Says which records after a committed offset are finished. See docs/formats/consumer-offsets.md.
+ */
+export interface PartitionRepair {
+  id: string;
+  /**
+   * The committed offset that the repair replaces.
+   */
+  position: number;
+  /**
+   * The repair ends when the group commits this offset.
+   */
+  until: number;
+  leaderEpoch: number;
+  finished: string;
+  firsts: string;
+  renewed: string;
 }
 
 /**
@@ -8586,6 +8644,38 @@ export interface TopicPartitionsInput {
 export interface TopicPartitions {
   topicId: Uint8Array;
   partitions: readonly number[];
+}
+
+export interface WithholdTopicRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  /**
+   * At most 10,000. With 0, the members get the partitions back at once.
+   */
+  durationMs?: number | undefined;
+}
+
+export interface WithholdTopicRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  /**
+   * At most 10,000. With 0, the members get the partitions back at once.
+   */
+  durationMs: number;
+}
+
+export interface WithholdTopicResponseInput {
+  /**
+   * The partitions that a member or an open transaction still holds.
+   */
+  busy?: readonly number[] | undefined;
+}
+
+export interface WithholdTopicResponse {
+  /**
+   * The partitions that a member or an open transaction still holds.
+   */
+  busy: readonly number[];
 }
 
 export interface ClaimJobsRequestInput {

@@ -26883,6 +26883,7 @@ MemberHeartbeat.prototype.waitMs = 0;
 MemberHeartbeat.prototype.reason = null;
 MemberHeartbeat.prototype.restores = $util.emptyArray;
 MemberHeartbeat.prototype.deadLetterTopic = null;
+MemberHeartbeat.prototype.appliesRepairs = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(MemberHeartbeat.prototype, "_reason", {
@@ -26892,6 +26893,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(MemberHeartbeat.prototype, "_deadLetterTopic", {
 get: $util.oneOfGetter($oneOfFields = ["deadLetterTopic"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberHeartbeat.prototype, "_appliesRepairs", {
+get: $util.oneOfGetter($oneOfFields = ["appliesRepairs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 MemberHeartbeat.encode = function encode(m, w, q) {
@@ -26925,6 +26931,8 @@ $root.varve.v1.PartitionRestore.encode(m.restores[i], w.uint32(82).fork(), q + 1
 }
 if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"))
 w.uint32(90).string(m.deadLetterTopic);
+if (m.appliesRepairs != null && Object.hasOwnProperty.call(m, "appliesRepairs"))
+w.uint32(160).bool(m.appliesRepairs);
 return w;
 };
 MemberHeartbeat.decode = function decode(r, l, e, n) {
@@ -26984,6 +26992,10 @@ break;
 }
 case 11: {
 m.deadLetterTopic = r.string();
+break;
+}
+case 20: {
+m.appliesRepairs = r.bool();
 break;
 }
 default:
@@ -27062,6 +27074,11 @@ if (m.deadLetterTopic != null && Object.hasOwnProperty.call(m, "deadLetterTopic"
 d.deadLetterTopic = m.deadLetterTopic;
 if (o.oneofs)
 d._deadLetterTopic = "deadLetterTopic";
+}
+if (m.appliesRepairs != null && Object.hasOwnProperty.call(m, "appliesRepairs")) {
+d.appliesRepairs = m.appliesRepairs;
+if (o.oneofs)
+d._appliesRepairs = "appliesRepairs";
 }
 return d;
 };
@@ -27725,6 +27742,7 @@ OffsetCommit.prototype.partition = 0;
 OffsetCommit.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 OffsetCommit.prototype.leaderEpoch = null;
 OffsetCommit.prototype.metadata = "";
+OffsetCommit.prototype.repair = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(OffsetCommit.prototype, "_leaderEpoch", {
@@ -27748,6 +27766,8 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(32).int32(m.leaderEpoch);
 if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
 w.uint32(42).string(m.metadata);
+if (m.repair != null && Object.hasOwnProperty.call(m, "repair"))
+$root.varve.v1.PartitionRepair.encode(m.repair, w.uint32(162).fork(), q + 1).ldelim();
 return w;
 };
 OffsetCommit.decode = function decode(r, l, e, n) {
@@ -27783,6 +27803,10 @@ case 5: {
 m.metadata = r.string();
 break;
 }
+case 20: {
+m.repair = $root.varve.v1.PartitionRepair.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -27813,6 +27837,7 @@ d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber()
 } else
 d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.metadata = "";
+d.repair = null;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -27836,9 +27861,157 @@ d._leaderEpoch = "leaderEpoch";
 if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
 d.metadata = m.metadata;
 }
+if (m.repair != null && Object.hasOwnProperty.call(m, "repair")) {
+d.repair = $root.varve.v1.PartitionRepair.toObject(m.repair, o, q + 1);
+}
 return d;
 };
 return OffsetCommit;
+})();
+v1.PartitionRepair = (function() {
+function PartitionRepair(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PartitionRepair.prototype.id = "";
+PartitionRepair.prototype.position = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PartitionRepair.prototype.until = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PartitionRepair.prototype.leaderEpoch = 0;
+PartitionRepair.prototype.finished = "";
+PartitionRepair.prototype.firsts = "";
+PartitionRepair.prototype.renewed = "";
+PartitionRepair.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.id != null && Object.hasOwnProperty.call(m, "id"))
+w.uint32(10).string(m.id);
+if (m.position != null && Object.hasOwnProperty.call(m, "position"))
+w.uint32(16).int64(m.position);
+if (m.until != null && Object.hasOwnProperty.call(m, "until"))
+w.uint32(24).int64(m.until);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(32).int32(m.leaderEpoch);
+if (m.finished != null && Object.hasOwnProperty.call(m, "finished"))
+w.uint32(42).string(m.finished);
+if (m.firsts != null && Object.hasOwnProperty.call(m, "firsts"))
+w.uint32(50).string(m.firsts);
+if (m.renewed != null && Object.hasOwnProperty.call(m, "renewed"))
+w.uint32(58).string(m.renewed);
+return w;
+};
+PartitionRepair.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRepair();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.id = r.string();
+break;
+}
+case 2: {
+m.position = r.int64();
+break;
+}
+case 3: {
+m.until = r.int64();
+break;
+}
+case 4: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 5: {
+m.finished = r.string();
+break;
+}
+case 6: {
+m.firsts = r.string();
+break;
+}
+case 7: {
+m.renewed = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PartitionRepair.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.id = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.position = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.position = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.until = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.until = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.leaderEpoch = 0;
+d.finished = "";
+d.firsts = "";
+d.renewed = "";
+}
+if (m.id != null && Object.hasOwnProperty.call(m, "id")) {
+d.id = m.id;
+}
+if (m.position != null && Object.hasOwnProperty.call(m, "position")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.position = typeof m.position === "number" ? BigInt(m.position) : $util.Long.fromBits(m.position.low >>> 0, m.position.high >>> 0, false).toBigInt();
+else if (typeof m.position === "number")
+d.position = o.longs === String ? String(m.position) : m.position;
+else
+d.position = o.longs === String ? $util.Long.prototype.toString.call(m.position) : o.longs === Number ? new $util.LongBits(m.position.low >>> 0, m.position.high >>> 0).toNumber() : m.position;
+}
+if (m.until != null && Object.hasOwnProperty.call(m, "until")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.until = typeof m.until === "number" ? BigInt(m.until) : $util.Long.fromBits(m.until.low >>> 0, m.until.high >>> 0, false).toBigInt();
+else if (typeof m.until === "number")
+d.until = o.longs === String ? String(m.until) : m.until;
+else
+d.until = o.longs === String ? $util.Long.prototype.toString.call(m.until) : o.longs === Number ? new $util.LongBits(m.until.low >>> 0, m.until.high >>> 0).toNumber() : m.until;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.finished != null && Object.hasOwnProperty.call(m, "finished")) {
+d.finished = m.finished;
+}
+if (m.firsts != null && Object.hasOwnProperty.call(m, "firsts")) {
+d.firsts = m.firsts;
+}
+if (m.renewed != null && Object.hasOwnProperty.call(m, "renewed")) {
+d.renewed = m.renewed;
+}
+return d;
+};
+return PartitionRepair;
 })();
 v1.CommitOffsetsResponse = (function() {
 function CommitOffsetsResponse(p) {
@@ -28125,6 +28298,7 @@ CommittedOffset.prototype.leaderEpoch = null;
 CommittedOffset.prototype.metadata = "";
 CommittedOffset.prototype.topicName = "";
 CommittedOffset.prototype.commitTimeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CommittedOffset.prototype.repair = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(CommittedOffset.prototype, "_leaderEpoch", {
@@ -28152,6 +28326,8 @@ if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
 w.uint32(50).string(m.topicName);
 if (m.commitTimeMs != null && Object.hasOwnProperty.call(m, "commitTimeMs"))
 w.uint32(56).int64(m.commitTimeMs);
+if (m.repair != null && Object.hasOwnProperty.call(m, "repair"))
+$root.varve.v1.PartitionRepair.encode(m.repair, w.uint32(162).fork(), q + 1).ldelim();
 return w;
 };
 CommittedOffset.decode = function decode(r, l, e, n) {
@@ -28195,6 +28371,10 @@ case 7: {
 m.commitTimeMs = r.int64();
 break;
 }
+case 20: {
+m.repair = $root.varve.v1.PartitionRepair.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -28231,6 +28411,7 @@ var n = new $util.Long(0, 0, false);
 d.commitTimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.commitTimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.repair = null;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -28264,6 +28445,9 @@ else if (typeof m.commitTimeMs === "number")
 d.commitTimeMs = o.longs === String ? String(m.commitTimeMs) : m.commitTimeMs;
 else
 d.commitTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.commitTimeMs) : o.longs === Number ? new $util.LongBits(m.commitTimeMs.low >>> 0, m.commitTimeMs.high >>> 0).toNumber() : m.commitTimeMs;
+}
+if (m.repair != null && Object.hasOwnProperty.call(m, "repair")) {
+d.repair = $root.varve.v1.PartitionRepair.toObject(m.repair, o, q + 1);
 }
 return d;
 };
@@ -31251,6 +31435,171 @@ SkipRecordResponse.toObject = function toObject() {
 return {};
 };
 return SkipRecordResponse;
+})();
+v1.WithholdTopicRequest = (function() {
+function WithholdTopicRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WithholdTopicRequest.prototype.groupId = "";
+WithholdTopicRequest.prototype.topicId = $util.newBuffer([]);
+WithholdTopicRequest.prototype.durationMs = 0;
+WithholdTopicRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs"))
+w.uint32(24).int32(m.durationMs);
+return w;
+};
+WithholdTopicRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WithholdTopicRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.durationMs = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WithholdTopicRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.durationMs = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs")) {
+d.durationMs = m.durationMs;
+}
+return d;
+};
+return WithholdTopicRequest;
+})();
+v1.WithholdTopicResponse = (function() {
+function WithholdTopicResponse(p) {
+this.busy = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WithholdTopicResponse.prototype.busy = $util.emptyArray;
+WithholdTopicResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.busy != null && m.busy.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.busy.length; ++i)
+w.int32(m.busy[i]);
+w.ldelim();
+}
+return w;
+};
+WithholdTopicResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WithholdTopicResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.busy && m.busy.length))
+m.busy = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.busy.push(r.int32());
+} else
+m.busy.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WithholdTopicResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.busy = [];
+}
+if (m.busy && m.busy.length) {
+d.busy = [];
+for (var j = 0; j < m.busy.length; ++j) {
+d.busy[j] = m.busy[j];
+}
+}
+return d;
+};
+return WithholdTopicResponse;
 })();
 v1.MetadataRecord = (function() {
 function MetadataRecord(p) {

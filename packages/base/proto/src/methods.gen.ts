@@ -107,6 +107,7 @@ export const groupMethods: {
   readonly DeleteGroup: MethodCodec<contract.DeleteGroupRequestInput, contract.DeleteGroupRequest, contract.DeleteGroupResponseInput, contract.DeleteGroupResponse>;
   readonly ReportWaits: MethodCodec<contract.ReportWaitsRequestInput, contract.ReportWaitsRequest, contract.ReportWaitsResponseInput, contract.ReportWaitsResponse>;
   readonly SkipRecord: MethodCodec<contract.RecordToSkipInput, contract.RecordToSkip, contract.SkipRecordResponseInput, contract.SkipRecordResponse>;
+  readonly WithholdTopic: MethodCodec<contract.WithholdTopicRequestInput, contract.WithholdTopicRequest, contract.WithholdTopicResponseInput, contract.WithholdTopicResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Groups", varveMessages, {
   FindCoordinator: ["FindCoordinatorRequest", "FindCoordinatorResponse"],
   Heartbeat: ["GroupHeartbeatRequest", "GroupHeartbeatResponse"],
@@ -120,6 +121,7 @@ export const groupMethods: {
   DeleteGroup: ["DeleteGroupRequest", "DeleteGroupResponse"],
   ReportWaits: ["ReportWaitsRequest", "ReportWaitsResponse"],
   SkipRecord: ["RecordToSkip", "SkipRecordResponse"],
+  WithholdTopic: ["WithholdTopicRequest", "WithholdTopicResponse"],
 });
 
 export const transactionMethods: {

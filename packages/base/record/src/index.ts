@@ -71,7 +71,7 @@ export {
   type ProduceBounds,
 } from "./produced-batch.ts";
 export { type LogRecord, readRecords } from "./read-records.ts";
-export { idempotencyKeyOf, originHeaders, redrivenFrom } from "./record-identity.ts";
+export { idempotencyKeyOf, originHeaders, redrivenFrom, repairHeader } from "./record-identity.ts";
 export { type OpenOptions, OversizedRecordError, type RecordHeader, RecordReader } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
 export { consumerGroupHeader, type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";

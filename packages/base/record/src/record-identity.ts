@@ -25,6 +25,8 @@ const originHeader = "varve.queue.origin";
  * outbox sends the row again after data loss.
  */
 const rowIdHeader = "varve.outbox.id";
+/** The header by which a repair gives a record a new idempotency key. It is added on delivery, with the repair's id. */
+export const repairHeader = "varve.repair";
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
@@ -36,10 +38,12 @@ const encoder = new TextEncoder();
 export function idempotencyKeyOf(record: Content & RecordOrigin, topicId: string): string {
   const scope = scopeOf(record, topicId);
   const hashOf = (text: string) => (murmur2(encoder.encode(text)) >>> 0).toString(16).padStart(8, "0");
+  const repairId = record.headers.findLast(({ key }) => key === repairHeader)?.value;
+  const suffix = repairId ? `:${hashOf(decoder.decode(repairId))}` : "";
   const rowId = record.headers.find(({ key }) => key === rowIdHeader)?.value;
-  if (rowId?.length === 36) return `${topicId}:${decoder.decode(rowId)}:${hashOf(scope)}`;
+  if (rowId?.length === 36) return `${topicId}:${decoder.decode(rowId)}:${hashOf(scope)}${suffix}`;
   const { partition, offset, timestamp } = redrivenOriginOf(record, scope) ?? record;
-  return `${topicId}:${partition}:${offset}:${hashOf(`${scope} ${timestamp}`)}`;
+  return `${topicId}:${partition}:${offset}:${hashOf(`${scope} ${timestamp}`)}${suffix}`;
 }
 
 /**

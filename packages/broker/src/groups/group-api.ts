@@ -78,6 +78,8 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     },
     reportWaits: async (report) => context.waits.report(report),
     skipRecord: async (record) => context.waits.requestSkip(record),
+    withholdTopic: async (request, signal) =>
+      confirmed(partitionOf(request.groupId), signal, (shard) => shard.withholdTopic(request)),
     deleteGroup: async (groupId, signal) =>
       confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
 

@@ -383,6 +383,10 @@ export const grpcRules: Rules<GrpcClient> = {
     needs: "login",
     call: ({ groups }) => groups.reportWaits({ reporterId: "r", waits: [] }, signal),
   },
+  "Groups/WithholdTopic": {
+    needs: ["read group", "read topic"],
+    call: ({ groups }, { group, topicId }) => groups.withholdTopic({ groupId: group, topicId, durationMs: 0 }, signal),
+  },
   "Groups/SkipRecord": {
     needs: ["read group", "read topic"],
     call: ({ groups }, { group, topic }) =>

@@ -5,7 +5,7 @@ import { ClusterError } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { DeadLetterOwner } from "./dead-letter-owner.ts";
 import { batchesOf, isLetterOf, type LetterPartition, unsettledPartitions } from "./dead-letters.ts";
-import { OffsetSet } from "./offset-set.ts";
+import { OffsetSet } from "../../base/records/offset-set.ts";
 
 export interface DeadLetterCount {
   /** How many dead letters have been neither requeued nor discarded. */

@@ -15,7 +15,7 @@ import { fetchOffsets } from "../../log/group-admin/queries.ts";
 import { isRelayed } from "../queue-state/gateway-queues.ts";
 import type { JobPosition } from "../queue-state/job-position.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
-import { OffsetSet } from "./offset-set.ts";
+import { OffsetSet } from "../../base/records/offset-set.ts";
 
 /**
  * A partition of a dead-letter topic, with one group's progress in requeuing or discarding its

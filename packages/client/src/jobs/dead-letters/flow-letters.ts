@@ -5,7 +5,7 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { textOf } from "../../log/job-records/job-fields.ts";
 import { batchesOf, isOutstanding, type LetterPartition } from "./dead-letters.ts";
-import { type OffsetSet, offsetsByPartition } from "./offset-set.ts";
+import { type OffsetSet, offsetsByPartition } from "../../base/records/offset-set.ts";
 
 interface FlowLetter {
   readonly partition: number;

@@ -14,7 +14,7 @@ import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts"
 import { batchesOf, isOutstanding, type LetterPartition, originOf, unsettledPartitions } from "./dead-letters.ts";
 import { neededLetters } from "./flow-letters.ts";
 import { movedLetters } from "./moved-letters.ts";
-import { type OffsetSet, offsetsByPartition } from "./offset-set.ts";
+import { type OffsetSet, offsetsByPartition } from "../../base/records/offset-set.ts";
 import { type RedriveLock, withRedriveLock } from "./redrive-lock.ts";
 import { type Copy, RedriveWriter } from "./redrive-writer.ts";
 

@@ -20,6 +20,7 @@ import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { Heap } from "../../connection/client-context.ts";
 import { type GroupReader, isForeignCopy } from "../job-records/redrive-mark.ts";
 import { concatChunks, epochAt } from "./checked-batches.ts";
+import type { RepairFilter } from "./repair-filter.ts";
 
 /** The codec bits of a batch's attributes. */
 const codecMask = 0b111;
@@ -55,6 +56,8 @@ export interface ConsumedBatchFields {
    * letters that were put back into this topic for other groups.
    */
   readonly skipRedrivenIn?: GroupReader | undefined;
+  /** The group's running repair in this partition. */
+  readonly repair?: RepairFilter | undefined;
   readonly compression: Compression;
   readonly heap?: Heap | undefined;
   readonly onDamage: OnDamage;
@@ -94,8 +97,8 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
 
   /**
    * The encoded record batches, back to back, without transaction markers and without the aborted batches that
-   * this consumer hides. They may hold records outside `from` and `nextOffset`, and requeued dead letters that a
-   * group's iteration would skip.
+   * this consumer hides. They may hold records outside `from` and `nextOffset`, and others that a group's iteration
+   * would skip: requeued dead letters, and what a repair does not repeat.
    */
   get bytes(): Uint8Array {
     this.#visibleBytes ??= visibleBatches(this.#fields);
@@ -148,7 +151,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     // A transaction that spans several batches is listed repeatedly, which the filter tolerates if the list is sorted.
     const aborted = all.flatMap((fields) => fields.aborted ?? []).sort((a, b) => a.firstOffset - b.firstOffset);
     const bytes = concatChunks(all.map((fields) => fields.bytes));
-    return new ConsumedBatch({ ...all.at(-1)!, from: all[0]!.from, bytes, aborted });
+    return new ConsumedBatch({ ...all.at(-1)!, from: all[0]!.from, repair: all[0]!.repair, bytes, aborted });
   }
 
   /** A copy with its own bytes: holding it does not keep the whole fetch response in memory. */
@@ -271,13 +274,14 @@ class RecordCursor {
   }
 
   next(): boolean {
-    const { from, nextOffset } = this.#fields;
+    const { from, nextOffset, repair } = this.#fields;
     for (;;) {
       try {
         if (!this.#isOpen && !this.#open()) return false;
         while (this.reader.next()) {
           const { offset } = this.reader;
           this.#first = offset + 1;
+          if (repair?.skips(offset, offset + 1, this.leaderEpoch!)) continue;
           if (offset >= from && offset < nextOffset && (this.reader.headerCount < 2 || !this.#isSkipped())) return true;
         }
       } catch (error) {
@@ -301,7 +305,9 @@ class RecordCursor {
 
   /** The current record's headers, decoded at most once. */
   headers(): readonly RecordHeader[] {
-    return this.#headersOffset === this.reader.offset ? this.#headers : this.reader.headers();
+    const { offset } = this.reader;
+    const stored = this.#headersOffset === offset ? this.#headers : this.reader.headers();
+    return this.#fields.repair?.headersOf(offset, stored) ?? stored;
   }
 
   /**
@@ -331,8 +337,9 @@ class RecordCursor {
       this.#nextAt += batchSize(bytes, this.#at);
       this.#first = baseOffsetOf(bytes, this.#at);
       if (this.#filter.drops(bytes, this.#at)) continue;
-      this.#isOpen = true;
       this.leaderEpoch = leaderEpochOf(bytes, this.#at);
+      if (this.#fields.repair?.skips(this.#first, lastOffsetOf(bytes, this.#at) + 1, this.leaderEpoch)) continue;
+      this.#isOpen = true;
       this.reader.open(bytes, this.#at, { verify: false });
       return true;
     }

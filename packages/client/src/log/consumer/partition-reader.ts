@@ -187,6 +187,7 @@ export class PartitionReader implements BatchSource {
 
   async seek(position: PartitionPosition, place: Place): Promise<void> {
     this.#gate.reset();
+    position.repair = undefined;
     this.#queue.drop(position);
     this.#wake();
     if (typeof place === "object" && "offset" in place) {
@@ -333,7 +334,7 @@ export class PartitionReader implements BatchSource {
   }
 
   #batchOf(
-    { topic, topicId, partition, fetchFrom, end, highWatermark, logStart }: PartitionPosition,
+    { topic, topicId, partition, fetchFrom, end, highWatermark, logStart, repair }: PartitionPosition,
     batches: CheckedBatches,
     aborted: readonly AbortedTransaction[] | undefined,
     onDamage: OnDamage,
@@ -350,6 +351,7 @@ export class PartitionReader implements BatchSource {
       bytes: batches.bytes,
       aborted,
       skipRedrivenIn: this.#group && topicId && { groupId: this.#group.groupId, topicId },
+      repair: repair && fetchFrom < repair.until ? repair : undefined,
       compression: this.#context.ports.compression,
       onDamage,
     });

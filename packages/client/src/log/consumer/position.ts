@@ -4,6 +4,7 @@ import type { FetchEntry } from "@varve/api";
 import { type Offset, offsetZero, type TopicId } from "@varve/model";
 import type { RetryState } from "../../base/retries/retry-state.ts";
 import type { PartitionMetadata } from "../../connection/metadata/topic-metadata.ts";
+import type { RepairFilter } from "./repair-filter.ts";
 
 /**
  * What a consumer is doing with a partition:
@@ -34,6 +35,8 @@ export class PartitionPosition {
   isHeld = false;
   /** Whether reading starts at "latest", so that no record from before a growth is expected. */
   startsAtEnd = false;
+  /** The group's repair that was running when reading started. A seek ends it. */
+  repair: RepairFilter | undefined;
   /** The fetch in flight. Responses to any other are ignored. */
   fetching: FetchEntry | undefined;
   /** When the last fetch was sent (monotonic). */

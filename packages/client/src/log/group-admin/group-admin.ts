@@ -11,6 +11,7 @@ import { type GroupSubscription, readProgress } from "./group-progress.ts";
 import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
 import { type HandledOptions, type HandledRange, handledBetween } from "./offset-history.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
+import { commitRepair, type RepairRequest } from "./repair-commit.ts";
 import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
 import type { SeekTarget } from "./seek-target.ts";
 import { skipRecord } from "./skip-record.ts";
@@ -134,6 +135,14 @@ export class GroupAdmin {
   ): Promise<void> {
     const { topic, partition, offset } = record;
     return skipRecord(this.#context, { groupId, topic: topicName(topic), partition, offset }, options.signal);
+  }
+
+  /**
+   * Stores a repair, as the `{ group }` target of `@varve/replay` does. The members pause the topic meanwhile. @internal
+   * @throws {ClusterError} UNSUPPORTED_VERSION for a group with Kafka clients or an older SDK.
+   */
+  commitRepair(groupId: string, request: RepairRequest): Promise<void> {
+    return commitRepair(this.#context, groupId, request);
   }
 
   /** Deletes a group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */

@@ -1,6 +1,6 @@
 // Reads group state from coordinators: the list of groups, one group, and its committed offsets.
 
-import type { CommittedOffset, GroupDescription, GroupHistory, GroupSummary, TopicPartitions } from "@varve/api";
+import type { CommittedOffset, GroupDescription, GroupHistory, GroupSummary, PartitionRepair, TopicPartitions } from "@varve/api";
 import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -15,6 +15,8 @@ export interface GroupOffset extends TopicPartition {
   readonly metadata: string;
   /** When the offset was committed, in Unix milliseconds. */
   readonly commitTimeMs: number;
+  /** The repair that is running at this offset. */
+  readonly repair?: PartitionRepair | undefined;
 }
 
 export function describeGroup(

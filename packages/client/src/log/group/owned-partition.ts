@@ -1,7 +1,7 @@
 // One partition from its assignment to this member until its release: progress, the offset to
 // commit, and the work in progress that a revocation must wait for.
 
-import type { TopicPartitions } from "@varve/api";
+import type { PartitionRepair, TopicPartitions } from "@varve/api";
 import type { Offset, PartitionId } from "@varve/model";
 import type { Place } from "../consumer/locator.ts";
 import type { PartitionPosition } from "../consumer/position.ts";
@@ -33,6 +33,8 @@ export class OwnedPartition {
   leaderEpoch: number | undefined;
   /** Metadata of the committed offset at which reading started. */
   startMetadata = "";
+  /** The repair that was running at that offset. */
+  repair: PartitionRepair | undefined;
   isPaused = false;
   /** Returns the offset below which all records are finished. `run` replaces it, since it does not advance `next`. */
   finishedBelow: () => Offset = () => this.next!;

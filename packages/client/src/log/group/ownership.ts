@@ -10,6 +10,7 @@ import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import type { Place } from "../consumer/locator.ts";
 import type { PartitionReader, ReadEnd } from "../consumer/partition-reader.ts";
 import type { Resolved } from "../consumer/places.ts";
+import { RepairFilter } from "../consumer/repair-filter.ts";
 import { Committer } from "./committer.ts";
 import type { GroupConsumerOptions, GroupTimeouts } from "./group-options.ts";
 import { OwnedPartition, toTopicPartitions } from "./owned-partition.ts";
@@ -206,6 +207,7 @@ export class Ownership {
     const { reader } = this.#host;
     const { id, topic, next, leaderEpoch, pendingSeek } = partition;
     partition.position = reader.add({ ...id, topic, offset: next!, leaderEpoch, end });
+    partition.position.repair = partition.repair && new RepairFilter(partition.repair);
     // An idle or stuck sink commits nothing else that would mark its group.
     if (this.#host.options.positionsIn !== undefined && partition.startMetadata !== sinkOffsetMetadata)
       partition.store({ offset: next!, leaderEpoch, metadata: sinkOffsetMetadata });

@@ -225,6 +225,7 @@ export class Session {
       owned: this.#owner.owned(),
       waitMs,
       reason: undefined,
+      appliesRepairs: true,
       ...(this.#owner.deadLetterTopic !== undefined && { deadLetterTopic: this.#owner.deadLetterTopic }),
       ...(this.#restores.size > 0 && { restores: Array.from(this.#restores, (progress) => progress()) }),
     };

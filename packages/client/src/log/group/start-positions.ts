@@ -57,6 +57,7 @@ async function startAtCommitted(session: Session, partitions: readonly OwnedPart
   for (const partition of partitions) {
     const checkpoint = committed.get(partitionKey(partition.id));
     if (checkpoint !== undefined) partition.startAt(checkpoint);
+    partition.repair = checkpoint?.repair;
   }
 }
 

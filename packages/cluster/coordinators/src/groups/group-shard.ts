@@ -29,6 +29,7 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
   TopicPartitions,
+  WithholdTopicRequest,
 } from "@varve/api";
 import { ClusterError, type PartitionId } from "@varve/model";
 import { forEachInSlices, type Holder, type LimitUse, resourceHolder } from "@varve/runtime";
@@ -44,6 +45,7 @@ import { addHistory, historyOf } from "./decide/copied-history.ts";
 import { letterOwnersOf } from "./decide/dead-letter-topic.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
 import { requireMemoryForCommit, requireMemoryToGrow } from "./decide/growth.ts";
+import { busyPartitions, commitRepairs, requireRepairable, withEndedRepairs } from "./decide/offset-repairs.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
 import { type AdmissionContext, evictIfFull } from "./group-admission.ts";
@@ -129,7 +131,7 @@ export class GroupShard {
   static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
     const { clock, topics, historyBytesMax } = options;
     const translate = (groups: Groups, records: readonly GroupRecord[]) =>
-      withOffsetHistory(groups, records, { nowMs: clock.wallMs(), topics, historyBytesMax });
+      withOffsetHistory(groups, withEndedRepairs(groups, records), { nowMs: clock.wallMs(), topics, historyBytesMax });
     return new GroupShard(
       options,
       await ReplicatedState.load(options, log, { initial: () => new Groups(), replay, translate, encode, decode }),
@@ -177,11 +179,23 @@ export class GroupShard {
 
   commitOffsets(request: CommitOffsetsRequest, transaction?: CommitTransaction): Promise<readonly Outcome<void>[]> {
     const { groupId, member, history, user } = request;
+    if (member === undefined && transaction === undefined && request.offsets[0]?.repair !== undefined)
+      return this.#store.execute((groups) => commitRepairs(groups, request, this.#context()));
     const commit = request.isStart && member === undefined ? commitStarts : commitOffsets;
     const decide = (groups: Groups) => commit(groups, request, this.#context());
     const isCopy = history !== undefined && member === undefined && transaction === undefined;
     if (isCopy) return this.#commitCopy(groupId, history, decide, user);
     return this.#commit(groupId, transaction, decide, user);
+  }
+
+  withholdTopic(request: WithholdTopicRequest): Promise<readonly number[]> {
+    const { groupId, topicId, durationMs } = request;
+    return this.#store.read((groups) => {
+      const group = existingGroup(groups, groupId);
+      if (durationMs > 0) requireRepairable(group, this.#context(), this.#membership.memberWithoutRepairs(groupId));
+      this.#membership.withheld.set(request);
+      return busyPartitions(group, topicId);
+    });
   }
 
   exportGroup(groupId: string): Promise<ExportedGroup> {

@@ -1,7 +1,7 @@
 // Estimates the heap that each part of a group retains in V8 without pointer compression.
 // test/groups/memory.test.ts compares the estimates with the real heap.
 
-import type { MemberSettings } from "@varve/api";
+import type { MemberSettings, PartitionRepair } from "@varve/api";
 import type { PartitionId } from "@varve/model";
 import type {
   CurrentAssignment,
@@ -38,6 +38,10 @@ export function offsetDetailsBytes(
 export function pendingBytes({ groupId, topicName, value }: PendingOffsetRecord): number {
   const details = value === undefined ? 0 : offsetDetailsBytes(value, value.committer?.memberId);
   return 100 + textBytes(groupId) + textBytes(topicName) + details;
+}
+
+export function repairBytes({ id, finished, firsts, renewed }: PartitionRepair): number {
+  return listBytes([id, finished, firsts, renewed], textBytes);
 }
 
 export function metadataBytes(metadata: GroupMetadata | undefined): number {

@@ -34,6 +34,7 @@ import { assignedTopics } from "./queries.ts";
 import type { GroupRecord } from "./records/record.ts";
 import { Session } from "./session.ts";
 import { existingGroup, type Group, type Groups, groupOfMember, hasClassicMembers } from "./state.ts";
+import { WithheldTopics } from "./withheld-topics.ts";
 
 /** Backoff for background writes while the offsets topic is not writable. */
 export const retryBackoffMs = 1_000;
@@ -50,6 +51,7 @@ export interface MembershipOptions {
 }
 
 export class Membership {
+  readonly withheld: WithheldTopics;
   readonly #options: MembershipOptions;
   /** The members' sessions, by group id and then member id. They mirror the members of the accepted state. */
   readonly #sessions = new Map<string, Map<string, Session>>();
@@ -68,6 +70,7 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     const { state, signal } = options.store;
+    this.withheld = new WithheldTopics(options.clock, signal, (groupId) => this.#reconcileSoon(groupId));
     this.#changes = new MemberChanges(options.clock, state, (group, changes) => {
       const { records, response } = changeMembers(group, changes, options.context());
       this.accept(group.groupId, records);
@@ -123,6 +126,13 @@ export class Membership {
           }),
       });
     return Promise.all(members.map(removeOne));
+  }
+
+  /** Finds a running member whose heartbeats show that it cannot apply a repair. */
+  memberWithoutRepairs(groupId: string): string | undefined {
+    for (const [memberId, session] of this.#sessions.get(groupId) ?? [])
+      if (!session.appliesRepairs && !session.isUnconfirmed && !session.isPresumedDead) return memberId;
+    return undefined;
   }
 
   /** Restarts a member's session timeout. */
@@ -242,7 +252,8 @@ export class Membership {
     const session = this.renew(groupId, memberId);
     session.release();
     session.attach(connection, instanceId === undefined ? disconnectTimeoutMs : undefined);
-    this.accept(groupId, reconcile(group, request));
+    this.accept(groupId, reconcile(group, request, this.withheld.topicOf(groupId)));
+    session.appliesRepairs = request.appliesRepairs === true;
     session.restores = request.restores && ownedRestores(group, memberId, request.restores);
     return session;
   }
@@ -253,7 +264,10 @@ export class Membership {
    */
   accept(groupId: string, records: readonly GroupRecord[]): void {
     this.#write(groupId, records);
-    if (records.length === 0) return;
+    if (records.length > 0) this.#reconcileSoon(groupId);
+  }
+
+  #reconcileSoon(groupId: string): void {
     if (!this.#passes.has(groupId)) this.#options.clock.defer(() => this.#reconcileHeld(groupId));
     this.#passes.set(groupId, true);
   }
@@ -300,7 +314,7 @@ export class Membership {
         const request = session.heldRequest;
         if (request === undefined) return;
         // A held heartbeat acks no new revocation, so this frees nothing that needs another pass.
-        const written = outcomeOf(() => this.#write(groupId, reconcile(store.state.get(groupId)!, request)));
+        const written = outcomeOf(() => this.#write(groupId, reconcile(store.state.get(groupId)!, request, this.withheld.topicOf(groupId))));
         // The member's next heartbeat retries.
         if (written.kind === "failed") session.release();
       });

@@ -79,7 +79,9 @@ export function hasPendingOffsets(group: Group | undefined, topics: readonly Top
 
 /** A group's stored offsets, without those of deleted topics, which stay in the state until the next expiry pass. */
 function storedOffsets(group: Group | undefined, catalog: TopicCatalog): CommittedOffset[] {
-  return (group?.offsets.values() ?? []).filter(({ id }) => catalog.get(id.topicId) !== undefined);
+  const offsets = (group?.offsets.values() ?? []).filter(({ id }) => catalog.get(id.topicId) !== undefined);
+  if (!group?.repairs.size) return offsets;
+  return offsets.map((one) => ({ ...one, repair: group.repairs.get(offsetKey(one.topicName, one.id.partition)) }));
 }
 
 export function listGroups(groups: Groups, after: string, summarize: (group: Group) => GroupSummary): GroupPage {

@@ -19,6 +19,8 @@ export class Session {
    * most one entry for each partition that it owns.
    */
   restores: readonly PartitionRestore[] | undefined;
+  /** Whether the member's last heartbeat said that it applies repairs. */
+  appliesRepairs = false;
   readonly #clock: Clock;
   readonly #onExpired: (cause: ExpiryCause) => void;
   readonly #deadlines = new Map<ExpiryCause, Timer>();

@@ -3,7 +3,7 @@
 // Compaction drops superseded records, so during a load a member's records can arrive in any
 // order. Each kind of record therefore has its own map, and `replay` assumes nothing about the rest.
 
-import type { MemberSettings } from "@varve/api";
+import type { MemberSettings, PartitionRepair } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { EntityAmounts, limitMessage } from "@varve/runtime";
 import {
@@ -15,6 +15,7 @@ import {
   memberBytes,
   metadataBytes,
   pendingBytes,
+  repairBytes,
   targetBytes,
   textBytes,
   topicsBytes,
@@ -57,6 +58,8 @@ export interface Group {
   offsetHistory: OffsetHistory | undefined;
   /** The offsets that wait for their transactions, by `pendingKey`, in the order of their writes. */
   pending: ReadonlyMap<string, PendingOffset>;
+  /** The running repairs, by `offsetKey`. */
+  repairs: ReadonlyMap<string, PartitionRepair>;
   /** An estimate of the heap that the whole group retains. */
   heapBytes: number;
 }
@@ -107,6 +110,7 @@ export function emptyGroup(groupId: string): Group {
     offsets: new OffsetTable(),
     offsetHistory: undefined,
     pending: none,
+    repairs: none,
     heapBytes: groupBytes + textBytes(groupId),
   };
 }
@@ -190,7 +194,7 @@ export function replay(groups: Groups, record: GroupRecord): void {
       record.value?.filter((topic) => topic.unsubscribedAtMs === undefined).length ?? 0,
     );
   const hasMembers = isActive(group);
-  const entries = group.offsets.size + group.pending.size + group.topics.size;
+  const entries = group.offsets.size + group.pending.size + group.repairs.size + group.topics.size;
   const exists = hasMembers || entries > 0 || (group.metadata ?? group.classic ?? group.offsetHistory) !== undefined;
   if (stored === undefined && !exists) return;
   if (!exists || record.kind === "group") groups.delete(group.groupId);
@@ -221,6 +225,9 @@ function apply(group: Group, record: GroupRecord): void {
       group.pending = putCounted<PendingOffset>(group, others, key, offset, pendingBytes);
       break;
     }
+    case "repair":
+      group.repairs = putCounted(group, group.repairs, offsetKey(record.topicName, record.partition), record.value, repairBytes);
+      break;
     case "classic":
       group.heapBytes += classicBytes(record.value) - classicBytes(group.classic);
       group.classic = record.value;

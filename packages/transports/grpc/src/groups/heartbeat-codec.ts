@@ -63,6 +63,7 @@ export function toHeartbeatRequest(
     owned: message.owned === null ? undefined : toTopicPartitions(message.owned.topics),
     waitMs: atLeast(0, message.waitMs, "wait_ms"),
     reason: message.reason,
+    ...(message.appliesRepairs === true && { appliesRepairs: true }),
     ...(message.deadLetterTopic !== undefined && { deadLetterTopic: message.deadLetterTopic }),
     ...(message.restores.length > 0 && {
       restores: bounded(message.restores, "restores", groupPartitionsMax).map(toRestore),

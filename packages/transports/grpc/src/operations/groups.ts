@@ -64,6 +64,7 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
       result: "skips",
     },
     skipRecord: { route: "coordinator", request: ["*"], result: "nothing" },
+    withholdTopic: { route: "coordinator", request: ["*"], result: "busy" },
   },
 );
 

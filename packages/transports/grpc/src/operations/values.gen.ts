@@ -112,6 +112,7 @@ export interface GroupService {
   readonly deleteGroup: Rpc<ValueCodec<DeleteGroupRequestInput, DeleteGroupRequest, never>, ValueCodec<DeleteGroupResponseInput, DeleteGroupResponse, never>>;
   readonly reportWaits: Rpc<ValueCodec<ReportWaitsRequestInput, ReportWaitsRequest, "waits" | "topics">, ValueCodec<ReportWaitsResponseInput, ReportWaitsResponse, "skips">>;
   readonly skipRecord: Rpc<ValueCodec<RecordToSkipInput, RecordToSkip, never>, ValueCodec<SkipRecordResponseInput, SkipRecordResponse, never>>;
+  readonly withholdTopic: Rpc<ValueCodec<WithholdTopicRequestInput, WithholdTopicRequest, never>, ValueCodec<WithholdTopicResponseInput, WithholdTopicResponse, "busy">>;
 }
 export function groupService(): GroupService {
 return {
@@ -126,6 +127,7 @@ return {
   deleteGroup: rpc(proto.groupMethods.DeleteGroup, toDeleteGroupRequest, fromDeleteGroupRequest, toDeleteGroupResponse, fromDeleteGroupResponse),
   reportWaits: rpc(proto.groupMethods.ReportWaits, toReportWaitsRequest, fromReportWaitsRequest, toReportWaitsResponse, fromReportWaitsResponse),
   skipRecord: rpc(proto.groupMethods.SkipRecord, toRecordToSkip, fromRecordToSkip, toSkipRecordResponse, fromSkipRecordResponse),
+  withholdTopic: rpc(proto.groupMethods.WithholdTopic, toWithholdTopicRequest, fromWithholdTopicRequest, toWithholdTopicResponse, fromWithholdTopicResponse),
 };
 }
 
@@ -3919,19 +3921,22 @@ export type OffsetCommit = {
   readonly offset: Offset;
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
+  readonly repair: PartitionRepair | undefined;
 };
 export type OffsetCommitInput = {
   readonly id: PartitionId;
   readonly offset?: number | undefined;
   readonly leaderEpoch?: number | undefined;
   readonly metadata?: string | undefined;
+  readonly repair?: PartitionRepairInput | undefined;
 };
-export function toOffsetCommit(message: contract.OffsetCommit, _bounds: Bounds): OffsetCommit {
+export function toOffsetCommit(message: contract.OffsetCommit, bounds: Bounds): OffsetCommit {
 return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: atLeast(0, message.partition, "partition") },
   offset: toOffset(message.offset, "offset"),
   leaderEpoch: message.leaderEpoch != null ? atLeast(0, message.leaderEpoch, "leader_epoch") : undefined,
   metadata: message.metadata,
+  repair: message.repair != null ? toPartitionRepair(message.repair, bounds) : undefined,
 };
 }
 export function fromOffsetCommit(value: OffsetCommitInput): contract.OffsetCommitInput {
@@ -3940,6 +3945,48 @@ return {
   offset: value.offset,
   leaderEpoch: value.leaderEpoch,
   metadata: value.metadata,
+  repair: value.repair === undefined ? undefined : fromPartitionRepair(value.repair),
+};
+}
+
+export type PartitionRepair = {
+  readonly id: string;
+  readonly position: number;
+  readonly until: number;
+  readonly leaderEpoch: number;
+  readonly finished: string;
+  readonly firsts: string;
+  readonly renewed: string;
+};
+export type PartitionRepairInput = {
+  readonly id?: string | undefined;
+  readonly position?: number | undefined;
+  readonly until?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+  readonly finished?: string | undefined;
+  readonly firsts?: string | undefined;
+  readonly renewed?: string | undefined;
+};
+export function toPartitionRepair(message: contract.PartitionRepair, _bounds: Bounds): PartitionRepair {
+return {
+  id: message.id,
+  position: toSafeInteger(message.position, "position"),
+  until: toSafeInteger(message.until, "until"),
+  leaderEpoch: message.leaderEpoch,
+  finished: message.finished,
+  firsts: message.firsts,
+  renewed: message.renewed,
+};
+}
+export function fromPartitionRepair(value: PartitionRepairInput): contract.PartitionRepairInput {
+return {
+  id: value.id,
+  position: value.position,
+  until: value.until,
+  leaderEpoch: value.leaderEpoch,
+  finished: value.finished,
+  firsts: value.firsts,
+  renewed: value.renewed,
 };
 }
 
@@ -4038,6 +4085,7 @@ export type CommittedOffset = {
   readonly metadata: string;
   readonly topicName: string;
   readonly commitTimeMs: number;
+  readonly repair: PartitionRepair | undefined;
 };
 export type CommittedOffsetInput = {
   readonly id: PartitionId;
@@ -4046,8 +4094,9 @@ export type CommittedOffsetInput = {
   readonly metadata?: string | undefined;
   readonly topicName?: string | undefined;
   readonly commitTimeMs?: number | undefined;
+  readonly repair?: PartitionRepairInput | undefined;
 };
-export function toCommittedOffset(message: contract.CommittedOffset, _bounds: Bounds): CommittedOffset {
+export function toCommittedOffset(message: contract.CommittedOffset, bounds: Bounds): CommittedOffset {
 return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: atLeast(0, message.partition, "partition") },
   offset: toOffset(message.offset, "offset"),
@@ -4055,6 +4104,7 @@ return {
   metadata: message.metadata,
   topicName: message.topicName,
   commitTimeMs: toSafeInteger(message.commitTimeMs, "commit_time_ms"),
+  repair: message.repair != null ? toPartitionRepair(message.repair, bounds) : undefined,
 };
 }
 export function fromCommittedOffset(value: CommittedOffsetInput): contract.CommittedOffsetInput {
@@ -4065,6 +4115,7 @@ return {
   metadata: value.metadata,
   topicName: value.topicName,
   commitTimeMs: value.commitTimeMs,
+  repair: value.repair === undefined ? undefined : fromPartitionRepair(value.repair),
 };
 }
 
@@ -4917,6 +4968,48 @@ return {
 }
 export function fromSkipRecordResponse(_value: SkipRecordResponseInput): contract.SkipRecordResponseInput {
 return {
+};
+}
+
+export type WithholdTopicResponse = {
+  readonly busy: readonly number[];
+};
+export type WithholdTopicResponseInput = {
+  readonly busy?: readonly number[] | undefined;
+};
+export function toWithholdTopicResponse(message: contract.WithholdTopicResponse, bounds: Bounds): WithholdTopicResponse {
+return {
+  busy: withinBound(message.busy, "busy", bounds.busy),
+};
+}
+export function fromWithholdTopicResponse(value: WithholdTopicResponseInput): contract.WithholdTopicResponseInput {
+return {
+  busy: value.busy,
+};
+}
+
+export type WithholdTopicRequest = {
+  readonly groupId: string;
+  readonly topicId: TopicId;
+  readonly durationMs: number;
+};
+export type WithholdTopicRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly topicId?: TopicId | undefined;
+  readonly durationMs?: number | undefined;
+};
+export function toWithholdTopicRequest(message: contract.WithholdTopicRequest, _bounds: Bounds): WithholdTopicRequest {
+return {
+  groupId: message.groupId,
+  topicId: toTopicId(message.topicId, "topic_id"),
+  durationMs: message.durationMs,
+};
+}
+export function fromWithholdTopicRequest(value: WithholdTopicRequestInput): contract.WithholdTopicRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
+  durationMs: value.durationMs,
 };
 }
 

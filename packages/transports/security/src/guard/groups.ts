@@ -127,6 +127,12 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
         (offsets) => groups.commitOffsets({ ...request, offsets }, signal),
       );
     },
+    async withholdTopic(request, signal) {
+      requireMember(request.groupId);
+      await topics.learn([request], signal);
+      throwIfFailed(topics.check("read", request));
+      return groups.withholdTopic(request, signal);
+    },
     async commitNamedOffsets(sender, offsets, signal, onOrdered) {
       requireMember(sender.groupId);
       return runAllowed(offsets, mayRead, (allowed) => groups.commitNamedOffsets(sender, allowed, signal, onOrdered));

@@ -2,7 +2,7 @@
 // must lose; it gains a partition only when no other member holds it.
 
 import type { GroupHeartbeatRequest } from "@varve/api";
-import { invariant, type PartitionId, partitionKey } from "@varve/model";
+import { invariant, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { flatten, without } from "../assignment.ts";
 import type { CurrentAssignment, GroupRecord } from "../records/record.ts";
 import { type Group, isClassic } from "../state.ts";
@@ -13,8 +13,9 @@ type Progress = Pick<GroupHeartbeatRequest, "groupId" | "memberId" | "assignment
 /**
  * Moves a member's assignment one step toward its target.
  * @param request the member's latest heartbeat.
+ * @param withheld a topic whose partitions no member may hold now.
  */
-export function reconcile(group: Group, request: Progress): GroupRecord[] {
+export function reconcile(group: Group, request: Progress, withheld?: TopicId): GroupRecord[] {
   const { groupId, memberId } = request;
   const current = group.current.get(memberId)!;
   if (current.revoking.length > 0 && !acksRevocation(current, request)) return [];
@@ -22,13 +23,14 @@ export function reconcile(group: Group, request: Progress): GroupRecord[] {
     { kind: "current", groupId, memberId, value: { ...current, ...change, version: current.version + 1 } },
   ];
 
-  const target = group.targets.get(memberId)!;
+  const isOffered = ({ topicId }: PartitionId) => topicId !== withheld;
+  const target = group.targets.get(memberId)!.filter(isOffered);
   const revoking = without(current.assigned, target);
   if (revoking.length > 0) return update({ assigned: without(current.assigned, revoking), revoking });
 
   // A classic member learns its epoch only when it joins.
   const epoch = isClassic(group.members.get(memberId)) ? current.epoch : epochOf(group);
-  const gained = availableTo(group, memberId).map((id) => ({ ...id, sinceEpoch: epoch }));
+  const gained = availableTo(group, memberId).filter(isOffered).map((id) => ({ ...id, sinceEpoch: epoch }));
   invariant(
     gained.every((id) => (group.owners.get(partitionKey(id))?.memberId ?? memberId) === memberId),
     "a member gains a partition that another still holds",

@@ -80,6 +80,23 @@ export const layouts: readonly Layout[] = [
     }),
   }),
   layout({
+    kind: "repair",
+    type: 1010,
+    version: 0,
+    key: keyStruct({ groupId: keyString, topicName: keyString, partition: int32 }),
+    value: struct({
+      id: string,
+      position: schema.long,
+      until: schema.long,
+      leaderEpoch: int32,
+      finished: string,
+      firsts: string,
+      renewed: string,
+    }),
+    toStored: (repair) => repair,
+    fromStored: (repair) => repair,
+  }),
+  layout({
     kind: "classic",
     type: 2,
     version: 4,

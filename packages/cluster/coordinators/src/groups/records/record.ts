@@ -6,6 +6,7 @@ import type {
   MemberIdentity,
   MemberSettings,
   OffsetHistoryEntry,
+  PartitionRepair,
   ProducerIdentity,
   Rebalance,
 } from "@varve/api";
@@ -149,6 +150,12 @@ export interface PendingOffsetRecord extends OffsetPlace {
   readonly value: (StoredOffset & { readonly producerEpoch: number; readonly transactionNumber: number }) | undefined;
 }
 
+/** A running repair of the group's offset in one partition. */
+export interface RepairRecord extends OffsetPlace {
+  readonly kind: "repair";
+  readonly value: PartitionRepair | undefined;
+}
+
 export type GroupRecord = { readonly groupId: string } & (
   | {
       readonly kind: "offset";
@@ -158,6 +165,7 @@ export type GroupRecord = { readonly groupId: string } & (
       readonly move?: OffsetMove;
     }
   | PendingOffsetRecord
+  | RepairRecord
   | { readonly kind: "classic"; readonly value: StoredClassicGroup | undefined }
   | { readonly kind: "group"; readonly value: GroupMetadata | undefined }
   | { readonly kind: "history"; readonly slot: number; readonly value: HistoryEntry | undefined }

@@ -37,6 +37,16 @@ export class OffsetSet {
     return set;
   }
 
+  /** Rebuilds a set from the result of `toString`. */
+  static parse(text: string): OffsetSet {
+    return OffsetSet.decode(Number.parseInt(text, 10) || 0, text.slice(text.indexOf(" ") + 1));
+  }
+
+  /** The whole set as text, which is empty for an empty set. */
+  toString(): string {
+    return this.#ranges.length === 0 ? "" : `${this.floor} ${this.encode()}`;
+  }
+
   /** The lowest offset that is not in the set. */
   get floor(): number {
     return this.nextAbsent(0);
@@ -44,6 +54,35 @@ export class OffsetSet {
 
   get ranges(): readonly Range[] {
     return this.#ranges;
+  }
+
+  /** The offset after the highest one in the set. */
+  get end(): number {
+    return this.#ranges.at(-1)?.[1] ?? 0;
+  }
+
+  get size(): number {
+    return this.end - this.countAbsent(0, this.end);
+  }
+
+  /** Returns the union with another set. */
+  with(other: OffsetSet): OffsetSet {
+    const union = new OffsetSet();
+    for (const [from, to] of [...this.#ranges, ...other.#ranges].sort(([one], [two]) => one - two)) union.add(from, to);
+    return union;
+  }
+
+  /** Returns the offsets that another set lacks. */
+  without(other: OffsetSet): OffsetSet {
+    const rest = new OffsetSet();
+    for (const [from, to] of this.#ranges) {
+      for (let start = other.nextAbsent(from); start < to; ) {
+        const end = Math.min(to, other.#ranges[other.#firstEndingAfter(start)]?.[0] ?? to);
+        rest.add(start, end);
+        start = other.nextAbsent(end);
+      }
+    }
+    return rest;
   }
 
   add(from: number, to: number): void {

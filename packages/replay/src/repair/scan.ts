@@ -1,0 +1,143 @@
+// Finds the records of a repair: the selected ones, and the later ones of their keys, as far as the group has got.
+
+import type { ConsumerRecord, GroupOffset } from "@varve/client";
+import { finishedOffsetsOf, OffsetSet, type RepairCommit } from "@varve/client/tooling";
+import type { Growth } from "@varve/model";
+import type { Context } from "../context.ts";
+import { ReplayError } from "../error.ts";
+import { Hash } from "../hash.ts";
+import { type TopicRange, withoutExpired } from "../range.ts";
+import { readRange } from "../reader.ts";
+
+/** Bounds the memory for the keys, and with them that for the offsets that begin each key's records. */
+const keysMax = 2_000_000;
+
+/** The records that a group has finished, and gets again. */
+export interface RepairCounts {
+  readonly selected: number;
+  /** The records that follow a selected one with the same key. Without them, the key would end on an old value. */
+  readonly later: number;
+}
+
+/** What the scan has found in one partition. */
+class Found {
+  readonly all = new OffsetSet();
+  readonly selected = new OffsetSet();
+  readonly firsts = new OffsetSet();
+  /** The offset up to which the partition is scanned. */
+  next: number;
+  leaderEpoch = 0;
+
+  constructor(from: number) {
+    this.next = from;
+  }
+}
+
+export class RepairScan {
+  readonly #context: Context;
+  readonly #range: TopicRange;
+  readonly #isSelected: (record: ConsumerRecord) => boolean;
+  readonly #found = new Map<number, Found>();
+  readonly #keys = new Set<number>();
+
+  /** @param isSelected is called for the records in `range`. */
+  constructor(context: Context, range: TopicRange, isSelected: (record: ConsumerRecord) => boolean) {
+    this.#context = context;
+    this.#range = range;
+    this.#isSelected = isSelected;
+  }
+
+  /** Reads on to the last record that the group has finished at these offsets. */
+  async advance(offsets: readonly GroupOffset[]): Promise<void> {
+    const { varve, signal } = this.#context;
+    const range = this.#range;
+    const { growths = [] } = await varve.admin.describeTopic(range.topic, { signal });
+    const partitions = offsets.flatMap((offset) => {
+      const { partition } = offset;
+      const from = this.#found.get(partition)?.next ?? firstNeeded(range, growths, partition);
+      if (from === undefined) return [];
+      if (!this.#found.has(partition)) this.#found.set(partition, new Found(from));
+      return { partition, from, until: Math.max(from, finishedOffsetsOf(offset).end) };
+    });
+    const selections = new Map(range.partitions.map((one) => [one.partition, one]));
+    const readable = await withoutExpired(this.#context, { ...range, partitions }, true);
+    for await (const { partition, records, nextOffset } of readRange(this.#context, readable, { reusesBuffers: true })) {
+      const found = this.#found.get(partition)!;
+      const { from = 0, until = 0 } = selections.get(partition) ?? {};
+      for (const record of records) {
+        if (record.offset >= nextOffset) break;
+        this.#note(found, record, record.offset >= from && record.offset < until && this.#isSelected(record));
+      }
+      found.leaderEpoch = Math.max(found.leaderEpoch, records.leaderEpoch ?? 0);
+      found.next = nextOffset;
+    }
+  }
+
+  /** Counts what a repair from these offsets would repeat. The scan must have advanced to them. */
+  counts(offsets: readonly GroupOffset[]): RepairCounts {
+    let [selected, all] = [0, 0];
+    for (const offset of offsets) {
+      const found = this.#found.get(offset.partition) ?? new Found(0);
+      const finished = finishedOffsetsOf(offset);
+      selected += found.selected.size - found.selected.without(finished).size;
+      all += found.all.size - found.all.without(finished).size;
+    }
+    return { selected, later: all - selected };
+  }
+
+  /**
+   * Builds the commits that start the repair from these offsets. The scan must have advanced to them.
+   * @param hasNewKeys whether the selected records get new idempotency keys.
+   */
+  commits(offsets: readonly GroupOffset[], id: string, hasNewKeys: boolean): RepairCommit[] {
+    return offsets.flatMap((offset) => {
+      const found = this.#found.get(offset.partition);
+      if (found === undefined) return [];
+      const before = finishedOffsetsOf(offset);
+      const finished = before.without(found.all);
+      if (finished.size === before.size) return [];
+      // A record that the group has yet to finish is no repeat, and keeps its key.
+      const renewed = hasNewKeys ? found.selected.without(found.selected.without(before)) : "";
+      const sets = { firsts: String(found.firsts), renewed: String(renewed) };
+      return commitOf(offset, finished, { id, until: before.end, leaderEpoch: found.leaderEpoch, ...sets });
+    });
+  }
+
+  #note(found: Found, { key, offset, leaderEpoch = 0 }: ConsumerRecord, isSelected: boolean): void {
+    found.leaderEpoch = Math.max(found.leaderEpoch, leaderEpoch);
+    const hash = key === null ? undefined : hashOfKey(key);
+    const isFollowing = hash !== undefined && this.#keys.has(hash);
+    if (!isSelected && !isFollowing) return;
+    found.all.add(offset, offset + 1);
+    if (isSelected) found.selected.add(offset, offset + 1);
+    if (isFollowing) return;
+    found.firsts.add(offset, offset + 1);
+    if (hash !== undefined && this.#keys.add(hash).size > keysMax)
+      throw new ReplayError("invalid", `a repair covers at most ${keysMax} keys; repair a shorter range at a time`);
+  }
+}
+
+export function hashOfKey(key: Uint8Array): number {
+  return new Hash().bytes(key).value;
+}
+
+/** Builds the commit that replaces `stored`, after which the group has finished exactly these offsets. */
+export function commitOf(
+  stored: GroupOffset,
+  finished: OffsetSet,
+  repair: Omit<RepairCommit["repair"], "position" | "finished">,
+): RepairCommit {
+  // An application's own metadata stays. That of `run` is now part of `finished`.
+  const metadata = finishedOffsetsOf({ ...stored, repair: undefined }).end > stored.offset ? "" : stored.metadata;
+  const whole = { ...repair, until: Math.max(repair.until, finished.end), position: stored.offset, finished: String(finished) };
+  return { partition: stored.partition, offset: finished.floor, metadata, repair: whole };
+}
+
+/** The first offset that may have a selected record, or one of a selected key that a growth has moved here. */
+function firstNeeded(range: TopicRange, growths: readonly Growth[], partition: number): number | undefined {
+  const selected = range.partitions.filter(({ from, until }) => from < until);
+  const growth = growths.find(({ points }) => selected.some((one) => one.from < (points[one.partition] ?? 0)));
+  const starts = selected.filter((one) => one.partition === partition).map(({ from }) => from);
+  if (growth !== undefined) starts.push(growth.points[partition] ?? 0);
+  return starts.length === 0 ? undefined : Math.min(...starts);
+}
