@@ -27,6 +27,7 @@ interface Send {
 }
 
 const config: Workload["config"] = (host) => ({ "kafka.listener": [`${host}:${kafkaPort}`] });
+const dayMs = 86_400_000;
 /** After these errors a producer needs a new id, since the log lacks its last records. */
 const sequenceErrors: readonly string[] = ["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"];
 
@@ -130,6 +131,8 @@ function produceAndConsume(context: RunContext): WorkloadRun {
     },
     async write(client) {
       using connections = new KafkaConnections(client.ports, client.login);
+      // A real client gives a record up after two minutes. The broker knows its id for a day, and so not after a pause.
+      if (producer?.unsettled !== undefined && client.ports.clock.wallMs() - timestamp > dayMs) producer = undefined;
       if (producer === undefined) {
         const { producerId, producerEpoch } = await connections.call(client.address("kafka"), "InitProducerId", {
           transactionalId: null,
