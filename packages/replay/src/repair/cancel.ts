@@ -52,7 +52,9 @@ async function withoutUnbegun(
       const { partition, repair } = stored;
       if (repair === undefined) return [];
       const firsts = OffsetSet.parse(repair.firsts);
-      return [[partition, { stored, repair, firsts, finished: finishedOffsetsOf(stored), dropped: new OffsetSet() }] as const];
+      return [
+        [partition, { stored, repair, firsts, finished: finishedOffsetsOf(stored), dropped: new OffsetSet() }] as const,
+      ];
     }),
   );
   // From `position` on, a record may never have been handled.

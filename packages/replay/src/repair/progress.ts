@@ -6,7 +6,11 @@ import type { Context } from "../context.ts";
 
 type Position = Parameters<typeof finishedOffsetsOf>[0];
 
-export function groupOffsets({ varve, signal }: Context, group: string, topic: string): Promise<readonly GroupOffset[]> {
+export function groupOffsets(
+  { varve, signal }: Context,
+  group: string,
+  topic: string,
+): Promise<readonly GroupOffset[]> {
   return varve.admin.groups.offsets(group, { topics: [topic], signal });
 }
 

@@ -61,7 +61,9 @@ export class RepairScan {
     });
     const selections = new Map(range.partitions.map((one) => [one.partition, one]));
     const readable = await withoutExpired(this.#context, { ...range, partitions }, true);
-    for await (const { partition, records, nextOffset } of readRange(this.#context, readable, { reusesBuffers: true })) {
+    for await (const { partition, records, nextOffset } of readRange(this.#context, readable, {
+      reusesBuffers: true,
+    })) {
       const found = this.#found.get(partition)!;
       const { from = 0, until = 0 } = selections.get(partition) ?? {};
       for (const record of records) {
@@ -129,7 +131,12 @@ export function commitOf(
 ): RepairCommit {
   // An application's own metadata stays. That of `run` is now part of `finished`.
   const metadata = finishedOffsetsOf({ ...stored, repair: undefined }).end > stored.offset ? "" : stored.metadata;
-  const whole = { ...repair, until: Math.max(repair.until, finished.end), position: stored.offset, finished: String(finished) };
+  const whole = {
+    ...repair,
+    until: Math.max(repair.until, finished.end),
+    position: stored.offset,
+    finished: String(finished),
+  };
   return { partition: stored.partition, offset: finished.floor, metadata, repair: whole };
 }
 

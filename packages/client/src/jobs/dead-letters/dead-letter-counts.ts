@@ -2,10 +2,10 @@
 // transaction markers, so a client reads each record once, and remembers which offsets are the group's.
 
 import { ClusterError } from "@varve/model";
+import { OffsetSet } from "../../base/records/offset-set.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { DeadLetterOwner } from "./dead-letter-owner.ts";
 import { batchesOf, isLetterOf, type LetterPartition, unsettledPartitions } from "./dead-letters.ts";
-import { OffsetSet } from "../../base/records/offset-set.ts";
 
 export interface DeadLetterCount {
   /** How many dead letters have been neither requeued nor discarded. */

@@ -2,6 +2,7 @@
 
 import { deadLetterHeaderPrefix, type Offset } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { OffsetSet } from "../../base/records/offset-set.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import {
   describeTopics,
@@ -15,7 +16,6 @@ import { fetchOffsets } from "../../log/group-admin/queries.ts";
 import { isRelayed } from "../queue-state/gateway-queues.ts";
 import type { JobPosition } from "../queue-state/job-position.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
-import { OffsetSet } from "../../base/records/offset-set.ts";
 
 /**
  * A partition of a dead-letter topic, with one group's progress in requeuing or discarding its

@@ -2,10 +2,10 @@
 
 import { type FlowNode, parseFlowNode, queueHeaders } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { type OffsetSet, offsetsByPartition } from "../../base/records/offset-set.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { textOf } from "../../log/job-records/job-fields.ts";
 import { batchesOf, isOutstanding, type LetterPartition } from "./dead-letters.ts";
-import { type OffsetSet, offsetsByPartition } from "../../base/records/offset-set.ts";
 
 interface FlowLetter {
   readonly partition: number;

@@ -4,6 +4,7 @@
 import { ClusterError, isQueueHeader, queueHeaders, type TopicId } from "@varve/model";
 import { consumerGroupHeader, originHeaders } from "@varve/record";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { type OffsetSet, offsetsByPartition } from "../../base/records/offset-set.ts";
 import { withGrace } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { keyOf } from "../../connection/routing/partition-ranges.ts";
@@ -14,7 +15,6 @@ import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts"
 import { batchesOf, isOutstanding, type LetterPartition, originOf, unsettledPartitions } from "./dead-letters.ts";
 import { neededLetters } from "./flow-letters.ts";
 import { movedLetters } from "./moved-letters.ts";
-import { type OffsetSet, offsetsByPartition } from "../../base/records/offset-set.ts";
 import { type RedriveLock, withRedriveLock } from "./redrive-lock.ts";
 import { type Copy, RedriveWriter } from "./redrive-writer.ts";
 

@@ -5,7 +5,11 @@ import { OffsetSet } from "../../base/records/offset-set.ts";
 import type { GroupOffset } from "./queries.ts";
 
 /** Returns the offsets below the committed one, those finished ahead of it, and those that a repair skips. */
-export function finishedOffsetsOf({ offset, metadata, repair }: Pick<GroupOffset, "metadata" | "repair"> & { readonly offset: number }): OffsetSet {
+export function finishedOffsetsOf({
+  offset,
+  metadata,
+  repair,
+}: Pick<GroupOffset, "metadata" | "repair"> & { readonly offset: number }): OffsetSet {
   const ahead = new OffsetSet();
   ahead.add(0, offset);
   const bitmap = decodeFinished(offset, metadata);

@@ -1,6 +1,13 @@
 // Reads group state from coordinators: the list of groups, one group, and its committed offsets.
 
-import type { CommittedOffset, GroupDescription, GroupHistory, GroupSummary, PartitionRepair, TopicPartitions } from "@varve/api";
+import type {
+  CommittedOffset,
+  GroupDescription,
+  GroupHistory,
+  GroupSummary,
+  PartitionRepair,
+  TopicPartitions,
+} from "@varve/api";
 import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";

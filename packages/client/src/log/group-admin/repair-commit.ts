@@ -76,7 +76,8 @@ export async function commitRepair(context: ClientContext, groupId: string, requ
       try {
         return await commitOnce();
       } catch (error) {
-        if (!(error instanceof ClusterError && error.code === "REBALANCE_IN_PROGRESS") || attempt === attemptsMax) throw error;
+        if (!(error instanceof ClusterError && error.code === "REBALANCE_IN_PROGRESS") || attempt === attemptsMax)
+          throw error;
       }
     }
   } finally {

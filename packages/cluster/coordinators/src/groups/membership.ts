@@ -314,7 +314,9 @@ export class Membership {
         const request = session.heldRequest;
         if (request === undefined) return;
         // A held heartbeat acks no new revocation, so this frees nothing that needs another pass.
-        const written = outcomeOf(() => this.#write(groupId, reconcile(store.state.get(groupId)!, request, this.withheld.topicOf(groupId))));
+        const written = outcomeOf(() =>
+          this.#write(groupId, reconcile(store.state.get(groupId)!, request, this.withheld.topicOf(groupId))),
+        );
         // The member's next heartbeat retries.
         if (written.kind === "failed") session.release();
       });

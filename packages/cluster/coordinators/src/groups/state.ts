@@ -226,7 +226,13 @@ function apply(group: Group, record: GroupRecord): void {
       break;
     }
     case "repair":
-      group.repairs = putCounted(group, group.repairs, offsetKey(record.topicName, record.partition), record.value, repairBytes);
+      group.repairs = putCounted(
+        group,
+        group.repairs,
+        offsetKey(record.topicName, record.partition),
+        record.value,
+        repairBytes,
+      );
       break;
     case "classic":
       group.heapBytes += classicBytes(record.value) - classicBytes(group.classic);

@@ -30,7 +30,9 @@ export class WithheldTopics {
     this.#byGroup.get(groupId)?.timer.cancel();
     this.#byGroup.delete(groupId);
     if (durationMs > 0) {
-      const timer = this.#clock.setTimer(Math.min(durationMs, withholdMsMax), () => this.set({ ...request, durationMs: 0 }));
+      const timer = this.#clock.setTimer(Math.min(durationMs, withholdMsMax), () =>
+        this.set({ ...request, durationMs: 0 }),
+      );
       this.#byGroup.set(groupId, { topicId, timer });
     }
     if (this.topicOf(groupId) !== before) this.#onChange(groupId);

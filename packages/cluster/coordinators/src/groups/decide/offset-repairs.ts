@@ -23,8 +23,10 @@ export function requireRepairable(group: Group, { topics }: DecisionContext, old
   const name = `group ${JSON.stringify(group.groupId)}`;
   const seek = "stop the group, and move it back with `varve group seek`";
   let problem: string | undefined;
-  if (!topics.hasLevel(featureLevels.repairs)) problem = `a repair needs feature level ${featureLevels.repairs}; finish the upgrade, or`;
-  else if (!isSdkGroup(group) || [...group.members.values()].some(isClassic)) problem = `${name} belongs to Kafka clients, which cannot skip records;`;
+  if (!topics.hasLevel(featureLevels.repairs))
+    problem = `a repair needs feature level ${featureLevels.repairs}; finish the upgrade, or`;
+  else if (!isSdkGroup(group) || [...group.members.values()].some(isClassic))
+    problem = `${name} belongs to Kafka clients, which cannot skip records;`;
   else if (oldMemberId !== undefined)
     problem = `member ${JSON.stringify(oldMemberId)} of ${name} is a Kafka client, or has the SDK of 0.5.0; upgrade it, or`;
   if (problem !== undefined) throw new ClusterError("UNSUPPORTED_VERSION", `${problem} ${seek}`);
@@ -69,7 +71,10 @@ export function commitRepairs(
     return offset < repair.until ? [moved, { kind: "repair", ...place, value: repair }] : [moved];
   });
   if (textLength > repairTextMax)
-    throw new ClusterError("MESSAGE_TOO_LARGE", "the repair's records are too many and too scattered; repair a shorter range at a time");
+    throw new ClusterError(
+      "MESSAGE_TOO_LARGE",
+      "the repair's records are too many and too scattered; repair a shorter range at a time",
+    );
   if (textLength > 0) requireMemoryToGrow(context.memory, groupId, "a repair");
   // Members get the partitions back in a new epoch, which fences a delayed commit from before the repair.
   if (group.metadata !== undefined)

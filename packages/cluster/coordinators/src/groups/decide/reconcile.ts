@@ -30,7 +30,9 @@ export function reconcile(group: Group, request: Progress, withheld?: TopicId): 
 
   // A classic member learns its epoch only when it joins.
   const epoch = isClassic(group.members.get(memberId)) ? current.epoch : epochOf(group);
-  const gained = availableTo(group, memberId).filter(isOffered).map((id) => ({ ...id, sinceEpoch: epoch }));
+  const gained = availableTo(group, memberId)
+    .filter(isOffered)
+    .map((id) => ({ ...id, sinceEpoch: epoch }));
   invariant(
     gained.every((id) => (group.owners.get(partitionKey(id))?.memberId ?? memberId) === memberId),
     "a member gains a partition that another still holds",
