@@ -385,7 +385,8 @@ export const grpcRules: Rules<GrpcClient> = {
   },
   "Groups/WithholdTopic": {
     needs: ["read group", "read topic"],
-    call: ({ groups }, { group, topicId }) => groups.withholdTopic({ groupId: group, topicId, durationMs: 0 }, signal),
+    call: ({ groups }, target) =>
+      groups.withholdTopic({ groupId: target.group, topicId: partitionsOf(target)[0]!.topicId, durationMs: 0 }, signal),
   },
   "Groups/SkipRecord": {
     needs: ["read group", "read topic"],

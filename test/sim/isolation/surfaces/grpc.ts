@@ -59,6 +59,7 @@ const rules: FieldRules = [
   [/\.clusterId$/, "AAAAAAAAAAAAAAAAAAAAAQ"],
   [/ChangeMirror.kind$/, "delete"],
   [/acknowledgements.result$/, undefined],
+  [/offsets.repair$/, undefined],
   ...commonRules,
   [/\.(name|memberId|holdId|restoreId|headers.key|records.value)$/, "from-shop"],
 ];
