@@ -47,6 +47,16 @@ test("the last attempt's error names the flag, and the advice says that another 
   expect(err).toContain("Another URL, even in its query only");
 });
 
+test("the advice names --skip-rejected, which sets the record aside", async () => {
+  const url = await serve((_, response) => response.writeHead(409).end());
+  expect(await varve(...command, url)).toMatchObject({ code: 6, err: expect.stringContaining("--skip-rejected") });
+  expect(await varve(...command, url, "--skip-rejected", "1", "--http-concurrency", "2")).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("1 set aside"),
+    err: expect.stringContaining("offset 0 of orders-0 (status 409)"),
+  });
+});
+
 test("a long wait is explained, also with --quiet", async () => {
   const url = await serve((_, response) => response.writeHead(429, { "retry-after": "300" }).end());
   const running = watch(...command, url, "--quiet");

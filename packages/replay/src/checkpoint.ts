@@ -9,6 +9,7 @@ import { ReplayError } from "./error.ts";
 import { cleanUpExchange, exchange } from "./exchange.ts";
 import { Hash } from "./hash.ts";
 import type { PartitionRange, TopicRange } from "./range.ts";
+import type { Selection } from "./selection.ts";
 import type { Step } from "./targets/target.ts";
 
 /** Totals over all runs of a replay. */
@@ -29,6 +30,10 @@ export interface Checkpoint {
    * versions did not write it.
    */
   readonly specId?: string;
+  /** What the caller asked for, and the wall time of this checkpoint. Only the list of replays reads these three. */
+  readonly selection?: Selection;
+  readonly targetLabel?: string;
+  readonly savedAtMs?: number;
   /** The source offsets to replay, as the first run has fixed them. */
   readonly range: TopicRange;
   /** The offsets that are left to read after the records in `step`. */
@@ -131,14 +136,21 @@ export async function saveCheckpoint(varve: Varve, directory: Directory, checkpo
  * @param path names the directory in errors.
  * @throws {ReplayError} "stale" if it is unusable.
  */
-export async function loadCheckpoint(
-  varve: Varve,
-  directory: Directory,
-  path: string,
-): Promise<Checkpoint | undefined> {
+export function loadCheckpoint(varve: Varve, directory: Directory, path: string): Promise<Checkpoint | undefined> {
+  return load(directory, path, (bytes, crc) => varve.raw.ports.compression.crc32c(bytes) === crc);
+}
+
+/** Like `loadCheckpoint`, for a caller that needs none of the checkpoint's records. */
+export function loadProgress(directory: Directory, path: string): Promise<Omit<Checkpoint, "step"> | undefined> {
+  return load(directory, path, () => true);
+}
+
+type ChunkCheck = (chunk: Uint8Array, crc: number) => boolean;
+
+async function load(directory: Directory, path: string, isIntact: ChunkCheck): Promise<Checkpoint | undefined> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await readCheckpoint(varve, directory, path);
+      return await readCheckpoint(directory, path, isIntact);
     } catch (error) {
       // A plan holds no lock, so a running replay may replace and overwrite the file while it is read.
       if (!(error instanceof ReplayError) || attempt === loadAttemptsMax) throw error;
@@ -146,7 +158,11 @@ export async function loadCheckpoint(
   }
 }
 
-async function readCheckpoint(varve: Varve, directory: Directory, path: string): Promise<Checkpoint | undefined> {
+async function readCheckpoint(
+  directory: Directory,
+  path: string,
+  isIntact: ChunkCheck,
+): Promise<Checkpoint | undefined> {
   const file = await openExisting(directory, fileName, "read");
   if (file === undefined) return undefined;
   const bytes = new Uint8Array(file.size);
@@ -160,7 +176,7 @@ async function readCheckpoint(varve: Varve, directory: Directory, path: string):
   const chunks = entries.map(({ length, crc }) => {
     const chunk = bytes.subarray(position, position + length);
     position += length;
-    if (varve.raw.ports.compression.crc32c(chunk) !== crc) throw unusable("is corrupt");
+    if (!isIntact(chunk, crc)) throw unusable("is corrupt");
     return chunk;
   });
   const step = { state: target, chunks };

@@ -17,6 +17,7 @@ import { endsOf, type FetchedSlice, readRange, type Slice } from "./reader.ts";
 import { originalOf } from "./redriven.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
+import { selectionIn } from "./summary.ts";
 import type { Sink } from "./targets/target.ts";
 import { compactionWarnings, orphanWarning, rejectionWarnings, splitFlowWarning } from "./warnings.ts";
 
@@ -117,7 +118,12 @@ export class CopyLoop {
     // Freezes the range before the first record is delivered.
     await this.#flush();
     try {
-      await this.#copyRange().finally(() => this.#finishDeliveries());
+      try {
+        await this.#copyRange();
+      } finally {
+        // The records that were read before a failed read are still delivered.
+        await this.#finishDeliveries();
+      }
     } finally {
       // Also after an error, so that the next run starts at the record that failed.
       await this.#flush().catch(async (error: unknown) => {
@@ -341,6 +347,9 @@ export class CopyLoop {
     const { remaining, unsent } = this.#deliveries?.progress(unread) ?? { remaining: unread, unsent: [] };
     const checkpoint = {
       specId: this.#replay.specId,
+      selection: selectionIn(this.#replay.spec),
+      targetLabel: this.#replay.target.label,
+      savedAtMs: Math.floor(this.#clock.wallMs()),
       range,
       remaining,
       unsent,

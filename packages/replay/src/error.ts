@@ -13,6 +13,8 @@ export type ReplayErrorKind =
   | "locked"
   /** The checkpoint is corrupt, or the source or target is no longer the one it describes. */
   | "stale"
+  /** The source no longer has the topic or the records that a plan was made for. */
+  | "outdated-plan"
   /** The target file has content and `overwrite` is not set. */
   | "exists"
   /** The target did not accept a record. */

@@ -3,41 +3,41 @@
 import type { TopicRef, Varve } from "@varve/client";
 import type { Checkpoint } from "./checkpoint.ts";
 import { createContext, type ReplayOptions } from "./context.ts";
-import { offsetCount, type PartitionRange, resolveRange, type TopicRange, withoutExpired } from "./range.ts";
+import { CopyLoop } from "./copy-loop.ts";
+import { ReplayError } from "./error.ts";
+import { checkProgress, type PlannedRange, rangeOfPlan, resolvedOf } from "./planned-range.ts";
+import { offsetCount, resolveRange, type TopicRange, withoutExpired } from "./range.ts";
 import { neededOffsets, type TopicCheckpoint } from "./removed-batches.ts";
 import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
-import { checkSource } from "./source-loss.ts";
+import type { Selection } from "./selection.ts";
+import { checkSource, withEras } from "./source-loss.ts";
 import type { ReplaySpec } from "./spec.ts";
 import { checkCandidate } from "./state-path.ts";
+import { type RangeSummary, selectionIn, summarize } from "./summary.ts";
 import { rebuildStep } from "./targets/rebuild-step.ts";
 import type { Guarantee } from "./targets/target.ts";
 import { describeDuration } from "./time-span.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 import { overlapWarnings, transactionWarnings } from "./warnings.ts";
 
-export interface ReplayPlan {
-  /** How far earlier runs have taken this replay. Running a finished replay does nothing. */
-  readonly status: "new" | "unfinished" | "finished";
-  readonly source: string;
+/** What a replay would do. It holds no secrets. Give it to a run as `spec.plan`, and the run has exactly this range. */
+export interface ReplayPlan extends RangeSummary, Omit<PlannedRange, "partitions"> {
   readonly target: string;
+  /** The bounds and the filter, as the spec has them. */
+  readonly selection: Selection;
+  /** With `countMatches`: how many records of the whole range the target gets. */
+  readonly matches?: number;
   readonly guarantee: Guarantee;
-  /**
-   * Each partition's offset range, and in `next` the offset at which the replay continues. It needs no source record
-   * below that.
-   */
-  readonly partitions: readonly (PartitionRange & { readonly next: number })[];
-  /**
-   * The number of offsets in the replay's range. A filter, compaction or transactions leave fewer
-   * records.
-   */
-  readonly total: number;
-  /** The number of offsets that the replay has yet to process. */
-  readonly remaining: number;
   /** The directory of the checkpoint. */
   readonly checkpoint: string | undefined;
   readonly notes: readonly string[];
   /** The entries of `notes` that say that the target may lack or repeat records although the replay succeeds. */
   readonly warnings?: readonly string[];
+}
+
+export interface PlanOptions extends ReplayOptions {
+  /** Reads the whole range, to count the records that the replay would send. */
+  readonly countMatches?: boolean | undefined;
 }
 
 export interface Prepared {
@@ -55,16 +55,50 @@ export interface Prepared {
 export function planReplay<T extends TopicRef>(
   varve: Varve,
   spec: TypedReplaySpec<T>,
-  options?: ReplayOptions,
+  options?: PlanOptions,
 ): Promise<ReplayPlan>;
-export function planReplay(varve: Varve, spec: ReplaySpec, options?: ReplayOptions): Promise<ReplayPlan>;
+export function planReplay(varve: Varve, spec: ReplaySpec, options?: PlanOptions): Promise<ReplayPlan>;
 export async function planReplay<T extends TopicRef>(
   varve: Varve,
   given: ReplaySpec | TypedReplaySpec<T>,
-  options: ReplayOptions = {},
+  options: PlanOptions = {},
 ): Promise<ReplayPlan> {
-  const spec = untypedSpec(given);
-  return (await prepare(await identifyReplay(createContext(varve, options), spec, options))).plan;
+  const replay = await identifyReplay(createContext(varve, options), untypedSpec(given), options);
+  const { plan: prepared, range } = await prepare(replay);
+  // With the eras, a run detects that a failover or a restore has replaced records since the plan.
+  const plan = { ...prepared, resolved: resolvedOf(range.eras === undefined ? await withEras(replay, range) : range) };
+  if (!options.countMatches) return plan;
+  const matches = await countMatches(replay, range);
+  const failures = replay.filter?.warning();
+  const added = failures === undefined ? [] : [`In ${range.topic}, ${failures}.`];
+  return { ...plan, matches, notes: [...plan.notes, ...added], warnings: [...(plan.warnings ?? []), ...added] };
+}
+
+/** Runs the replay into a sink that drops its records, so that the count cannot differ from a run's. */
+async function countMatches(replay: Replay, range: TopicRange): Promise<number> {
+  const spec = { ...replay.spec, rate: undefined, speed: undefined, skipExpired: true };
+  const { checkWritten: _, concurrent: __, ...target } = replay.target;
+  const counts = { written: 0, bytes: 0, filtered: 0, expired: 0 };
+  const sink = { isFull: false, add() {}, seal: () => ({ state: null, chunks: [] }) };
+  const progress = { remaining: range.partitions, counts, rejected: [], unsent: [], warnings: [] };
+  const options = { range, sink, directory: undefined, failure: new AbortController(), onProgress: undefined };
+  await new CopyLoop({ ...replay, spec, target }, { ...options, ...progress }).run();
+  return counts.written;
+}
+
+/** Returns the range of a run: that of its checkpoint, of its plan, or else of its bounds as of now. */
+async function chooseRange(replay: Replay, saved: TopicRange | undefined): Promise<TopicRange> {
+  const { varve, spec, specId, source } = replay;
+  if (spec.plan === undefined) return saved ?? resolveRange(replay, spec, source, varve.raw.ports.clock.wallMs());
+  const planned = rangeOfPlan(spec.plan, specId, source);
+  if (!spec.restart) checkProgress(spec.plan, planned, saved);
+  if (saved !== undefined) return saved;
+  await checkSource(replay, planned, planned.partitions).catch((cause: unknown) => {
+    if (!(cause instanceof ReplayError)) throw cause;
+    const message = `${source.name} has lost records of the plan's range, as after a forced promotion or a restore`;
+    throw new ReplayError("outdated-plan", message, { cause });
+  });
+  return planned;
 }
 
 export async function prepare(replay: Replay): Promise<Prepared> {
@@ -72,8 +106,7 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const saved = spec.restart ? undefined : await findCheckpoint(replay);
   if (saved !== undefined) await checkSource(replay, saved.range, saved.remaining);
   const checked = saved && (await target.checkWritten?.(saved.step, saved.isFinished));
-  const range =
-    saved?.range ?? (await resolveRange(replay, spec, replay.source, replay.varve.raw.ports.clock.wallMs()));
+  const range = await chooseRange(replay, saved?.range);
   let resumed = checked ? { ...saved, step: { ...saved.step, state: checked.state } } : saved;
   let remaining = saved?.remaining ?? range.partitions;
   if (resumed?.step.needsSource) {
@@ -97,16 +130,16 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   if (statePath === undefined) notes.push("No checkpoint is kept: another run starts from the beginning.");
   else if (spec.restart) notes.push("This is a restart: records that an earlier run wrote are written again.");
   const plan: ReplayPlan = {
+    id: replay.specId,
     status: saved === undefined ? "new" : saved.isFinished ? "finished" : "unfinished",
-    source: range.topic,
+    ...summarize(spec, range, remaining),
+    selection: selectionIn(spec),
     target: target.label,
     guarantee: statePath === undefined ? "at least once" : targetPlan.guarantee,
-    partitions: range.partitions.map((partition, at) => ({ ...partition, next: remaining[at]!.from })),
-    total: offsetCount(range.partitions),
-    remaining: offsetCount(remaining),
     checkpoint: statePath,
     notes,
     warnings,
+    resolved: resolvedOf(range),
   };
   return { plan, range, saved: resumed, isRebuilt: saved?.step.needsSource === true };
 }

@@ -2,6 +2,7 @@
 
 import type { Codec, ConsumerRecord } from "@varve/client";
 import { ReplayError } from "./error.ts";
+import type { PlannedRange } from "./planned-range.ts";
 import type { Selection } from "./selection.ts";
 
 export interface TopicTarget {
@@ -67,6 +68,11 @@ export type ReplayTarget = TopicTarget | FileTarget | OutputTarget | HttpTarget 
 export interface ReplaySpec extends Selection {
   /** Where the records go: a topic, a file, an output function, a URL or a handler. */
   readonly to: ReplayTarget;
+  /**
+   * A plan that `planReplay` has made for this selection and target. The run then replays exactly the plan's range,
+   * or fails before it writes.
+   */
+  readonly plan?: PlannedRange | undefined;
   /** Limits the replay to this many records per second. */
   readonly rate?: number | undefined;
   /** Reproduces the original timing, this many times faster. */

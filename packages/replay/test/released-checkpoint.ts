@@ -6,6 +6,7 @@ import type { MemoryFiles } from "./memory-files.ts";
 /** Removes the fields that version 0.3 did not write from the only checkpoint. */
 export function downgradeCheckpoint(ports: MemoryFiles): void {
   removeFields(ports, ["specId", "eras", "history", "warnings", "withheld", "resolvedAtMs"]);
+  removeFields(ports, ["selection", "targetLabel", "savedAtMs", "unsent", "rejected"]);
 }
 
 /** Removes the fields about omitted records from the only checkpoint, since no release reads them. */

@@ -100,12 +100,44 @@ test("a finished run warns that compaction may have removed keys of its range", 
     });
 });
 
+test("a run with a plan writes the plan's records, once", async () => {
+  await varve.admin.createTopic({ name: "live", partitions: 1 });
+  const send = (count: number) => varve.send("live", Array.from({ length: count }, (_, id) => ({ value: `${id}` })));
+  await send(5);
+  const spec = { topic: "live", from: "-1h", filter: "value > 0", to: { topic: "planned" } };
+  const plan = (await call("POST /v1/replays/plan", { ...spec, countMatches: true })).json;
+  expect(plan).toMatchObject({ filter: "value > 0", fromMs: expect.any(Number), total: 5, matches: 4 });
+  await send(500);
+  for (const change of [{ filter: "true" }, { plan: { ...plan, resolved: "{" } }, { plan: { ...plan, resolved: "null" } }])
+    expect((await call("POST /v1/replays", { ...spec, plan, ...change })).status).toBe(400);
+  const { id } = (await call("POST /v1/replays", { ...spec, plan })).json;
+  await expect
+    .poll(() => runOf(call, id), patiently)
+    .toMatchObject({ state: "finished", spec, plan: { fromMs: plan.fromMs }, progress: { written: 4 } });
+  expect((await call("POST /v1/replays", { ...spec, plan })).json).toMatchObject({ status: 409, detail: expect.stringContaining("already been run") });
+
+  const outdated = (await call("POST /v1/replays/plan", spec)).json;
+  await varve.admin.deleteTopic("live");
+  await varve.admin.createTopic({ name: "live", partitions: 1 });
+  expect((await call("POST /v1/replays", { ...spec, plan: outdated })).json).toMatchObject({ status: 409, code: "INCONSISTENT_TOPIC_ID" });
+});
+
+test("a replay that is posted twice at once runs once, and can be started again after its end", async () => {
+  const spec = into("twice", { from: "-1h", rate: 0.001 });
+  const responses = await Promise.all([spec, { ...spec, until: "end" }].map((body) => call("POST /v1/replays", body)));
+  expect(responses.map(({ status }) => status).sort()).toEqual([202, 409]);
+  await call(`POST /v1/replays/${responses.find(({ status }) => status === 202)!.json.id}/cancel`);
+  const again = await call("POST /v1/replays", spec);
+  expect(again.status).toBe(202);
+  await call(`POST /v1/replays/${again.json.id}/cancel`);
+});
+
 test("running replays are limited per user and per node, and a cancel frees a place", async () => {
   const [ann, bob] = [await newUser("ann"), await newUser("bob")];
   await varve.admin.createTopic({ name: "slow" });
   const started = [];
-  for (const as of [ann, ann, ann, bob, bob, call])
-    started.push({ as, ...(await as("POST /v1/replays", slowlyInto("slow"))) });
+  for (const [at, as] of [ann, ann, ann, bob, bob, call].entries())
+    started.push({ as, ...(await as("POST /v1/replays", { ...slowlyInto("slow"), from: String(at) })) });
   expect(started.map(({ status }) => status)).toEqual([202, 202, 429, 202, 202, 429]);
   for (const { as, json } of started.filter(({ status }) => status === 202)) {
     expect((await call(`POST /v1/replays/${json.id}/cancel`)).status).toBe(404);
@@ -116,7 +148,8 @@ test("running replays are limited per user and per node, and a cancel frees a pl
 
 test("removing a user ends its replays, and a new user of that name does not see them", async () => {
   const eve = await newUser("eve");
-  for (const _ of [1, 2]) expect((await eve("POST /v1/replays", slowlyInto("orders"))).status).toBe(202);
+  for (const from of ["1", "2"])
+    expect((await eve("POST /v1/replays", { ...slowlyInto("orders"), from })).status).toBe(202);
   await varve.admin.security.deleteUser("eve");
   const successor = await newUser("eve");
   expect((await successor("GET /v1/replays")).json).toEqual({ replays: [] });

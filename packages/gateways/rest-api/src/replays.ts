@@ -37,24 +37,41 @@ const target = object({
   topic: { ...topicName, description: "Created like the source if it is missing.", examples: ["orders-copy"] },
 });
 
+const requestOptions = {
+  ...rangeOptions,
+  rate: positive("At most this many records per second."),
+  speed: positive("Reproduces the original timing, this many times faster."),
+};
+
 export type ReplayRequest = Static<typeof replayRequestSchema>;
-export const replayRequestSchema = object(
+export const replayRequestSchema = object({ topic: topicName, to: target }, requestOptions);
+
+export const replayPlanRequestSchema = object(
   { topic: topicName, to: target },
-  {
-    ...rangeOptions,
-    rate: positive("At most this many records per second."),
-    speed: positive("Reproduces the original timing, this many times faster."),
-  },
+  { ...requestOptions, countMatches: boolean("Reads the whole range, to count the records that match.") },
 );
 
 export type ReplayPlan = Static<typeof replayPlanSchema>;
-export const replayPlanSchema = object({
-  source: text(),
-  target: text(),
-  total: integer("Offsets in the range. A filter, compaction or transactions leave fewer records."),
-  partitions: array(object({ partition: integer(), from: integer(), until: integer("Exclusive.") })),
-  notes: array(text()),
-});
+export const replayPlanSchema = object(
+  {
+    id: text("Identifies the replay by its source, bounds, filter and target."),
+    source: text(),
+    target: text(),
+    total: integer("Offsets in the range. A filter, compaction or transactions leave fewer records."),
+    partitions: array(object({ partition: integer(), from: integer(), until: integer("Exclusive.") })),
+    notes: array(text()),
+    resolved: text("What else was fixed with the range. Pass it on unchanged."),
+  },
+  {
+    filter: text(),
+    fromMs: integer("The time that `from` stands for, if it is a time."),
+    untilMs: integer("The time that `until` stands for, if it is a time."),
+    matches: integer("With `countMatches`: the records that a run writes."),
+  },
+);
+
+const plan = { ...replayPlanSchema, description: "A plan for this request. The run has exactly its range, or fails." };
+export const replayStartSchema = object({ topic: topicName, to: target }, { ...requestOptions, plan });
 
 export type ReplayRun = Static<typeof replayRunSchema>;
 export const replayRunSchema = object(

@@ -8,7 +8,7 @@ import type { ReplayPorts } from "../context.ts";
 import { ReplayError } from "../error.ts";
 
 export const nodePorts: ReplayPorts = {
-  findDirectory: (path) => (existsSync(path) ? nodeDisk(path) : undefined),
+  findDirectory: (path) => (existsSync(path) && statSync(path).isDirectory() ? nodeDisk(path) : undefined),
   listDirectory: async (path) => (existsSync(path) ? nodeDisk(path).list("") : []),
   makeDirectory(relative) {
     const path = resolve(relative);

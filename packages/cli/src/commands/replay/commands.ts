@@ -2,7 +2,7 @@
 
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, isolationFlags } from "../../definition/flag-tables.ts";
-import { checkpointFlags, deliveryFlags, reportFlags, runFlags } from "./flags.ts";
+import { checkpointFlags, deliveryFlags, reportFlags, runFlags, stateFlags } from "./flags.ts";
 import { diffFlags, selectionFlags } from "./selection-flags.ts";
 
 const common = { ...formatFlags, ...connectionFlags, ...selectionFlags, ...isolationFlags };
@@ -14,7 +14,7 @@ export const replayCommands: readonly Command[] = [
     path: "replay plan",
     about: "Show what a replay would do, or its progress",
     arguments: [source],
-    flags: { ...common, ...checkpointFlags, ...deliveryFlags },
+    flags: { ...common, ...checkpointFlags, ...stateFlags, ...deliveryFlags },
     shared,
     example: "replay plan orders --from -2h --to-topic orders.retry",
     load: () => import("./replay-plan.ts"),
@@ -23,10 +23,19 @@ export const replayCommands: readonly Command[] = [
     path: "replay run",
     about: "Replay a range of a topic; the same command resumes it after an interruption",
     arguments: [source],
-    flags: { ...common, ...checkpointFlags, ...deliveryFlags, ...runFlags },
+    flags: { ...common, ...checkpointFlags, ...stateFlags, ...deliveryFlags, ...runFlags },
     shared,
     example: "replay run orders --from -2h --to-topic orders.retry --yes",
     load: () => import("./replay-run.ts"),
+  }),
+  command({
+    path: "replay list",
+    alias: "ls",
+    about: "List the replays that have a checkpoint, with their filter, range and counts",
+    flags: { ...formatFlags, ...stateFlags },
+    shared: ["format", "state-dir"],
+    example: "replay ls",
+    load: () => import("./replay-list.ts"),
   }),
   command({
     path: "replay diff",
@@ -41,7 +50,7 @@ export const replayCommands: readonly Command[] = [
     path: "replay verify",
     about: "Check that a replay into a topic wrote each record of its range once",
     arguments: [source],
-    flags: { ...common, ...checkpointFlags, ...reportFlags },
+    flags: { ...common, ...checkpointFlags, ...stateFlags, ...reportFlags },
     shared,
     example: "replay verify orders --from -2h --to-topic orders.retry",
     load: () => import("./replay-verify.ts"),

@@ -14,6 +14,7 @@ const outcomes: Readonly<Record<ReplayErrorKind, readonly [exit: Exit, help?: st
   expired: ["failed", "Add --skip-expired to continue with the records that are left."],
   locked: ["failed", "Wait for it to finish, or stop it and run this command again."],
   stale: ["failed", "`varve replay run --restart` starts the replay over."],
+  "outdated-plan": ["failed", "Nothing was written. `varve replay plan` makes a new plan."],
   exists: ["failed", "Choose another file, or add --overwrite to replace it."],
   rejected: [
     "partial",
@@ -43,7 +44,8 @@ export function rethrow(error: unknown): never {
 }
 
 const urlHelp =
-  "Fix the cause, and resume; --http-header may change. Another URL, even in its query only, another --where or " +
+  "Fix the cause, and resume; --http-header may change, and --skip-rejected N sets up to N rejected records aside. " +
+  "Another URL, even in its query only, another --where or " +
   "another range starts a new replay, which sends the earlier records again. To continue at another URL, " +
   "rename the checkpoint's directory to the one that `varve replay plan` shows for that URL.";
 

@@ -2,17 +2,26 @@
 
 import type { SelectionFlags } from "./selection-flags.ts";
 
+export const stateFlags = {
+  "state-dir": {
+    kind: "text",
+    value: "directory",
+    isPath: true,
+    about: "Keep checkpoints here instead of ~/.local/state/varve/replay",
+  },
+} as const;
+
 export const checkpointFlags = {
   "to-topic": {
     kind: "text",
     value: "topic",
     about: "Target topic; a run creates it like the source if it is missing",
   },
-  "state-dir": {
+  plan: {
     kind: "text",
-    value: "directory",
+    value: "file",
     isPath: true,
-    about: "Keep checkpoints here instead of ~/.local/state/varve/replay",
+    about: "Take the exact range and the filter from this output of `replay plan --format json`",
   },
 } as const;
 
@@ -26,6 +35,7 @@ export const deliveryFlags = {
     isPath: true,
     about: "Call this module's default export with each record",
   },
+  count: { kind: "switch", about: "Read the range, and show in the plan how many records match" },
   rate: { kind: "text", value: "records/s", about: "At most this many records per second, such as 500 or 5k/s" },
   speed: { kind: "text", value: "factor", default: "max", about: "Keep the original timing, scaled: 1x, 10x or 0.5x" },
   restart: { kind: "switch", about: "Ignore the checkpoint and replay the range again" },
@@ -37,6 +47,20 @@ export const deliveryFlags = {
     about: "Codec for --to-topic",
   },
   "http-header": { kind: "text", value: "name: value", many: true, about: "A header for every request of --to-url" },
+  "http-concurrency": {
+    kind: "count",
+    value: "n",
+    min: 1,
+    max: 256,
+    about: "Requests at a time for --to-url, 8 by default; each key keeps its order",
+  },
+  "skip-rejected": {
+    kind: "count",
+    value: "n",
+    min: 0,
+    max: 10_000,
+    about: "Set up to this many records aside that --to-url rejects, instead of stopping",
+  },
   "http-attempts": {
     kind: "count",
     value: "n",
@@ -70,4 +94,4 @@ export const reportFlags = {
   },
 } as const;
 
-export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof deliveryFlags;
+export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof stateFlags & typeof deliveryFlags;

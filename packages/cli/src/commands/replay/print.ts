@@ -1,22 +1,14 @@
 // Plans, progress and diff reports as text.
 
-import type { DiffReport, RecordLocation, ReplayPlan, ReplayProgress } from "@varve/replay";
+import type { Bound, DiffReport, RecordLocation, ReplayPlan, ReplayProgress, Selection } from "@varve/replay";
 import type { Invocation } from "../../definition/command.ts";
 import type { formatFlags } from "../../definition/flag-tables.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
-import { counted, grouped, sized, table } from "../../terminal/table.ts";
+import { counted, grouped, printable, sized, table } from "../../terminal/table.ts";
 import type { PlanFlags } from "./flags.ts";
 
-export function planSummary({
-  source,
-  target,
-  total,
-  remaining,
-  status,
-  guarantee,
-  checkpoint,
-  notes,
-}: ReplayPlan): string {
+export function planSummary(plan: ReplayPlan): string {
+  const { source, target, selection, total, remaining, matches, status, guarantee, checkpoint, notes } = plan;
   const state = {
     new: "",
     unfinished: `; resumes with ${grouped(remaining)} left`,
@@ -25,10 +17,28 @@ export function planSummary({
   return [
     `Replay      ${source} -> ${target}`,
     `Range       ${counted(total, "offset")}${state}`,
+    `Bounds      ${printable(boundsText(selection, plan))}`,
+    ...(selection.where === undefined ? [] : [`Filter      ${printable(selection.where)}`]),
+    ...(matches === undefined ? [] : [`Matches     ${counted(matches, "record")}`]),
     `Delivery    ${guarantee}`,
     ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
     ...notes.map((note) => `Note        ${note}`),
   ].join("\n");
+}
+
+/** Formats a replay's bounds, with the times that they were resolved to, as in `2026-05-01T12:00:00.000Z to end`. */
+export function boundsText(
+  { from, until }: Selection,
+  { fromMs, untilMs }: Pick<ReplayPlan, "fromMs" | "untilMs">,
+): string {
+  return `${boundText(from ?? "earliest", fromMs)} to ${boundText(until ?? "latest", untilMs)}`;
+}
+
+function boundText(bound: Bound, timeMs: number | undefined): string {
+  if (timeMs !== undefined) return new Date(timeMs).toJSON() ?? String(timeMs);
+  if (typeof bound === "string") return bound === "earliest" ? "start" : bound === "latest" ? "end" : bound;
+  if ("group" in bound) return `group:${bound.group}`;
+  return "offset" in bound ? `@${bound.offset}` : JSON.stringify(bound);
 }
 
 export function printPlan({ flags, output }: Invocation<PlanFlags>, plan: ReplayPlan): void {

@@ -1,6 +1,6 @@
 // `varve replay plan`: prints what `varve replay run` would do with the same flags.
 
-import { planReplay } from "@varve/replay";
+import { planReplay, type ReplaySpec } from "@varve/replay";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
@@ -10,13 +10,13 @@ import { printPlan } from "./print.ts";
 import { specOf, warnOfRepeatedHeaders } from "./spec.ts";
 
 export async function run(invocation: Invocation<PlanFlags>): Promise<number> {
-  const spec = await specOf(invocation);
-  warnOfRepeatedHeaders(invocation);
-  printPlan(
-    invocation,
-    await withCluster(invocation, (varve) =>
-      planReplay(varve, spec, { signal: invocation.signal, ports: invocation.ports?.replay }),
-    ).catch(rethrow),
-  );
+  await showPlan(invocation, await specOf(invocation));
   return exitCodes.ok.code;
+}
+
+export async function showPlan(invocation: Invocation<PlanFlags>, spec: ReplaySpec): Promise<void> {
+  const { flags, signal, ports } = invocation;
+  const options = { signal, ports: ports?.replay, countMatches: flags.count };
+  warnOfRepeatedHeaders(invocation);
+  printPlan(invocation, await withCluster(invocation, (varve) => planReplay(varve, spec, options)).catch(rethrow));
 }

@@ -7,11 +7,11 @@ import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { barOf } from "../../terminal/progress-bar.ts";
-import { counted, grouped, sized } from "../../terminal/table.ts";
+import { counted, grouped, printable, sized } from "../../terminal/table.ts";
 import { rethrowOfRun, throwUnlessResumable } from "./errors.ts";
 import type { PlanFlags, runFlags } from "./flags.ts";
 import { planSummary, progressLine } from "./print.ts";
-import { run as showPlan } from "./replay-plan.ts";
+import { showPlan } from "./replay-plan.ts";
 import { specOf, warnOfRepeatedHeaders } from "./spec.ts";
 
 type Flags = PlanFlags & typeof runFlags;
@@ -24,7 +24,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const spec = await specOf(invocation);
   const usesStdout = "output" in spec.to;
   if (!flags.yes && !usesStdout) {
-    await showPlan(invocation);
+    await showPlan(invocation, spec);
     await output.flush();
     say("varve: nothing was replayed; add --yes to run this plan");
     return exitCodes.conditionNotMet.code;
@@ -87,12 +87,15 @@ async function runWithProgress(
   }
 }
 
-function resultLine({ plan, written, bytes, filtered, expired }: ReplayResult): string {
+function resultLine({ plan, written, bytes, filtered, expired, rejected }: ReplayResult): string {
   const records = counted(written, "record");
   if (plan.status === "finished")
     return `Nothing written: this replay already finished with ${records}. --restart runs it again.`;
   const parts = [`Replayed ${records} (${sized(bytes)}) to ${plan.target}`];
-  if (filtered > 0) parts.push(`${grouped(filtered)} filtered out`);
+  const { where } = plan.selection;
+  if (filtered > 0)
+    parts.push(`${grouped(filtered)} filtered out${where === undefined ? "" : ` by ${printable(where)}`}`);
+  if (rejected.length > 0) parts.push(`${grouped(rejected.length)} set aside`);
   if (expired > 0) parts.push(`${grouped(expired)} expired`);
   return parts.join("; ");
 }

@@ -7,20 +7,44 @@ import type { Handler, ReplaySpec, ReplayTarget } from "@varve/replay";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { rejectDirectory } from "../../failures/failure.ts";
 import { printable } from "../../terminal/table.ts";
-import type { checkpointFlags, PlanFlags } from "./flags.ts";
+import type { checkpointFlags, PlanFlags, stateFlags } from "./flags.ts";
+import { readPlan } from "./plan-file.ts";
 import { selectionOf } from "./selection.ts";
+import { type SelectionFlags, selectionFlags } from "./selection-flags.ts";
 
-export function stateDirectoryOf({ flags, environment }: Invocation<typeof checkpointFlags>): string {
+export function stateDirectoryOf({ flags, environment }: Invocation<typeof stateFlags>): string {
   return (
     flags["state-dir"] ??
     join(environment.get("XDG_STATE_HOME") || join(homedir(), ".local", "state"), "varve", "replay")
   );
 }
 
+/** The flags that choose a replay's records. If one is given beside --plan, all must be as they were for the plan. */
+const choosingFlags = [...Object.keys(selectionFlags), "isolation"].filter(
+  (name) => name !== "timeout" && name !== "skip-expired",
+);
+
+/** Returns the selection of the flags, or that of --plan together with the plan. */
+export async function plannedSelectionOf(
+  invocation: Invocation<SelectionFlags & typeof checkpointFlags>,
+): Promise<Omit<ReplaySpec, "to">> {
+  const { flags, sources, signal } = invocation;
+  const given = selectionOf(invocation);
+  if (flags.plan === undefined) return given;
+  const plan = await readPlan(flags.plan, signal);
+  const selection = choosingFlags.some((name) => sources.has(name)) ? given : plan.selection;
+  return {
+    ...selection,
+    topic: given.topic,
+    skipExpired: given.skipExpired || plan.selection.skipExpired === true,
+    plan,
+  };
+}
+
 export async function specOf(invocation: Invocation<PlanFlags>): Promise<ReplaySpec> {
   const { rate, speed, restart } = invocation.flags;
   return {
-    ...selectionOf(invocation),
+    ...(await plannedSelectionOf(invocation)),
     rate: rate === undefined ? undefined : parseRate(rate),
     speed: speed === "max" ? undefined : parseSpeed(speed),
     stateDirectory: stateDirectoryOf(invocation),
@@ -47,12 +71,14 @@ async function targetOf({ flags, output }: Invocation<PlanFlags>): Promise<Repla
   if ([topic, file, url, module, flags["to-stdout"]].filter(Boolean).length !== 1) {
     throw new UsageError(["give exactly one of --to-topic, --to-file, --to-stdout, --to-url and --to-handler"]);
   }
+  if (!url && flags["skip-rejected"] !== undefined) throw new UsageError(["--skip-rejected needs --to-url"]);
   if (topic) return { topic, compression: flags.compression };
   if (file && file !== "-") return { file, overwrite: flags.overwrite };
   if (module) return { name: resolve(module), handler: await loadHandler(module) };
   if (url) {
     const headers = Object.fromEntries(flags["http-header"].map(parseHeader));
-    return { url, headers, attempts: flags["http-attempts"], timeoutMs: flags["http-timeout"] };
+    const { "http-attempts": attempts, "http-timeout": timeoutMs, "http-concurrency": concurrency } = flags;
+    return { url, headers, attempts, timeoutMs, concurrency, skipRejected: flags["skip-rejected"] };
   }
   return {
     output(lines) {

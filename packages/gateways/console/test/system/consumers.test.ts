@@ -173,6 +173,21 @@ test("a replay is planned, run and compared with its source", async () => {
   await screen.screenshot("replay-diff");
 });
 
+test("a replay runs the plan on screen, with its count of matches", async () => {
+  await varve.admin.createTopic({ name: "live", partitions: 1 });
+  await varve.send("live", orders(5));
+  const screen = await open("/replay?source=live&target=live.copy&from=-1h&filter=offset > 0");
+  await screen.click("Plan");
+  await screen.click("Count matches");
+  await screen.sees("Plan: 4 records to live.copy");
+  expect(await screen.figure("Filter")).toBe("offset > 0");
+  await screen.screenshot("replay-counted");
+  await varve.send("live", orders(500));
+  await screen.click("Run replay");
+  await screen.sees("finished");
+  expect(await screen.figure("Written")).toBe("4");
+});
+
 test("a slow replay shows its progress and is stopped", async () => {
   const screen = await open("/replay?source=orders&target=orders.slow&rate=5");
   await screen.click("Plan");

@@ -112,6 +112,19 @@ export class ReplayRuns {
     });
   }
 
+  /** Rejects a replay that is already running here, for any user, and a plan that has been run here. */
+  #rejectRepeat({ id, resolved }: ReplayPlan, isPlanned: boolean): void {
+    for (const { plan, state } of this.#runs) {
+      const isSamePlan = isPlanned && plan?.resolved.resolvedAtMs === resolved.resolvedAtMs;
+      if (plan?.id !== id || (state !== "running" && !isSamePlan)) continue;
+      const [problem, advice] =
+        state === "running"
+          ? ["the same replay is already running on this node", "Wait for it to end, or cancel it."]
+          : ["this plan has already been run on this node", "To write its records again, make a new plan."];
+      throw new HttpError(409, "DUPLICATE_RESOURCE", problem, { advice: `${advice} GET /v1/replays lists your runs.` });
+    }
+  }
+
   async #execute(run: Run, spec: ReplaySpec, expiresMs: number, onPlanned: () => void): Promise<void> {
     const { gateway, options } = this.#context;
     const { clock, logger } = gateway.ports;
@@ -143,7 +156,8 @@ export class ReplayRuns {
     const { filterWarning, warnings } = await runReplay(lease.varve, spec, {
       signal: stop.signal,
       compileFilter: compileBoundedFilter,
-      onPlan(plan) {
+      onPlan: (plan) => {
+        this.#rejectRepeat(plan, spec.plan !== undefined);
         run.plan = plan;
         run.warnings = plan.warnings;
         logger.info("replay started", {

@@ -26,6 +26,7 @@ const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number,
   "not-found": [404, "GROUP_ID_NOT_FOUND", "GET /v1/groups lists the groups with their topics."],
   expired: [409, "OFFSET_OUT_OF_RANGE", "Set skipExpired to continue with the records that are left."],
   stale: [409, "INCONSISTENT_TOPIC_ID", "Start again with the new topic."],
+  "outdated-plan": [409, "INCONSISTENT_TOPIC_ID", "Make a new plan. Nothing was changed."],
   rejected: [400, "INVALID_RECORD", "Change the target's settings, or leave the record out with a filter."],
 };
 

@@ -1,21 +1,24 @@
 // /v1/replays: plan, start, follow and cancel replays. The only target is a topic.
 
 import { compileBoundedFilter } from "@varve/gateway";
-import { planReplay, type ReplayPlan, type ReplaySpec } from "@varve/replay";
+import { type Bound, planReplay, type ReplaySpec } from "@varve/replay";
 import {
   array,
   object,
   type ReplayRequest,
+  replayPlanRequestSchema,
   replayPlanSchema,
-  replayRequestSchema,
   replayRunSchema,
+  replayStartSchema,
   responses,
   text,
 } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
+import { LongRequests } from "../admin/long-requests.ts";
 import { requirePermission } from "../admin/permissions.ts";
 import type { App, AppContext } from "../context.ts";
 import { HttpError } from "../problem.ts";
+import { describePlan, parsePlan } from "../replays/plans.ts";
 import { ReplayRuns, type Run } from "../replays/runs.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 
@@ -25,12 +28,19 @@ const params = object({ id: text("The replay's id.", { minLength: 1 }) });
 export function replayRoutes(app: App, context: AppContext): void {
   const { nodeId, ports } = context.gateway;
   const runs = new ReplayRuns(context);
+  const counts = new LongRequests("count", "Count a shorter range, or use `varve replay plan --count`.");
 
   function toSpec(caller: Caller, { to: { topic }, rate, speed, ...selection }: ReplayRequest): ReplaySpec {
     // A run would create the target before a broker denies these.
     for (const operation of ["write", "describe-configs"] as const)
       requirePermission(caller, operation, { type: "topic", name: topic });
-    return { ...toSelection(caller, selection, ports.clock.wallMs()), to: { topic }, rate, speed };
+    const parsed = toSelection(caller, selection, ports.clock.wallMs());
+    // A relative time stays relative, so that the same request names the same replay later.
+    const [from, until] = (["from", "until"] as const).map((name) => {
+      const given = selection[name];
+      return typeof given === "string" && /^(-|now$)/.test(given) ? (given as Bound) : parsed[name];
+    });
+    return { ...parsed, from, until, to: { topic }, rate, speed };
   }
 
   function find({ principal }: Caller, id: string): Run {
@@ -44,9 +54,9 @@ export function replayRoutes(app: App, context: AppContext): void {
 
   function describe({ id, request, plan, state, startedMs, endedMs, progress, warning, warnings = [], error }: Run) {
     const { total, remaining } = plan!;
-    const counts = progress ?? { total, remaining, written: 0, bytes: 0, filtered: 0, expired: 0 };
+    const totals = progress ?? { total, remaining, written: 0, bytes: 0, filtered: 0, expired: 0 };
     const timeLeftMs = state === "running" ? (progress?.timeLeftMs ?? null) : null;
-    const details = { progress: { ...counts, timeLeftMs }, warning: warning ?? null, warnings, error: error ?? null };
+    const details = { progress: { ...totals, timeLeftMs }, warning: warning ?? null, warnings, error: error ?? null };
     return {
       id,
       nodeId,
@@ -66,14 +76,17 @@ export function replayRoutes(app: App, context: AppContext): void {
         operationId: "planReplay",
         summary: "Work out what a replay would do, without changing anything",
         tags,
-        body: replayRequestSchema,
+        body: replayPlanRequestSchema,
         response: responses({ 200: replayPlanSchema }),
       },
     },
-    async ({ caller, body }) => {
-      const replay = toSpec(caller, body);
-      const options = { compileFilter: compileBoundedFilter, signal: caller.signal };
-      return describePlan(await planReplay(await caller.client(), replay, options).catch(rethrowAsProblem));
+    async ({ caller, body: { countMatches, ...request } }) => {
+      const [spec, varve] = [toSpec(caller, request), await caller.client()];
+      const plan = (signal: AbortSignal) =>
+        planReplay(varve, spec, { compileFilter: compileBoundedFilter, countMatches, signal });
+      return describePlan(
+        await (countMatches ? counts.run(caller, plan) : plan(caller.signal)).catch(rethrowAsProblem),
+      );
     },
   );
 
@@ -84,12 +97,12 @@ export function replayRoutes(app: App, context: AppContext): void {
         operationId: "startReplay",
         summary: "Start copying a range into a topic; a restart of this node ends the replay",
         tags,
-        body: replayRequestSchema,
+        body: replayStartSchema,
         response: responses({ 202: replayRunSchema }),
       },
     },
-    async ({ caller, body }, reply) => {
-      const run = await runs.start(caller, toSpec(caller, body), body);
+    async ({ caller, body: { plan, ...request } }, reply) => {
+      const run = await runs.start(caller, { ...toSpec(caller, request), plan: plan && parsePlan(plan) }, request);
       return reply
         .code(202)
         .header("location", `${reply.request.source.prefix}/v1/replays/${run.id}`)
@@ -141,14 +154,4 @@ export function replayRoutes(app: App, context: AppContext): void {
       return describe(run);
     },
   );
-}
-
-function describePlan({ source, target, total, partitions, notes }: ReplayPlan) {
-  return {
-    source,
-    target,
-    total,
-    partitions: partitions.map(({ partition, from, until }) => ({ partition, from, until })),
-    notes,
-  };
 }

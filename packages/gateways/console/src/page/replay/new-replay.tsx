@@ -11,7 +11,7 @@ import { optionalNumber, TextField } from "../ui/controls.tsx";
 import { Card } from "../ui/page.tsx";
 import { Notes, ProblemNotice } from "../ui/states.tsx";
 import { replayCommand } from "./commands.ts";
-import { PlanTable } from "./plan-table.tsx";
+import { PlanScope, PlanTable } from "./plan-table.tsx";
 import { SelectionForm, useSelection } from "./selection-form.tsx";
 
 export function NewReplay() {
@@ -20,6 +20,8 @@ export function NewReplay() {
   const spec: ReplayRequest = { ...selection, to: { topic: fields.target }, rate: optionalNumber(fields.rate) };
   const [planned, setPlanned] = useState<{ fields: object; plan: ReplayPlan }>();
   const plan = planned?.fields === fields ? planned.plan : undefined;
+  const makePlan = async (countMatches: boolean) =>
+    setPlanned({ fields, plan: await request<ReplayPlan>("POST", "/replays/plan", { ...spec, countMatches }) });
   return (
     <>
       <SelectionForm
@@ -28,38 +30,48 @@ export function NewReplay() {
         submitLabel="Plan"
         action={useAction()}
         command={() => replayCommand(spec, plan !== undefined)}
-        onSubmit={async () => setPlanned({ fields, plan: await request<ReplayPlan>("POST", "/replays/plan", spec) })}
+        onSubmit={() => makePlan(false)}
       >
         <TextField label="Records per second" type="number" placeholder="No limit" {...bind("rate")} />
       </SelectionForm>
-      {plan && <Plan spec={spec} plan={plan} />}
+      {plan && <Plan spec={spec} plan={plan} onCount={() => makePlan(true)} />}
     </>
   );
 }
 
-function Plan({ spec, plan }: { spec: ReplayRequest; plan: ReplayPlan }) {
+function Plan({ spec, plan, onCount }: { spec: ReplayRequest; plan: ReplayPlan; onCount(): Promise<void> }) {
   const action = useAction();
-  const start = async () => navigate(url`#/replay/runs/${(await request<ReplayRun>("POST", "/replays", spec)).id}`);
+  const start = async () =>
+    navigate(url`#/replay/runs/${(await request<ReplayRun>("POST", "/replays", { ...spec, plan })).id}`);
   // A topic name keeps its case at the start of a sentence.
   const notes = plan.notes.map((note) =>
     note.replace(/^\S+/, (word) => (word === spec.topic || word === spec.to.topic ? `\`${word}\`` : word)),
   );
-  const button = (
-    <button
-      type="button"
-      class="primary"
-      disabled={plan.total === 0}
-      aria-busy={action.isBusy}
-      onClick={() => action.run(start)}
-    >
-      Run replay
-    </button>
+  const size = plan.matches === undefined ? `up to ${plural(plan.total, "record")}` : plural(plan.matches, "record");
+  const buttons = (
+    <>
+      {plan.matches === undefined && (
+        <button type="button" aria-busy={action.isBusy} onClick={() => action.run(onCount)}>
+          Count matches
+        </button>
+      )}
+      <button
+        type="button"
+        class="primary"
+        disabled={plan.total === 0}
+        aria-busy={action.isBusy}
+        onClick={() => action.run(start)}
+      >
+        Run replay
+      </button>
+    </>
   );
   return (
     <>
       <Notes notes={notes} />
       <ProblemNotice problem={action.problem} />
-      <Card title={`Plan: up to ${plural(plan.total, "record")} to ${spec.to.topic}`} actions={button}>
+      <PlanScope plan={plan} />
+      <Card title={`Plan: ${size} to ${spec.to.topic}`} actions={buttons}>
         <PlanTable plan={plan} />
       </Card>
     </>

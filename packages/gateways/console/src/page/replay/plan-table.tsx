@@ -1,8 +1,10 @@
-// The range that a replay reads from each partition.
+// What a replay reads: its times, its filter, and the range of each partition.
 
 import type { ReplayPlan } from "@varve/rest-api";
+import { Figures } from "../ui/page.tsx";
 import { Empty } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
+import { Time } from "../ui/time.tsx";
 
 type Range = ReplayPlan["partitions"][number];
 
@@ -12,6 +14,14 @@ const columns = [
   numberColumn<Range>("Until offset", ({ until }) => until),
   numberColumn<Range>("Offsets", ({ from, until }) => until - from),
 ];
+
+/** Shows a plan's filter and the times that its bounds stand for. */
+export function PlanScope({ plan: { filter, fromMs, untilMs } }: { plan: ReplayPlan }) {
+  const time = (ms: number | undefined) => ms !== undefined && <Time ms={ms} isExact hasZone />;
+  const figures = Object.entries({ From: time(fromMs), Until: time(untilMs), Filter: filter && <code>{filter}</code> });
+  const shown = figures.filter(([, value]) => value);
+  return shown.length === 0 ? null : <Figures figures={Object.fromEntries(shown)} />;
+}
 
 export function PlanTable({ plan }: { plan: ReplayPlan }) {
   return <Table columns={columns} rows={plan.partitions} empty={<Empty title="The range is empty" />} />;

@@ -33,7 +33,10 @@ const columns = [
   column<ReplayRun>("State", (run) => <RunState run={run} />),
   column<ReplayRun>("Progress", (run) => <RunProgress run={run} />),
   column<ReplayRun>("Started", ({ startedMs }) => <Time ms={startedMs} />),
+  column<ReplayRun>("Filter", ({ plan }) => plan.filter && <code>{plan.filter}</code>),
+  numberColumn<ReplayRun>("Offsets", (run) => run.plan.total),
   numberColumn<ReplayRun>("Written", (run) => run.progress.written),
+  numberColumn<ReplayRun>("Filtered out", (run) => run.progress.filtered),
 ];
 
 function Runs() {

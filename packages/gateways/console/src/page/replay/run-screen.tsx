@@ -11,7 +11,7 @@ import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
 import { Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
 import { replayCommand } from "./commands.ts";
-import { PlanTable } from "./plan-table.tsx";
+import { PlanScope, PlanTable } from "./plan-table.tsx";
 
 const progressMs = 500;
 const stateTones = { running: "info", finished: "good", failed: "bad", cancelled: "plain" } as const;
@@ -91,6 +91,7 @@ function Run({ run }: { run: ReplayRun }) {
           "Time left": timeLeft,
         }}
       />
+      <PlanScope plan={run.plan} />
       <Card title="Plan">
         <PlanTable plan={run.plan} />
       </Card>

@@ -1,0 +1,70 @@
+// The part of a plan that binds a run, and the checks that a run can still keep it. A plan may come from a file or
+// an HTTP request, so nothing in it is trusted.
+
+import type { TopicDescription } from "@varve/client";
+import { ReplayError } from "./error.ts";
+import type { PartitionRange, TopicRange } from "./range.ts";
+
+/** What a run takes from a `ReplayPlan`. It survives `JSON.stringify`. */
+export interface PlannedRange {
+  /** Identifies the replay by its selection and target. */
+  readonly id: string;
+  /** How far earlier runs have taken this replay. Running a finished replay does nothing. */
+  readonly status: "new" | "unfinished" | "finished";
+  readonly partitions: readonly PartitionRange[];
+  /** What else was fixed when the range was resolved, such as the topic's id. Pass it on unchanged. */
+  readonly resolved: Omit<TopicRange, "topic" | "partitions">;
+}
+
+export function resolvedOf({ topic, partitions, ...resolved }: TopicRange): PlannedRange["resolved"] {
+  return resolved;
+}
+
+/**
+ * Returns a plan's range.
+ * @param id that of the replay which is to run.
+ * @throws {ReplayError} "invalid" for a malformed plan or another replay's; "outdated-plan" for a recreated topic.
+ */
+export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescription): TopicRange {
+  const malformed = new ReplayError("invalid", "the plan is malformed; pass it as it was made");
+  if (typeof plan?.id !== "string" || typeof plan.resolved?.topicId !== "string") throw malformed;
+  if (plan.id !== id) throw new ReplayError("invalid", "the plan was made for another source, range, filter or target");
+  const { topicId, partitionCount, withheld } = plan.resolved;
+  if (topicId !== source.topicId)
+    throw new ReplayError(
+      "outdated-plan",
+      `topic ${source.name} is not the one that the plan was made for: it has another id`,
+    );
+  const areValid = (ranges: readonly PartitionRange[]) =>
+    Array.isArray(ranges) &&
+    ranges.length > 0 &&
+    ranges.every((range, at) => isValid(range, partitionCount) && range.partition > (ranges[at - 1]?.partition ?? -1));
+  const hasCount = Number.isInteger(partitionCount) && partitionCount <= source.partitions.length;
+  if (!hasCount || !areValid(plan.partitions) || (withheld !== undefined && !areValid(withheld))) throw malformed;
+  const partitions = plan.partitions.map(({ partition, from, until }) => ({ partition, from, until }));
+  return { ...plan.resolved, topic: source.name, partitions };
+}
+
+function isValid(range: PartitionRange, partitionCount: number): boolean {
+  const { partition, from, until } = Object(range) as PartitionRange;
+  return (
+    [partition, from, until].every(Number.isSafeInteger) && partition < partitionCount && 0 <= from && from <= until
+  );
+}
+
+/**
+ * Checks that a replay's checkpoint, which the run would continue, fits the plan.
+ * @param saved the checkpoint's range, if there is a checkpoint.
+ * @throws {ReplayError} "stale"
+ */
+export function checkProgress({ status }: PlannedRange, planned: TopicRange, saved: TopicRange | undefined): void {
+  if (saved === undefined && status !== "new")
+    throw new ReplayError(
+      "stale",
+      "the plan continues an earlier run, but the state directory has no checkpoint of it",
+    );
+  const textOf = ({ partitions }: TopicRange) =>
+    JSON.stringify([partitions.map(({ partition, from, until }) => [partition, from, until])]);
+  if (saved !== undefined && textOf(saved) !== textOf(planned))
+    throw new ReplayError("stale", "an earlier run of this replay has fixed another range than the plan's");
+}

@@ -1,0 +1,47 @@
+// Describes a replay's selection, range and progress, for its plan and for the list of replays.
+
+import { resolveLogPlace } from "@varve/client/tooling";
+import { offsetCount, type PartitionRange, type TopicRange } from "./range.ts";
+import type { Bound, Selection } from "./selection.ts";
+
+export interface RangeSummary {
+  readonly source: string;
+  /** The time that `from` stood for when the range was resolved, if it is a time. */
+  readonly fromMs?: number | undefined;
+  /** The same for `until`. */
+  readonly untilMs?: number | undefined;
+  /**
+   * Each partition's offset range, and in `next` the offset at which the replay continues. It needs no source record
+   * below that.
+   */
+  readonly partitions: readonly (PartitionRange & { readonly next: number })[];
+  /** The number of offsets in the replay's range. A filter, compaction or transactions leave fewer records. */
+  readonly total: number;
+  /** The number of offsets that the replay has yet to process. */
+  readonly remaining: number;
+}
+
+/** Returns the fields of a spec that choose its records. They hold no secret, so plans and checkpoints show them. */
+export function selectionIn({ topic, from, until, partitions, where, isolation, skipExpired }: Selection): Selection {
+  return { topic, from, until, partitions, where, isolation, skipExpired };
+}
+
+export function summarize(
+  selection: Selection | undefined,
+  range: TopicRange,
+  remaining: readonly PartitionRange[],
+): RangeSummary {
+  function timeOf(bound: Bound | undefined): number | undefined {
+    // An old checkpoint does not say when its relative times were resolved.
+    const { timestamp } = Object(resolveLogPlace(bound, range.resolvedAtMs ?? Number.NaN)) as { timestamp?: number };
+    return Number.isNaN(timestamp) ? undefined : timestamp;
+  }
+  return {
+    source: range.topic,
+    fromMs: timeOf(selection?.from),
+    untilMs: timeOf(selection?.until),
+    partitions: range.partitions.map((partition, at) => ({ ...partition, next: remaining[at]!.from })),
+    total: offsetCount(range.partitions),
+    remaining: offsetCount(remaining),
+  };
+}
