@@ -54,7 +54,7 @@ test("a plan fails before any write if its records have expired or its topic was
     const { varve, ports, replay } = stage;
     await stage.create("orders", orders(10), { partitions: 1 });
     const plan = await planOf(stage);
-    await varve.admin.deleteRecords([{ topic: "orders", partition: 0, before: 3 }]);
+    await varve.admin.deleteRecords("orders", [{ partition: 0, before: 3 }]);
     await expect(replay({ plan })).rejects.toMatchObject({ kind: "expired" });
     expect(ports.directories.size).toBe(0);
     expect(await replay({ plan, skipExpired: true })).toMatchObject({ written: 7, expired: 3 });

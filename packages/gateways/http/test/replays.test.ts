@@ -102,24 +102,38 @@ test("a finished run warns that compaction may have removed keys of its range", 
 
 test("a run with a plan writes the plan's records, once", async () => {
   await varve.admin.createTopic({ name: "live", partitions: 1 });
-  const send = (count: number) => varve.send("live", Array.from({ length: count }, (_, id) => ({ value: `${id}` })));
+  const send = (count: number) =>
+    varve.send(
+      "live",
+      Array.from({ length: count }, (_, id) => ({ value: `${id}` })),
+    );
   await send(5);
   const spec = { topic: "live", from: "-1h", filter: "value > 0", to: { topic: "planned" } };
   const plan = (await call("POST /v1/replays/plan", { ...spec, countMatches: true })).json;
   expect(plan).toMatchObject({ filter: "value > 0", fromMs: expect.any(Number), total: 5, matches: 4 });
   await send(500);
-  for (const change of [{ filter: "true" }, { plan: { ...plan, resolved: "{" } }, { plan: { ...plan, resolved: "null" } }])
+  for (const change of [
+    { filter: "true" },
+    { plan: { ...plan, resolved: "{" } },
+    { plan: { ...plan, resolved: "null" } },
+  ])
     expect((await call("POST /v1/replays", { ...spec, plan, ...change })).status).toBe(400);
   const { id } = (await call("POST /v1/replays", { ...spec, plan })).json;
   await expect
     .poll(() => runOf(call, id), patiently)
     .toMatchObject({ state: "finished", spec, plan: { fromMs: plan.fromMs }, progress: { written: 4 } });
-  expect((await call("POST /v1/replays", { ...spec, plan })).json).toMatchObject({ status: 409, detail: expect.stringContaining("already been run") });
+  expect((await call("POST /v1/replays", { ...spec, plan })).json).toMatchObject({
+    status: 409,
+    detail: expect.stringContaining("already been run"),
+  });
 
   const outdated = (await call("POST /v1/replays/plan", spec)).json;
   await varve.admin.deleteTopic("live");
   await varve.admin.createTopic({ name: "live", partitions: 1 });
-  expect((await call("POST /v1/replays", { ...spec, plan: outdated })).json).toMatchObject({ status: 409, code: "INCONSISTENT_TOPIC_ID" });
+  expect((await call("POST /v1/replays", { ...spec, plan: outdated })).json).toMatchObject({
+    status: 409,
+    code: "INCONSISTENT_TOPIC_ID",
+  });
 });
 
 test("a replay that is posted twice at once runs once, and can be started again after its end", async () => {
