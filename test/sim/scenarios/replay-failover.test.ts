@@ -1,6 +1,6 @@
 // A replay across promotions and returns gives the right result, or stops with a remedy that works.
 
-import { runReplay, verifyReplay } from "@varve/replay";
+import { planReplay, runReplay, verifyReplay } from "@varve/replay";
 import { expect, test } from "vitest";
 import { twoSiteWorld, values } from "../../../packages/mirror/test/scenarios/world.ts";
 import { MemoryFiles } from "../../../packages/replay/test/memory-files.ts";
@@ -244,4 +244,37 @@ test("an idempotency key survives copying, and differs for a record that replace
   expect(keys[1]).not.toBe(`${topicId}:0:20`);
   await s.switchBack();
   expect(await keysOn(s.east)).toEqual(keys);
+});
+
+test("a copy that is redriven after a promotion has the idempotency key of its original", async () => {
+  using s = await sites();
+  await s.pause();
+  await s.promote(true);
+  const { varve } = s.west;
+  await s.run(varve.send("orders", values(1, "new")));
+  const group = { group: "billing", deadLetter: "dead", from: { offset: 19 }, until: "end" } as const;
+  const fail = () => Promise.reject(new Error("a bad deploy"));
+  await s.run(varve.run("orders", { ...group, retry: { attempts: 1 }, onError() {} }, fail));
+  expect(await s.run(varve.admin.queues.redrive("billing", { deadLetterTopic: "dead" }))).toMatchObject({
+    redriven: 2,
+  });
+  const keys = [];
+  s.ports.fetch = async (_, { headers }) => {
+    keys.push(headers.get("idempotency-key"));
+    return new Response();
+  };
+  for (const offset of [19, 21])
+    await s.replay(s.west, { from: { offset }, to: { url: "http://receiver.test", concurrency: 1 } });
+  expect(keys).toEqual([expect.stringMatching(/:0:19$/), expect.stringMatching(/:0:20:\d+$/), keys[0], keys[1]]);
+});
+
+test("a plan fails after a promotion that has replaced one of its records", async () => {
+  using s = await sites();
+  await s.pause();
+  await s.run(s.east.varve.send("orders", values(1, "lost")));
+  const plan = await s.run(planReplay(s.east.varve, spec, { ports: s.ports }));
+  await s.promote(true);
+  await s.run(s.west.varve.send("orders", values(1, "new")));
+  await expect(s.replay(s.west, { plan })).rejects.toMatchObject({ kind: "outdated-plan" });
+  expect(await s.west.read("copy")).toEqual([]);
 });
