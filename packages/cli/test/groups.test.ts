@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Writable } from "node:stream";
 import { connect, type GroupConsumer, toOffset, type Varve } from "@varve/client";
+import { aggregate } from "@varve/client/state";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { directory, server, varve, varveInto } from "./in-process.ts";
 
@@ -132,8 +133,8 @@ describe("group", () => {
     ["--to start", [0, 0]],
     ["--to end", [8, 4]],
     ["--to @6", [6, 4]],
-    ["--to 2026-05-01T12:05", [5, 4]],
-    ["--to 2099-01-01", [8, 4]],
+    ["--to 2026-05-01T12:05 --skip-unread", [5, 4]],
+    ["--to 2026-05-01T12:01", [1, 1]],
     ["--to end -p 1", [3, 4]],
     ["--to group:fixed", [2, 2]],
     ["--shift -1", [2, 2]],
@@ -149,6 +150,39 @@ describe("group", () => {
     expect(await offsets("moved")).toEqual([3, 3]);
     expect((await cli(`group seek moved ${flags} --yes`)).code).toBe(0);
     expect(await offsets("moved")).toEqual(expected);
+  });
+
+  test("why shows a seek's offsets, and --undo restores them", async () => {
+    await cli("group seek undone -t orders --to @3 --yes");
+    await cli("group seek undone --to end --yes");
+    expect((await cli("group why undone")).out).toMatch(/seek +orders-0 3 -> 8, orders-1 3 -> 4/);
+    expect(await cli("group seek undone --undo")).toMatchObject({ code: 7, out: expect.stringContaining("rereads 5") });
+    await cli("group seek undone --undo --yes");
+    expect(await offsets("undone")).toEqual([3, 3]);
+  });
+
+  test("a pipeline's rewind is rejected, and rebuild plans before it deletes the state", async () => {
+    await client.admin.createTopic({ name: "clicks", partitions: 1 });
+    await client.send("clicks", [
+      { key: "ada", value: "1" },
+      { key: "ada", value: "2" },
+    ]);
+    async function count(): Promise<number | undefined> {
+      const counts: number[] = [];
+      const options = { id: "count", topics: "clicks", until: "end", initial: 0, add: (sum) => sum + 1 } as const;
+      await aggregate(client, options, ({ value }) => counts.push(value));
+      return counts.at(-1);
+    }
+    expect(await count()).toBe(2);
+    expect((await cli("group seek count --to -10m --yes")).err).toContain("varve group rebuild");
+    expect(await cli("group rebuild count")).toMatchObject({
+      code: 7,
+      out: expect.stringMatching(/rereads 2.*would be deleted/s),
+    });
+    expect(await count()).toBeUndefined();
+    expect((await cli("group rebuild count --yes")).code).toBe(0);
+    expect((await cli("group seek count --undo --yes")).err).toContain("cannot be undone");
+    expect(await count()).toBe(2);
   });
 
   test("the JSON of a seek to another group has the same fields as that of any seek", async () => {
@@ -168,6 +202,13 @@ describe("group", () => {
     ["seek fixed --to end -t orders -t ordres", 3, "ordres"],
     ["seek fixed --to group:typo", 3, "group typo has no committed offsets"],
     ["seek fixed --to end --shift 1", 2, "either --to or --shift"],
+    ["seek fixed --to 2026-05-01T12:05", 2, "skip 5 unread records"],
+    ["seek fixed --to 2099-01-01 --skip-unread", 2, "in the future"],
+    ["seek fixed --handled-at 2020-01-01", 1, "the history of group fixed starts at"],
+    ["seek fixed --handled-at @3", 2, "is a time"],
+    ["seek fixed --undo", 2, "no seek that replaced an offset"],
+    ["seek fixed --undo --to end", 2, "either --to"],
+    ["rebuild fxied", 3, "no pipeline fxied"],
     ["seek fixed --to -3", 2, "--shift -3"],
     ["seek fxied --to end", 3, "does not exist"],
     ["import fixed missing.txt", 3, "no such file"],

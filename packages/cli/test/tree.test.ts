@@ -96,6 +96,7 @@ describe.each(each)("varve %s", (words, command) => {
         "txn abort",
         "topic remove",
         "group seek",
+        "group rebuild",
         "amqp import",
         "group import",
         "group remove",

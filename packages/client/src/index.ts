@@ -138,9 +138,11 @@ export type {
 } from "./log/group/group-options.ts";
 export { GroupAdmin } from "./log/group-admin/group-admin.ts";
 export type { GroupSubscription } from "./log/group-admin/group-progress.ts";
+export type { GroupEvent } from "./log/group-admin/history-seeks.ts";
 export type { GroupLag, LagOptions, OfflinePartition, PartitionLag } from "./log/group-admin/lag.ts";
 export type { HandledOptions, HandledRange } from "./log/group-admin/offset-history.ts";
 export type { GroupOffset } from "./log/group-admin/queries.ts";
+export type { SeekEffect } from "./log/group-admin/seek-effect.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./log/group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./log/group-admin/seek-target.ts";
 export { partitionOfKey } from "./log/producer/partitioner.ts";

@@ -89,7 +89,8 @@ test("a seek to the end stops before an open transaction, so the group gets all 
   withGroup(async (varve, cluster) => {
     await varve.transaction(async (tx) => {
       await tx.send("orders", { value: "debit" });
-      for (const to of ["latest", { timestamp: cluster.now() + 1_000 }] as const)
+      await cluster.pass(1_000);
+      for (const to of ["latest", { timestamp: cluster.now() }] as const)
         expect((await varve.admin.groups.seek("billing", to)).partitions).toMatchObject([{ offset: 10, end: 11 }]);
       await tx.send("orders", { value: "credit" });
     });

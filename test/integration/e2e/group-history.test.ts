@@ -125,6 +125,36 @@ test("records that finished ahead of the commit count as handled", () =>
     expect(await varve.admin.groups.handledBetween(group, { topic })).toMatchObject([{ from: 0, until: 200 }]);
   }));
 
+test("the lag and a seek's plan count the records that finished ahead of the commit", () =>
+  withOrders(async (varve, cluster) => {
+    const { groups } = varve.admin;
+    await finishAllBut20(varve, cluster);
+    const effectOf = async (to: Parameters<typeof groups.planSeek>[1]) =>
+      (await groups.planSeek(group, to)).partitions[0];
+    expect(await groups.lag(group)).toMatchObject({ lag: 1 });
+    expect(await effectOf({ offset: 20 })).toMatchObject({ rereads: 179, skips: 0 });
+    expect(await effectOf({ shift: -5 })).toMatchObject({ rereads: 184, skips: 0 });
+    expect(await effectOf({ offset: 100 })).toMatchObject({ rereads: 100, skips: 1 });
+    expect(await effectOf({ offsets: await groups.offsets(group) })).toMatchObject({ rereads: 0, skips: 0 });
+  }));
+
+test("a seek goes back to a time of handling, is listed, and can be undone", () =>
+  withOrders(async (varve, cluster) => {
+    const { groups } = varve.admin;
+    await handleUpTo(varve, cluster, 40);
+    const { fromMs: timestamp } = await handleUpTo(varve, cluster, 140);
+    await expect(groups.seek(group, { timestamp })).rejects.toThrow("would skip 60 unread records");
+    await expect(groups.seek(group, { handledAt: { timestamp: cluster.now() + 60_000 } })).rejects.toThrow("future");
+    await groups.seek(group, { handledAt: { timestamp } });
+    expect((await groups.history(group)).slice(-3)).toMatchObject([
+      { cause: "join", offsets: [{ offset: 40 }] },
+      { cause: "leave", offsets: [{ offset: 140 }] },
+      { cause: "seek", offsets: [{ topic, partition: 0, before: 140, offset: 40 }] },
+    ]);
+    await groups.seek(group, { undo: true });
+    expect(await groups.offsets(group)).toMatchObject([{ offset: 140 }]);
+  }));
+
 test("a time before the history, a queue, an unread topic and a malformed span are rejected", () =>
   withOrders(async (varve, cluster) => {
     const { groups } = varve.admin;

@@ -27,6 +27,24 @@ test.each([false, true])(
   },
 );
 
+test.each(
+  [
+    { window: { sizeMs: 60_000 }, before: [2, 3, 2], after: [2] },
+    { window: { sizeMs: 60_000, advanceMs: 30_000 }, before: [2, 2, 2, 3, 2, 2, 1], after: [2, 2, 1] },
+    { window: { gapMs: 20_000 }, before: [2, 3, 1, 1], after: [1, 1] },
+  ].flatMap((row) => [false, true].map((repartition) => ({ ...row, repartition }))),
+)("a rebuild from a relative time sends only whole windows: %j", async ({ window, repartition, before, after }) => {
+  const stage = await startStage({ events: 1 });
+  const options = { window, merge: (a, b) => a + b, graceMs: 5_000, closeAtEnd: true, repartition };
+  if (!("gapMs" in window)) Reflect.deleteProperty(options, "merge");
+  await stage.cluster.pass(200_000);
+  await sendAt(stage, "events", 10, 20, 65, 80, 95, 130, 170);
+  expect(await count(stage, options)).toEqual(before);
+  const agoMs = stage.cluster.now() - stage.startMs - 70_000;
+  await stage.cluster.run(rebuildState(stage.varve, "p", { from: { agoMs } }));
+  expect(await count(stage, options)).toEqual(after);
+});
+
 test("a pipeline's offsets outlast their retention time, until its changelog is deleted", async () => {
   const stage = await startStage({ events: 1 }, { config: { "offsets.retention.minutes": 1 } });
   const { cluster, varve } = stage;

@@ -4,7 +4,7 @@ import type { ConsumerRecord, Pipeline, PipelineOptions, TypedPipelineTransactio
 import { type KeyedState, type KeyedStateOptions, keyedState, rebuildState } from "@varve/client/state";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { startStage } from "./stage.ts";
+import { forceRewind, startStage } from "./stage.ts";
 
 type Tx = TypedPipelineTransaction & { readonly state: KeyedState<number> };
 
@@ -232,7 +232,7 @@ test("a changed partition count stops a running pipeline and a restart, until th
 });
 
 test.each<[string, (varve: Varve) => Promise<unknown>, string, RegExp]>([
-  ["a seek back", (varve) => varve.admin.groups.seek("count", "earliest"), "rewound", /count twice.*seek it to 1/],
+  ["a seek back", (varve) => forceRewind(varve, "count", "clicks"), "rewound", /count twice.*seek it to 1/],
   ["a deleted group", (varve) => varve.admin.groups.delete("count"), "rewound", /count twice/],
   ["a deleted changelog", (varve) => varve.admin.deleteTopic("count.changelog"), "changelog", /state .* is lost/],
   [
@@ -256,13 +256,14 @@ test.each<[string, (varve: Varve) => Promise<unknown>, string, RegExp]>([
 
 const rebuild = (varve: Varve) => rebuildState(varve, "count");
 const seekTo = (place: unknown) => (varve: Varve) => varve.admin.groups.seek("count", place, { topics: ["clicks"] });
+const rewind = (varve: Varve) => forceRewind(varve, "count", "clicks");
 const setPolicy = (policy: string) => (varve: Varve) =>
   varve.admin.alterConfigs("count.changelog", { set: { "cleanup.policy": policy } });
 const deleteGroup = (varve: Varve) => varve.admin.groups.delete("count");
 
 test.each([
-  ["a seek back", "a seek to the named offset", seekTo("earliest"), seekTo({ offset: 1 })],
-  ["a seek back", "a rebuild", seekTo("earliest"), rebuild],
+  ["a seek back", "a seek to the named offset", rewind, seekTo({ offset: 1 })],
+  ["a seek back", "a rebuild", rewind, rebuild],
   ["a deleted group", "a seek to the named offset", deleteGroup, seekTo({ offset: 1 })],
   ["a deleted group", "a rebuild", deleteGroup, rebuild],
   ["a deleted changelog", "a rebuild", (varve) => varve.admin.deleteTopic("count.changelog"), rebuild],

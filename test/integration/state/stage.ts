@@ -70,3 +70,8 @@ export async function startLiveStage(second: number, topics: Readonly<Record<str
   const startMs = Date.UTC(2026, 0, 1);
   return { ...(await startStage(topics, { startTime: startMs + second * 1_000 })), startMs };
 }
+
+/** Moves a pipeline to its input's start, as Kafka's tools can. `groups.seek` rejects that. */
+export async function forceRewind({ admin: { groups } }: Varve, id: string, topic: string): Promise<void> {
+  await groups.applySeek({ ...(await groups.planSeek("no-pipeline", "earliest", { topics: [topic] })), groupId: id });
+}

@@ -3,7 +3,7 @@
 import type { ConsumerRecord } from "@varve/client";
 import { aggregate, type WindowedPipeline, type WindowOptions } from "@varve/client/state";
 import { expect, test } from "vitest";
-import { type Stage, startLiveStage, startStage } from "./stage.ts";
+import { forceRewind, type Stage, startLiveStage, startStage } from "./stage.ts";
 
 const minute = { sizeMs: 60_000 };
 const topics = { sales: 1, sums: 1 };
@@ -181,7 +181,7 @@ test("after a seek back, groupBy skips the records that the state includes", asy
   const first = startSums(stage, { groupBy: () => "all", idleMs: never });
   await sell(stage, 1, 2);
   await stage.stop(first);
-  await stage.cluster.run(stage.varve.admin.groups.seek("sum", "earliest", { topics: ["sales"] }));
+  await stage.cluster.run(forceRewind(stage.varve, "sum", "sales"));
   void startSums(stage, { groupBy: () => "all", idleMs: never });
   await sell(stage, 3, 61);
   await stage.cluster.pass(2_000);

@@ -7,7 +7,10 @@ const budgetBytes = 32 * 2 ** 20;
 
 test("5,000 groups with full histories take a tenth of the budget, and leave space for new groups", async () => {
   const stage = await Stage.start(1, { "offsets.topic.num.partitions": 3 }, []);
+  // A node sizes the histories by its memory at the start.
   stage.budgetBytes = budgetBytes;
+  await stage.stop(1);
+  await stage.run(stage.boot(1));
   const { groups } = stage.varve.admin;
   await stage.run(stage.varve.admin.createTopic({ name: "orders", partitions: 1 }));
   const plan = await stage.run(groups.planSeek("g0", "earliest", { topics: ["orders"] }));

@@ -1,10 +1,11 @@
 // `rebuildState`: discards a pipeline's state, and moves its group back so that it replays its input.
 
-import { ClusterError, type LogPlaceInput, resolveLogPlace } from "@varve/model";
-import { invalidConfig } from "../base/errors/state-errors.ts";
+import { ClusterError, type LogPlaceInput } from "@varve/model";
+import { checkBooleans, invalidConfig } from "../base/errors/state-errors.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
 import type { Varve } from "../facade/varve.ts";
 import { ignoreMissingGroup } from "../log/group-admin/queries.ts";
+import type { SeekPlan } from "../log/group-admin/seek-plan.ts";
 import { hasCode } from "../log/transaction/errors.ts";
 import { checkStateOptions } from "./operators/options.ts";
 import { formatNote } from "./tasks/offset-note.ts";
@@ -21,18 +22,26 @@ const tailRecords = 100;
 export interface RebuildOptions extends CallOptions {
   /** Where the replay starts, such as "-2h" or an ISO time. A join's table is always read in full. Default: the inputs' first records, which must not be deleted. */
   readonly from?: LogPlaceInput | undefined;
+  /** Makes every check and returns the plan, but changes nothing. */
+  readonly dryRun?: boolean | undefined;
 }
 
 /**
  * Deletes the state of a stopped pipeline. Its next start builds the state again from `from`, and
  * sends its output again. If the call fails halfway, the pipeline refuses to run until it is repeated.
+ * @returns the seek of the pipeline's group, or undefined if that has no offsets.
  * @throws {ClusterError} NON_EMPTY_GROUP while an instance runs; GROUP_ID_NOT_FOUND; INVALID_CONFIG.
  */
-export async function rebuildState(varve: Varve, id: string, options: RebuildOptions = {}): Promise<void> {
-  checkStateOptions("rebuildState", options, ["from", "signal"]);
+export async function rebuildState(
+  varve: Varve,
+  id: string,
+  options: RebuildOptions = {},
+): Promise<SeekPlan | undefined> {
+  checkStateOptions("rebuildState", options, ["from", "dryRun", "signal"]);
   if (typeof varve?.admin !== "object" || typeof id !== "string")
     throw invalidConfig('rebuildState takes the client and the id of a pipeline, as in rebuildState(varve, "revenue")');
-  const { from = "earliest", signal } = options;
+  const { from = "earliest", dryRun, signal } = options;
+  checkBooleans({ dryRun });
   const { admin } = varve;
   const group = await admin.groups.describe(id, { signal }).catch(ignoreMissingGroup);
   if (group !== undefined && group.members.length > 0)
@@ -51,19 +60,25 @@ export async function rebuildState(varve: Varve, id: string, options: RebuildOpt
   for (const topic of options.from === undefined ? inputs : []) {
     if ((await admin.listOffsets(topic, "earliest", { signal })).every(({ offset }) => offset === 0)) continue;
     const problem = `old records of ${topic} are deleted, so the state of ${id} would lose what they have added`;
-    throw invalidConfig(`${problem}; to accept that, pass { from: "earliest" }`);
+    throw invalidConfig(`${problem}; to accept that, pass { from: "earliest" }, or --from start`);
   }
   // Planned first, so that a wrong position deletes nothing.
-  const plan = topics.length === 0 ? undefined : await admin.groups.planSeek(id, from, { topics, signal });
+  const plan =
+    topics.length === 0
+      ? undefined
+      : await admin.groups.planSeek(id, from, { topics, skipUnread: true, isRebuild: true, signal });
+  if (dryRun) return plan;
   for (const outcome of await admin.deleteTopics([changelogOf(id), repartitionOf(id)], { warn: false, signal })) {
     if (outcome.kind !== "ok" && outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION")
       throw new ClusterError(outcome.failure.code, outcome.failure.message);
   }
-  if (plan === undefined) return;
-  // A relative time, which resolves to none here, is not the start of a window.
-  const { timestamp: fromMs = 0 } = resolveLogPlace(from, 0) as { readonly timestamp?: number };
-  const partitions = plan.partitions.map((one) => ({ ...one, metadata: fromMs > 0 ? formatNote({ fromMs }) : "" }));
+  if (plan === undefined) return undefined;
+  const partitions = plan.partitions.map((one) => ({
+    ...one,
+    metadata: formatNote({ fromMs: plan.timeMs || undefined }),
+  }));
   await admin.groups.applySeek({ ...plan, partitions }, { signal });
+  return plan;
 }
 
 /**

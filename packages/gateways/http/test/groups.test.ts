@@ -60,6 +60,8 @@ test("a dry run previews a seek and changes nothing", async () => {
     committed: null,
     requested: 4,
     offset: 4,
+    rereads: 0,
+    skips: 0,
   };
   expect(json).toEqual({
     groupId: "preview",
@@ -69,6 +71,23 @@ test("a dry run previews a seek and changes nothing", async () => {
     partitions: [partition],
   });
   expect((await call("GET /v1/groups/preview")).status).toBe(404);
+});
+
+test("a seek is listed with its offsets, and can be undone or go back to a time of handling", async () => {
+  await seek("undone", { to: "2", topics: ["orders"] });
+  const handledAt = new Date(cluster.now()).toISOString();
+  expect((await seek("undone", { to: "now" })).json.detail).toContain("would skip 24 unread records");
+  expect((await seek("undone", { to: "2099-01-01", skipUnread: true })).json.detail).toContain("in the future");
+  expect((await seek("undone", { to: { handledAt } })).json).toMatchObject({ partitions: [{ offset: 2 }, {}, {}] });
+  await seek("undone", { to: "now", skipUnread: true, partitions: [1] });
+  expect((await call("GET /v1/groups/undone")).json.history.at(-1)).toMatchObject({
+    cause: "seek",
+    offsets: [{ topic: "orders", partition: 1, before: 2, offset: 10 }],
+  });
+  expect((await seek("undone", { to: { undo: true } })).json.partitions).toMatchObject([{ rereads: 8, skips: 0 }]);
+  expect(await offsetsOf("undone")).toEqual([2, 2, 2]);
+  for (const to of [{ undo: false }, { handledAt: "start" }]) expect((await seek("undone", { to })).status).toBe(400);
+  await call("DELETE /v1/groups/undone");
 });
 
 test("a group with any id moves by position, shift, another group or offsets, and is deleted", async () => {

@@ -58,6 +58,14 @@ export const groupSchema = object(
       object({ groupEpoch: integer(), timeMs: integer(), cause: text(), detail: text(), movedPartitions: integer() }),
       "The most recent ones, oldest first.",
     ),
+    history: array(
+      object({
+        timeMs: integer(),
+        cause: text("join, leave, seek, or the start that stored the group's first offsets."),
+        offsets: array(object({ topic: text(), partition: integer(), offset: integer() }, { before: integer() })),
+      }),
+      "The last 20 events, oldest first, each with the offsets after it. A seek lists those that it moved.",
+    ),
     notes: array(text(), "What a rebalance waits for, and how to avoid the ones above."),
   },
   { pipeline: pipelineStatusSchema, deadLetterTopic, waits: waitsSchema },
@@ -104,6 +112,8 @@ export const seekResultSchema = object(
         committed: nullable(integer("Before the seek.")),
         requested: integer(),
         offset: integer("After the seek: `requested`, kept within the log."),
+        rereads: integer("Finished offsets that the group will read again."),
+        skips: integer("Unfinished offsets that it will never read."),
       }),
     ),
   },

@@ -30,6 +30,7 @@ const groups: Script = async (context) => {
   await cli(`group import ${name}.imported FILE --yes`, { file });
   await cli(`group seek ${name}.copy --to group:${name}.imported --yes`);
   await cli(`consume ${name} --group ${name}.copy`, { prints: /^three\n$/ });
+  await cli(`group rebuild ${name}.copy --dry-run`, { prints: /would be deleted/ });
   await cli(`group remove ${name} --topic ${name} --yes`);
   await cli(`group remove ${name}.imported ${name}.copy --yes`);
   await cli(`topic remove ${name} --yes`);

@@ -2,7 +2,7 @@
 
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
-import { changeFlags, type GroupFlags, lagFlags, seekFlags, skipFlags, topicFlags } from "./flags.ts";
+import { changeFlags, type GroupFlags, lagFlags, rebuildFlags, seekFlags, skipFlags, topicFlags } from "./flags.ts";
 
 const flags: GroupFlags = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
 const shared = Object.keys(flags);
@@ -39,7 +39,7 @@ export const groupCommands: readonly Command[] = [
   }),
   command({
     path: "group why",
-    about: "Explain a group's recent rebalances, and what the current one waits for",
+    about: "Explain a group's rebalances, and show its joins and seeks with their offsets",
     arguments: [group],
     flags,
     shared,
@@ -54,6 +54,15 @@ export const groupCommands: readonly Command[] = [
     shared,
     example: "group seek billing --to -2h --topic orders --yes",
     load: () => import("./group-seek.ts"),
+  }),
+  command({
+    path: "group rebuild",
+    about: "Delete the state of a stopped pipeline, so that it computes it again",
+    arguments: [{ usage: "<group>", about: "The pipeline's id" }],
+    flags: { ...flags, ...rebuildFlags, ...changeFlags },
+    shared,
+    example: "group rebuild revenue --yes",
+    load: () => import("./group-rebuild.ts"),
   }),
   command({
     path: "group skip",

@@ -38,12 +38,27 @@ export const skipFlags = {
   offset: { kind: "count", value: "n", min: 0, max: 9_007_199_254_740_991, about: "The record's offset" },
 } as const;
 
+export const rebuildFlags = {
+  from: {
+    kind: "text",
+    value: "position",
+    about: "Where the input is read from, as in -2h; by default its first record",
+  },
+} as const;
+
 export const seekFlags = {
   to: {
     kind: "text",
     value: "position",
     about: "The new position: start, end, @offset, a time as in 2026-05-01T12:00:00Z or -2h, group:NAME, or file:PATH",
   },
+  "handled-at": {
+    kind: "text",
+    value: "time",
+    about: "Instead of --to: go back to where the group stood at this time, to repeat what it has handled since",
+  },
+  undo: { kind: "switch", about: "Instead of --to: restore the offsets that the last seek replaced" },
+  "skip-unread": { kind: "switch", about: "Let --to with a time move the group past records that it has not read" },
   shift: {
     kind: "text",
     value: "n",

@@ -1,4 +1,4 @@
-// `varve group seek`: moves a group to a position, by a shift, or to another group's or a file's offsets.
+// `varve group seek`: moves a group to a position, by a shift, back in its history, or to another group's or a file's offsets.
 
 import type { SeekTarget } from "@varve/client";
 import { type Invocation, UsageError } from "../../definition/command.ts";
@@ -13,23 +13,25 @@ type Flags = ChangeFlags & typeof seekFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, signal, environment, say } = invocation;
-  const { to, shift, partition } = flags;
-  if (shift !== undefined || !to?.startsWith("file:"))
-    return runSeek(invocation, targetOf(invocation), { partitions: parsePartitions(partition) });
+  const { to, shift, undo, "handled-at": handledAt, "skip-unread": skipUnread } = flags;
+  if ([to, shift, handledAt, undo || undefined].filter((given) => given !== undefined).length !== 1)
+    throw new UsageError(["give either --to or --shift or --handled-at or --undo"]);
+  const partitions = parsePartitions(flags.partition);
+  if (!to?.startsWith("file:")) return runSeek(invocation, targetOf(invocation), { partitions, skipUnread });
   const path = parsePath("--to file:", to.slice("file:".length), { environment, say });
   const { offsets, subscription } = await readOffsetsFile(path, signal);
-  const partitions = parsePartitions(partition);
   // A seek of some topics or partitions says nothing about the others.
   const isWhole = partitions === undefined && flags.topic.length === 0;
   return runSeek(invocation, { offsets }, isWhole ? { subscription } : { partitions });
 }
 
-function targetOf({ flags: { to, shift } }: Invocation<Flags>): SeekTarget {
-  if (shift !== undefined && to === undefined) {
+function targetOf({ flags: { to, shift, "handled-at": handledAt } }: Invocation<Flags>): SeekTarget {
+  if (handledAt !== undefined) return { handledAt: parsePosition("--handled-at", handledAt, Date.now()) };
+  if (shift !== undefined) {
     if (/^[+-]?\d{1,15}$/.test(shift)) return { shift: Number(shift) };
     throw new UsageError([`--shift is a number of offsets, as in -100 or +1, not ${JSON.stringify(shift)}`]);
   }
-  if (to === undefined || shift !== undefined) throw new UsageError(["give either --to or --shift"]);
+  if (to === undefined) return { undo: true };
   if (/^[+-]\d+$/.test(to))
     throw new UsageError([`--to ${to} is ambiguous; use --shift ${to} for offsets, or a unit for a time, as in -2h`]);
   if (to.startsWith("group:")) return { group: to.slice("group:".length) };

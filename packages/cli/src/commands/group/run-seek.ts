@@ -10,7 +10,7 @@ import type { ChangeFlags } from "./flags.ts";
 export async function runSeek(
   invocation: Invocation<ChangeFlags>,
   to: SeekTarget,
-  scope: Pick<SeekOptions, "partitions" | "subscription">,
+  scope: Pick<SeekOptions, "partitions" | "subscription" | "skipUnread">,
 ): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const groupId = args[0]!;
@@ -27,7 +27,7 @@ export async function runSeek(
       ...plan,
       ...(warning && { warnings: [...(plan.warnings ?? []), warning] }),
       applied,
-      partitions: plan.partitions.map((item) => ({ ...item, committed: item.committed ?? null })),
+      partitions: movesJson(plan.partitions),
     });
   } else {
     output.print(planText(plan, applied));
@@ -55,7 +55,11 @@ export function activeGroupError(groupId: string, memberCount: number): ClusterE
   return new ClusterError("NON_EMPTY_GROUP", `group ${groupId} has ${counted(memberCount, "active member")}`);
 }
 
-function planText({ groupId, isNewGroup, partitions }: SeekPlan, applied: boolean): string {
+export function movesJson(partitions: readonly PartitionSeek[]): object[] {
+  return partitions.map((item) => ({ ...item, committed: item.committed ?? null }));
+}
+
+export function planText({ groupId, isNewGroup, partitions }: SeekPlan, applied: boolean): string {
   const rows = partitions.map((item) => [
     item.topic,
     item.partition,
@@ -68,9 +72,9 @@ function planText({ groupId, isNewGroup, partitions }: SeekPlan, applied: boolea
   return `${table(["TOPIC", "PARTITION", "COMMITTED", "NEW", "NEW LAG", "EFFECT"], rows)}\n\n${summary}`;
 }
 
-function effect({ committed, requested, offset, start }: PartitionSeek): string {
-  const distance = offset - Math.max(start, committed ?? offset);
-  const move = distance === 0 ? "none" : `${distance < 0 ? "rereads" : "skips"} ${Math.abs(distance)}`;
+function effect({ requested, offset, rereads, skips }: PartitionSeek): string {
+  const move =
+    [rereads > 0 && `rereads ${rereads}`, skips > 0 && `skips ${skips}`].filter(Boolean).join(", ") || "none";
   return requested === offset
     ? move
     : `${move} (${requested} is ${requested < offset ? "before the start" : "past the end"})`;

@@ -1,15 +1,16 @@
 // `varve.admin.groups`: inspects, moves and deletes consumer groups.
 
 import type { GroupDescription, GroupSummary } from "@varve/api";
-import { type LogPlaceInput, resolveLogPlace } from "@varve/model";
+import { ClusterError, type LogPlaceInput, resolveLogPlace } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { CoordinatorCall } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeTopics } from "../../connection/routing/partition-ranges.ts";
 import { type TopicRef, topicName, type WithTopicRefs, withTopicNames } from "../typed/topic.ts";
 import { type GroupSubscription, readProgress } from "./group-progress.ts";
+import { eventsOf, type GroupEvent } from "./history-seeks.ts";
 import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
-import { type HandledOptions, type HandledRange, handledBetween } from "./offset-history.ts";
+import { type HandledOptions, type HandledRange, handledBetween, readOffsetHistory } from "./offset-history.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
 import { commitRepair, type RepairRequest } from "./repair-commit.ts";
 import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
@@ -68,6 +69,18 @@ export class GroupAdmin {
   }
 
   /**
+   * Returns a group's joins, leaves and seeks with their offsets, oldest first. Older ones thin out. There are none
+   * below feature level 9.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
+  history(groupId: string, options: CallOptions = {}): Promise<readonly GroupEvent[]> {
+    return readOffsetHistory(this.#context, groupId, options.signal).then(eventsOf, (error: unknown) => {
+      if (error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION") return [];
+      throw error;
+    });
+  }
+
+  /**
    * Returns, for each partition of a topic, one range of offsets that covers the records which the group handled in a
    * span of time. It may cover more. If the span ends about now and the group runs, the call waits up to 6 s for its commits.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE for a time before the group's history; GROUP_ID_NOT_FOUND, also for a
@@ -81,7 +94,8 @@ export class GroupAdmin {
    * Computes the offsets to which `seek` would move a consumer group, without committing them. It also works while
    * the group has members.
    * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION; OFFSET_OUT_OF_RANGE for
-   * an explicit offset past the end; INVALID_REQUEST for a sink's group.
+   * an explicit offset past the end, or a time before the group's history; INVALID_REQUEST for a sink's group, or
+   * the rewind of a pipeline with state.
    */
   planSeek(
     groupId: string,

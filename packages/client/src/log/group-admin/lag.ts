@@ -1,7 +1,7 @@
 // Computes how far a group's committed offsets are behind the ends of its partitions.
 
 import type { GroupState } from "@varve/api";
-import type { NodeId, Offset } from "@varve/model";
+import { finishedOffsets, type NodeId, type Offset } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import {
@@ -25,8 +25,9 @@ export interface PartitionLag extends PartitionRange {
   readonly committed: Offset | undefined;
   /**
    * The number of retained offsets at or after `committed`, or all of them without a commit. Never
-   * negative. Trailing markers do not count. With compaction or transactions it is an upper bound
-   * on the number of records. With `pendingEnd`, it includes the records that cannot be read yet.
+   * negative. Trailing markers do not count, nor do records that have finished ahead of the commit.
+   * With compaction or transactions it is an upper bound on the number of records.
+   * With `pendingEnd`, it includes the records that cannot be read yet.
    */
   readonly lag: number;
   /** The member that owns the partition, if any. */
@@ -99,9 +100,10 @@ export async function groupLag(
   const led = partitionsOf(topics).filter((item) => !isOffline.has(keyOf(item)));
   const ranges = await rangesOf(context, led, signal, { allowPendingEnd: true });
   const partitions = ranges.map((range) => {
-    const committed = commits.get(keyOf(range))?.offset;
+    const { offset: committed, metadata = "" } = commits.get(keyOf(range)) ?? {};
     const end = range.pendingEnd?.logEnd ?? range.recordsEnd ?? range.end;
-    const lag = Math.max(0, end - Math.max(range.start, committed ?? 0));
+    const finished = finishedOffsets(committed ?? 0, metadata, range.start, end);
+    const lag = Math.max(0, end - Math.max(range.start, committed ?? 0)) - finished.length;
     return { ...range, committed, lag, memberId: owners.get(keyOf(range))?.memberId };
   });
   const behind = partitions.filter(({ lag }) => lag > 0);

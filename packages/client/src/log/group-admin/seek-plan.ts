@@ -16,9 +16,12 @@ import {
 } from "../../connection/routing/partition-ranges.ts";
 import { addedPartitions, readCopiedGroup } from "./copied-group.ts";
 import { type GroupProgress, type GroupSubscription, readProgress } from "./group-progress.ts";
+import { offsetsBeforeSeek, offsetsHandledAt } from "./history-seeks.ts";
+import { readOffsetHistory } from "./offset-history.ts";
 import { describeGroup, ignoreMissingGroup } from "./queries.ts";
 import { repeatedCopyWarnings, skippedCopyWarnings } from "./redrive-warnings.ts";
-import { type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
+import { rejectSkips, rejectStateRewind, rejectUndoneRebuild, type SeekEffect, seekEffect } from "./seek-effect.ts";
+import { futureTime, handledAtMs, type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
 
 export interface SeekOptions {
   /**
@@ -34,10 +37,14 @@ export interface SeekOptions {
    * Cannot be combined with `topics` or `partitions`.
    */
   readonly subscription?: GroupSubscription | undefined;
+  /** Whether a seek to a time may move the group past records that it has not read. Default false. */
+  readonly skipUnread?: boolean | undefined;
+  /** @internal Set by `rebuildState`, which deletes the state that forbids a rewind. */
+  readonly isRebuild?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface PartitionSeek extends PartitionRange {
+export interface PartitionSeek extends PartitionRange, SeekEffect {
   /** The group's committed offset before the seek, if it has one. */
   readonly committed: Offset | undefined;
   /** The offset that the seek's target resolves to, which may be outside the log. */
@@ -57,6 +64,8 @@ export interface SeekPlan {
   /** The number of the consumer group's members. Its offsets can only be moved while there are none. */
   readonly memberCount: number;
   readonly partitions: readonly PartitionSeek[];
+  /** For a seek to a record's time: that time, in Unix milliseconds. */
+  readonly timeMs?: number | undefined;
   /**
    * The subscriptions that are stored for the group along with its new offsets. They make it read partitions and
    * topics that are added later from their start, instead of skipping records there.
@@ -98,7 +107,7 @@ export async function planSeek(
     typeof to === "object" && "group" in to
       ? await readCopiedGroup(context, to.group, options.topics, signal)
       : undefined;
-  const listed = copied?.offsets ?? listedOffsets(to, committed);
+  const listed = copied?.offsets ?? (await listedOffsets(context, groupId, to, committed, signal));
   const topics = options.topics ?? listed?.map(({ topic }) => topic) ?? topicsOf(progress, options.partitions);
   if (topics.length === 0 && listed === undefined) {
     if (group === undefined)
@@ -129,6 +138,7 @@ export async function planSeek(
   const overshot = ranges.filter((range) => (targets.get(keyOf(range))?.offset ?? 0) > range.end);
   const ends = byPartition(overshot.length === 0 ? [] : await positionOffsets(context, "latest", overshot, signal));
   const isShift = typeof to === "object" && "shift" in to;
+  const readsWhole = byPartition(addedPartitions(all, progress));
   const partitions = ranges.map((range) => {
     const { offset: requested, metadata = "" } = targets.get(keyOf(range)) ?? { offset: range.start };
     // A group that reads uncommitted records may be past an open transaction, and a shift forward must not move it back.
@@ -138,15 +148,17 @@ export async function planSeek(
       Math.max(range.start, lowest, ends.get(keyOf(range))?.offset ?? requested),
     ) as Offset;
     // Metadata describes one position, so it does not follow a clamped offset. A copy of a sink's group is no sink.
-    return {
-      ...range,
-      committed: commits.get(keyOf(range))?.offset,
-      requested,
-      offset,
-      metadata: offset === requested && metadata !== sinkOffsetMetadata ? metadata : "",
-    };
+    const after = { offset, metadata: offset === requested && metadata !== sinkOffsetMetadata ? metadata : "" };
+    const commit = commits.get(keyOf(range));
+    const effect = seekEffect(range, commit ?? (readsWhole.has(keyOf(range)) ? { offset: 0 } : after), after);
+    return { ...range, committed: commit?.offset, requested, ...after, ...effect };
   });
   rejectPastEnd(to, partitions);
+  if (group?.pipeline && !options.isRebuild) rejectStateRewind(groupId, partitions, committed);
+  if (typeof to === "object" && "undo" in to) rejectUndoneRebuild(groupId, partitions, committed);
+  const timestamp = typeof to === "object" && "timestamp" in to ? to.timestamp : undefined;
+  const timeMs = to === "latest" && options.isRebuild ? context.ports.clock.wallMs() : timestamp;
+  if (timeMs !== undefined && !options.skipUnread) rejectSkips(groupId, partitions);
   // A pipeline with state knows which redriven records it has counted.
   const rewound = group?.pipeline ? [] : partitions.filter(({ offset, committed }) => offset < (committed ?? offset));
   const warnings = [
@@ -163,6 +175,7 @@ export async function planSeek(
     isNewGroup: group === undefined,
     memberCount: group?.members.length ?? 0,
     partitions,
+    ...(timeMs !== undefined && { timeMs }),
     ...(history && { history }),
     ...(warnings.length > 0 && { warnings }),
   };
@@ -216,12 +229,23 @@ function historyOfWholeTopics(
 }
 
 /**
- * Returns the new offsets for a seek whose target is a list of offsets, or a shift from the committed offsets.
+ * Returns the new offsets for a seek whose target is a list of offsets, a shift, or a place in the group's history.
  * Undefined for other targets, such as a timestamp.
  */
-function listedOffsets(to: SeekTarget, committed: readonly SeekOffset[]): readonly SeekOffset[] | undefined {
+async function listedOffsets(
+  context: ClientContext,
+  groupId: string,
+  to: SeekTarget,
+  committed: readonly SeekOffset[],
+  signal: AbortSignal | undefined,
+): Promise<readonly SeekOffset[] | undefined> {
   if (typeof to === "string") return undefined;
   if ("offsets" in to) return to.offsets;
+  if ("undo" in to) return offsetsBeforeSeek(groupId, await readOffsetHistory(context, groupId, signal));
+  if ("handledAt" in to) {
+    const timeMs = handledAtMs(to.handledAt, context.ports.clock.wallMs());
+    return offsetsHandledAt(groupId, await readOffsetHistory(context, groupId, signal), timeMs, committed);
+  }
   if ("shift" in to) {
     if (committed.length === 0)
       throw new ClusterError("GROUP_ID_NOT_FOUND", "the group has no committed offsets to shift");
@@ -253,6 +277,8 @@ async function positionOffsets(
           signal,
         )
       : [];
+  const isFuture = typeof to === "object" && "timestamp" in to && to.timestamp > context.ports.clock.wallMs();
+  if (isFuture && found.every(({ offset }) => offset === undefined)) throw futureTime();
   return ranges.map((range, at) => ({ ...range, offset: found[at]?.offset ?? Math.min(ends[at]!.offset!, range.end) }));
 }
 

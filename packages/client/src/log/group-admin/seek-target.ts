@@ -1,6 +1,6 @@
 // What a group can be moved to, and the validation of a caller's target.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, type LogPlaceInput, resolveLogPlace } from "@varve/model";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf } from "../../connection/routing/partition-ranges.ts";
 
@@ -20,6 +20,10 @@ export type SeekTarget =
    * there is none.
    */
   | { readonly timestamp: number }
+  /** Moves the group back to where it stood at this time, such as "-40m", so that it repeats what it has handled since. */
+  | { readonly handledAt: LogPlaceInput }
+  /** Restores the offsets that the group's last seek has replaced. */
+  | { readonly undo: true }
   /** Moves each of the group's committed offsets by this many; a negative number goes back. */
   | { readonly shift: number }
   /** Copies the committed offsets of the consumer group with this id. */
@@ -35,14 +39,28 @@ export function validateSeekTarget(to: SeekTarget): void {
   if (typeof to !== "object" || to === null || Object.keys(to).length !== 1) throw unknownTarget();
   if ("offset" in to) validateOffset("the offset", to.offset);
   else if ("timestamp" in to) validateInteger("the timestamp", to.timestamp);
+  else if ("handledAt" in to || ("undo" in to && to.undo === true)) return;
   else if ("shift" in to) validateInteger("the shift", to.shift);
   else if ("offsets" in to && Array.isArray(to.offsets)) validateOffsets(to.offsets);
   else if (!("group" in to && typeof to.group === "string")) throw unknownTarget();
 }
 
+/** Returns the time of a `{ handledAt }` target in Unix milliseconds. @throws {ClusterError} INVALID_CONFIG */
+export function handledAtMs(handledAt: LogPlaceInput, nowMs: number): number {
+  const timeMs = (resolveLogPlace(handledAt, nowMs) as { readonly timestamp?: number } | undefined)?.timestamp;
+  if (typeof timeMs !== "number" || !(timeMs >= 0))
+    throw new ClusterError("INVALID_CONFIG", 'handledAt is a time, such as "-40m" or { timestamp }');
+  if (timeMs > nowMs) throw futureTime();
+  return timeMs;
+}
+
+export function futureTime(): ClusterError {
+  return new ClusterError("INVALID_CONFIG", "the time is in the future; one without a zone counts as UTC");
+}
+
 function unknownTarget(): ClusterError {
   const targets =
-    '"earliest", "latest", { offset }, { timestamp }, { agoMs }, text such as "-2h", { shift }, { group } or { offsets }';
+    '"earliest", "latest", { offset }, { timestamp }, { agoMs }, text such as "-2h", { handledAt }, { undo: true }, { shift }, { group } or { offsets }';
   return new ClusterError("INVALID_CONFIG", `a seek target is one of ${targets}`);
 }
 

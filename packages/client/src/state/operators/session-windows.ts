@@ -23,6 +23,10 @@ export function sessionWindows(
    */
   const dueAfter = (endMs: number) => endMs + gapMs + 1;
 
+  /** Whether a session may continue one from before a rebuild's start, whose records it then lacks. */
+  const isPartial = ({ header: { fromMs } }: PartitionState, startMs: number) =>
+    fromMs !== undefined && startMs >= fromMs && startMs < fromMs + gapMs;
+
   function store(state: PartitionState, key: string, sessions: readonly Session[]): void {
     const [first] = sessions;
     state.put(`s${key}`, first === undefined ? null : entryOf(JSON.stringify(sessions), dueAfter(first[1])));
@@ -57,7 +61,7 @@ export function sessionWindows(
         key,
         kept.sort((a, b) => a[1] - b[1]),
       );
-      if (!aggregator.emitsUpdates) return undefined;
+      if (!aggregator.emitsUpdates || isPartial(state, startMs)) return undefined;
       const emittedBounds = near.flatMap((session) => emittedBoundsOf(state, key, session));
       const replaces = emittedBounds.filter((old) => old.startMs !== startMs || old.endMs !== endMs);
       const result = aggregator.resultOf(state, key, json, { startMs, endMs, replaces });
@@ -69,7 +73,8 @@ export function sessionWindows(
       const [first, ...rest] = sessionsOf(entry);
       const [startMs, endMs, json] = first!;
       store(state, key, rest);
-      return aggregator.emitsUpdates ? undefined : aggregator.resultOf(state, key, json, { startMs, endMs });
+      if (aggregator.emitsUpdates || isPartial(state, startMs)) return undefined;
+      return aggregator.resultOf(state, key, json, { startMs, endMs });
     },
   };
 }

@@ -30,7 +30,10 @@ export function timeWindows(
   return {
     onRecord(arrival) {
       const { state, raw, timeMs, groupKey: key = keyOf(raw) } = arrival;
-      const firstMs = Math.floor(Math.max(0, timeMs - sizeMs + advanceMs) / advanceMs) * advanceMs;
+      // A window that begins before a rebuild's start would be sent with only a part of its records.
+      const { fromMs = 0 } = state.header;
+      const earliestMs = Math.max(timeMs - sizeMs + 1, timeMs < fromMs ? 0 : fromMs);
+      const firstMs = Math.ceil(earliestMs / advanceMs) * advanceMs;
       let emitted: unknown;
       for (let startMs = firstMs; startMs <= timeMs; startMs += advanceMs) {
         const endMs = startMs + sizeMs;

@@ -77,6 +77,8 @@ export interface StateHeader extends EventClock {
    * A record with an earlier time could have changed that result, so it counts as late.
    */
   usedMs?: number | undefined;
+  /** The time from which this state was rebuilt. It lacks the earlier records of the windows around that time. */
+  fromMs?: number | undefined;
   lateRecords: number;
   /** The number of key-value pairs in the partition's state store. */
   entries: number;

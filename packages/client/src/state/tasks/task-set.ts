@@ -194,6 +194,7 @@ export class TaskSet {
     const writtenEpoch = await restore(member, topics, task.partition, store, signal);
     const state = new PartitionState(store, signature);
     this.#verify(task, state);
+    if (state.isNew) state.header.fromMs = await this.#rebuiltFromMs(task);
     await state.measure();
     const { promotedEpoch = 0, stagedEpochs } = topics.changelog;
     const hasOldHeader = (state.header.promotedEpoch ?? 0) < promotedEpoch;
@@ -223,6 +224,16 @@ export class TaskSet {
       if (lost !== undefined) throw promotionError(topics, `${input.partition.name} lacks the commit for ${lost}`);
     }
     return state;
+  }
+
+  /** Finds the time from which `rebuildState` replays. It is noted in the inputs' offsets, but not in the repartition topic's. */
+  async #rebuiltFromMs({ inputs }: Task): Promise<number | undefined> {
+    const { member, topics } = this.#options;
+    if (topics.repartition === undefined) return inputs[0]!.note.fromMs;
+    const offsets = await member.ownership!.session.call("fetching committed offsets", (groups, signal) =>
+      groups.fetchOffsets(topics.id, undefined, signal),
+    );
+    return offsets.map(({ metadata }) => parseNote(metadata).fromMs).find((fromMs) => fromMs !== undefined);
   }
 
   /**

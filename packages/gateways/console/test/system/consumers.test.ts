@@ -45,6 +45,16 @@ test("a group shows its members, lag and rebalances, and is reset after a previe
   await expect
     .poll(() => screen.rows(screen.region("Worst lag")), patience)
     .toEqual([[group, "empty", "orders", "0", "270"]]);
+
+  await screen.click(group);
+  await screen.sees(/orders-0 100 → 10/, screen.region("Joins and seeks"));
+  await screen.click("Reset offsets");
+  await screen.click("Undo last seek");
+  await screen.click("Preview");
+  await screen.sees("Reset 3 offsets");
+  await screen.screenshot("undo-seek");
+  await screen.click("Reset 3 offsets");
+  await lag().toBe("0");
 });
 
 test("a failed job is found from the overview, read with its stack, and retried alone", async () => {

@@ -63,14 +63,20 @@ export function groupRoutes(app: App): void {
     {
       schema: {
         operationId: "describeGroup",
-        summary: "Describe a group's members and recent rebalances",
+        summary: "Describe a group's members, recent rebalances, joins and seeks",
         tags,
         params: groupParams,
         response: responses({ 200: groupSchema }),
       },
     },
-    async ({ caller, params }) =>
-      describe(await (await caller.client()).admin.groups.describe(params.group, { signal: caller.signal })),
+    async ({ caller, params }) => {
+      const { groups } = (await caller.client()).admin;
+      const group = await groups.describe(params.group, { signal: caller.signal });
+      return {
+        ...describe(group),
+        history: (await groups.history(params.group, { signal: caller.signal })).slice(-20),
+      };
+    },
   );
 
   app.get(
@@ -122,7 +128,7 @@ export function groupRoutes(app: App): void {
   );
 }
 
-function describe(group: GroupDescription): Group {
+function describe(group: GroupDescription): Omit<Group, "history"> {
   const { groupId, state, groupEpoch, assignor, classicProtocolType, rebalances, pipeline, deadLetterTopic } = group;
   const named = (topics: readonly AssignedTopic[]) =>
     topics.map(({ topicName, partitions }) => ({ topic: topicName, partitions }));

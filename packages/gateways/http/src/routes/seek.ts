@@ -14,6 +14,7 @@ import {
   position,
   responses,
   seekResultSchema,
+  text,
   textOr,
   topicName,
   topicNames,
@@ -27,6 +28,8 @@ const target = {
     object(
       {},
       {
+        handledAt: text("A time, as in -40m. Goes back to where the group stood then.", { maxLength: 100 }),
+        undo: boolean("Restores the offsets that the last seek replaced.", { enum: [true] }),
         shift: integer("Relative to each committed offset; negative goes back."),
         group: { ...groupId, description: "Copies this group's offsets." },
         offsets: { ...array(offset), minItems: 1, maxItems: commitOffsetsMax },
@@ -52,6 +55,7 @@ const schema = {
         description: "Default: those that the group has offsets for. Naming a topic can create the group.",
       },
       partitions: partitionNumbers,
+      skipUnread: boolean("Lets a seek to a time move the group past records that it has not read."),
       dryRun: boolean("Only previews, also while the group has members."),
     },
   ),
@@ -65,17 +69,26 @@ export function seekRoute(app: App, { gateway }: AppContext): void {
     const to =
       typeof body.to === "string" ? parsePlace("to", body.to, gateway.ports.clock.wallMs()) : (body.to as SeekTarget);
     const { groups } = (await caller.client()).admin;
-    const plan = await groups.planSeek(params.group, to, { topics: body.topics, partitions: body.partitions, signal });
+    const plan = await groups.planSeek(params.group, to, {
+      topics: body.topics,
+      partitions: body.partitions,
+      skipUnread: body.skipUnread,
+      signal,
+    });
     if (!body.dryRun) await groups.applySeek(plan, { signal });
-    const partitions = plan.partitions.map(({ topic, partition, start, end, committed = null, requested, offset }) => ({
-      topic,
-      partition,
-      startOffset: start,
-      endOffset: end,
-      committed,
-      requested,
-      offset,
-    }));
+    const partitions = plan.partitions.map(
+      ({ topic, partition, start, end, committed = null, requested, offset, rereads, skips }) => ({
+        topic,
+        partition,
+        startOffset: start,
+        endOffset: end,
+        committed,
+        requested,
+        offset,
+        rereads,
+        skips,
+      }),
+    );
     const { groupId, isNewGroup, memberCount, warnings } = plan;
     return {
       groupId,

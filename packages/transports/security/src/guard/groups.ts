@@ -44,7 +44,11 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     const history = request.history && visibleHistory(request.history);
     const committing = groups.commitOffsets({ ...request, history, user: caller.user }, signal);
     // A group's start moves no offset, and is a part of joining.
-    return request.isStart ? committing : auditOne(caller, "set-offsets", request.groupId, committing);
+    if (request.isStart) return committing;
+    const moves = request.offsets.map(
+      ({ id, offset }) => `${topics.nameOf(id.topicId) ?? id.topicId}-${id.partition}@${offset}`,
+    );
+    return auditOne(caller, "set-offsets", `${request.groupId}: ${moves.join(", ")}`, committing);
   }
 
   /**

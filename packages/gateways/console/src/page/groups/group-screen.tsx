@@ -24,6 +24,7 @@ import { Waits } from "./waits.tsx";
 
 type Member = Group["members"][number];
 type Rebalance = Group["rebalances"][number];
+type GroupEvent = Group["history"][number];
 type PartitionLag = GroupLag["partitions"][number];
 
 export function GroupScreen({ id }: { id: string }) {
@@ -35,7 +36,7 @@ export function GroupScreen({ id }: { id: string }) {
   const topics = [...new Set(lag.data?.partitions.map(({ topic }) => topic))];
   const pipeline = group.data?.pipeline;
   const deletion = pipeline
-    ? `Its committed offsets are deleted, but its state stays in ${id}.changelog, so the pipeline does not start over. To do that, call rebuildState.`
+    ? `Its committed offsets are deleted, but its state stays in ${id}.changelog, so the pipeline does not start over. To do that, run varve group rebuild.`
     : "Its committed offsets are deleted.";
   return (
     <>
@@ -62,7 +63,7 @@ export function GroupScreen({ id }: { id: string }) {
                     id={id}
                     topics={topics}
                     hasState={pipeline !== undefined}
-                    onApplied={lag.reload}
+                    onApplied={() => [lag.reload(), group.reload()]}
                     onClose={close}
                   />
                 )}
@@ -73,7 +74,7 @@ export function GroupScreen({ id }: { id: string }) {
       </PageHeader>
       {group.data && <Tabs base={url`#/groups/${id}`} tabs={tabs} current={tab} />}
       <Loaded resource={group}>
-        {({ members, rebalances, notes, groupEpoch, protocol, waits }) =>
+        {({ members, rebalances, history, notes, groupEpoch, protocol, waits }) =>
           tab === "dead-letters" ? (
             <GroupDeadLetters id={id} topics={topics} letters={letters} />
           ) : (
@@ -102,6 +103,9 @@ export function GroupScreen({ id }: { id: string }) {
                   rows={rebalances.toReversed()}
                   empty={<Empty title="No recent rebalances" />}
                 />
+              </Card>
+              <Card title="Joins and seeks">
+                <Table columns={eventColumns} rows={history.toReversed()} empty={<Empty title="No history" />} />
               </Card>
             </>
           )
@@ -163,6 +167,20 @@ const memberColumns = [
       {listed(assigned) || "–"} {revoking.length > 0 && <Badge tone="warn">Revoking {listed(revoking)}</Badge>}
     </>
   )),
+];
+
+const eventColumns = [
+  column<GroupEvent>("Time", ({ timeMs }) => <Time ms={timeMs} />),
+  column<GroupEvent>("Event", ({ cause }) => <Badge tone="plain">{cause}</Badge>),
+  column<GroupEvent>("Offsets", ({ offsets }) => {
+    const texts = offsets
+      .slice(0, 8)
+      .map(
+        ({ topic, partition, before, offset }) =>
+          `${topic}-${partition} ${before === undefined ? "" : `${count(before)} → `}${count(offset)}`,
+      );
+    return texts.join("; ") + (offsets.length > 8 ? ` and ${count(offsets.length - 8)} more` : "") || "–";
+  }),
 ];
 
 const rebalanceColumns = [

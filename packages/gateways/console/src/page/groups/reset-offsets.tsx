@@ -6,8 +6,8 @@ import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { positionHint } from "../messages/search-form.tsx";
 import { cliPosition } from "../text/cli.ts";
-import { count, plural } from "../text/format.ts";
-import { SelectField, TextField, useFields } from "../ui/controls.tsx";
+import { plural } from "../text/format.ts";
+import { Segmented, SelectField, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Card } from "../ui/page.tsx";
 import { Empty, Notice } from "../ui/states.tsx";
@@ -17,15 +17,15 @@ import { showToast } from "../ui/toast.tsx";
 
 type Move = SeekResult["partitions"][number];
 
+const modes = ["Position", "Skip ahead", "Handled since", "Undo last seek"] as const;
+
 const columns = [
   column<Move>("Topic", ({ topic }) => topic),
   column<Move>("Partition", ({ partition }) => partition),
   numberColumn<Move>("Committed", (move) => move.committed),
   numberColumn<Move>("New offset", (move) => move.offset),
-  column<Move>("Effect", ({ committed, offset }) => {
-    if (committed === null || committed === offset) return "–";
-    return offset < committed ? `Reads ${count(committed - offset)} again` : `Skips ${count(offset - committed)}`;
-  }),
+  numberColumn<Move>("Reads again", (move) => move.rereads),
+  numberColumn<Move>("Skips", (move) => move.skips),
 ];
 
 export function ResetOffsets({
@@ -42,17 +42,28 @@ export function ResetOffsets({
   onApplied(): void;
   onClose(): void;
 }) {
-  const [fields, bind] = useFields({ to: "", topic: "" });
+  const [fields, bind] = useFields({ to: "", topic: "", mode: modes[0] });
   const [previewed, setPreviewed] = useState<{ fields: object; seek: SeekResult }>();
   const seek = previewed?.fields === fields ? previewed.seek : undefined;
   const path = url`/groups/${id}/seek`;
   const to = withZone(fields.to.trim());
+  const [isHandled, isUndo, skipUnread] = [
+    fields.mode === "Handled since",
+    fields.mode === "Undo last seek",
+    fields.mode === "Skip ahead",
+  ];
+  const target = isUndo
+    ? { undo: true }
+    : isHandled
+      ? { "handled-at": to }
+      : { to: cliPosition(to), "skip-unread": skipUnread };
   const submit = async () => {
     if (seek === undefined) {
       setPreviewed({
         fields,
         seek: await request<SeekResult>("POST", path, {
-          to,
+          to: isUndo ? { undo: true } : isHandled ? { handledAt: to } : to,
+          skipUnread,
           topics: fields.topic ? [fields.topic] : undefined,
           dryRun: true,
         }),
@@ -75,20 +86,28 @@ export function ResetOffsets({
       command={() => ({
         path: "group seek",
         args: [id],
-        flags: { to: cliPosition(to), topic: fields.topic, yes: seek !== undefined },
+        flags: { ...target, topic: fields.topic, yes: seek !== undefined },
       })}
       onSubmit={submit}
       onClose={onClose}
     >
       {hasState && (
         <Notice tone="warn">
-          A reset leaves this pipeline's state as it is. After a move back, the pipeline stops or skips the records that
-          its state already includes. After a move ahead, the skipped records are missing from its results. To compute
-          the state again, call <code>rebuildState</code> instead.
+          A reset leaves this pipeline's state as it is, so it cannot move back. After a move ahead, the skipped records
+          are missing from its results. To compute the state again, run <code>varve group rebuild</code>, or call{" "}
+          <code>rebuildState</code>.
         </Notice>
       )}
+      <Segmented label="Kind of reset" options={modes} {...bind("mode")} />
       <div class="fields">
-        <TextField label="New position" required hint={positionHint()} {...bind("to")} />
+        {!isUndo && (
+          <TextField
+            label={isHandled ? "Time" : "New position"}
+            required
+            hint={isHandled ? "The group repeats what it has handled since, as in -40m." : positionHint()}
+            {...bind("to")}
+          />
+        )}
         <SelectField label="Topic" options={topics} {...bind("topic")} />
       </div>
       {seek && (
