@@ -61,6 +61,14 @@ test("a pattern that matches every topic delivers and names only the visible one
   expect(topics).toEqual(["shop.old", "shop.new"]);
 });
 
+test("a seek's audit line has its offsets", async () => {
+  const { cluster, root } = await setUp();
+  await root.admin.createTopic({ name: "shop.orders", partitions: 2 });
+  await root.send("shop.orders", { value: "x", partition: 1 });
+  await root.admin.groups.seek("billing", "latest", { topics: ["shop.orders"] });
+  expect(cluster.log(1)).toMatch(/set-offsets.*billing: shop.orders-0@0, shop.orders-1@1/);
+});
+
 test("the audit log has logins, denials and changes, and no password", async () => {
   const { cluster, root, user } = await setUp();
   await root.admin.createTopic({ name: "shop.orders" });

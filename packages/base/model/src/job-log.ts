@@ -1,5 +1,7 @@
 // A job's log: lines of text, of which the newest are kept.
 
+import { isoTimeOf } from "./epoch-days.ts";
+
 /** The most characters that are kept of one job's log. */
 export const jobLogLengthMax = 16_384;
 
@@ -20,16 +22,7 @@ export function newestLines(log: string): string {
   return newlineAt < 0 ? "" : log.slice(newlineAt + 1);
 }
 
-const dayMs = 86_400_000;
-
 /** Formats the time of a job's log line in ISO 8601. `sequence` fills three digits below the millisecond. */
 export function logTimeOf(timeMs: number, sequence: number): string {
-  const pad = (value: number, digits = 2) => String(Math.floor(value)).padStart(digits, "0");
-  let [year, month, days] = [1970, 1, Math.floor(timeMs / dayMs)];
-  const leapDays = () => Number(year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0));
-  const monthDays = () => (month === 2 ? 28 + leapDays() : 30 + ((month + (month >> 3)) % 2));
-  for (; days >= 365 + leapDays(); year += 1) days -= 365 + leapDays();
-  for (; days >= monthDays(); month += 1) days -= monthDays();
-  const clock = [(timeMs / 3_600_000) % 24, (timeMs / 60_000) % 60, (timeMs / 1_000) % 60].map((part) => pad(part));
-  return `${year}-${pad(month)}-${pad(days + 1)}T${clock.join(":")}.${pad(timeMs % 1_000, 3)}${pad(sequence % 1_000, 3)}Z`;
+  return isoTimeOf(timeMs).replace("Z", `${String(sequence % 1_000).padStart(3, "0")}Z`);
 }

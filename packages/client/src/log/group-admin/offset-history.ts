@@ -1,7 +1,7 @@
 // Reads a group's offset history, and resolves times in it. Every doubt widens a range.
 
 import type { HistoryPosition, OffsetHistoryEntry } from "@varve/api";
-import { ClusterError, decodeFinished } from "@varve/model";
+import { ClusterError, decodeFinished, isoTimeOf } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -46,10 +46,10 @@ export async function handledBetween(
   { topic, fromMs, untilMs, signal }: HandledOptions & { readonly topic: string },
 ): Promise<HandledRange[]> {
   for (const [name, timeMs] of Object.entries({ fromMs, untilMs }))
-    if (timeMs !== undefined && Number.isNaN(new Date(typeof timeMs === "number" ? timeMs : Number.NaN).getTime()))
+    if (timeMs !== undefined && !Number.isFinite(timeMs))
       throw new ClusterError("INVALID_CONFIG", `${name} is a time in Unix milliseconds, not ${String(timeMs)}`);
   if (fromMs !== undefined && untilMs !== undefined && fromMs > untilMs)
-    throw new ClusterError("INVALID_CONFIG", `the span starts at ${timeText(fromMs)}, after its end`);
+    throw new ClusterError("INVALID_CONFIG", "the span of time ends before it starts");
   const entries = await readOffsetHistory(context, groupId, signal);
   const partitions = partitionsOf(await describeTopics(context, [topic], "throw", signal));
   const now = entries.at(-1)!;
@@ -92,8 +92,8 @@ export function resolverOf(
 ): (partition: number) => { from: number; until: number; isOpen: boolean } {
   const oldestMs = entries[0]!.sinceMs;
   if ((fromMs ?? untilMs) < oldestMs) {
-    const problem = `the history of group ${groupId} starts at ${timeText(oldestMs)}`;
-    throw new ClusterError("OFFSET_OUT_OF_RANGE", `${problem}, so it lacks ${timeText(fromMs ?? untilMs)}`);
+    const problem = `the history of group ${groupId} starts at ${isoTimeOf(oldestMs)}`;
+    throw new ClusterError("OFFSET_OUT_OF_RANGE", `${problem}, so choose that time or a later one`);
   }
   // Each search starts from the outside, in case the coordinators' clocks have disagreed.
   const later = entries.findIndex(({ sinceMs }) => sinceMs >= (fromMs ?? 0));
@@ -121,8 +121,4 @@ export function resolverOf(
     const from = Math.min(...handled.map((range) => range.from));
     return { from, until: Math.max(...handled.map(({ until }) => until)), isOpen };
   };
-}
-
-function timeText(timeMs: number): string {
-  return new Date(timeMs).toISOString();
 }

@@ -45,6 +45,7 @@ import { addHistory, historyOf } from "./decide/copied-history.ts";
 import { letterOwnersOf } from "./decide/dead-letter-topic.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
 import { requireMemoryForCommit, requireMemoryToGrow } from "./decide/growth.ts";
+import { type HistoryContext, offsetHistoryOf, withOffsetHistory } from "./decide/history-entries.ts";
 import { busyPartitions, commitRepairs, requireRepairable, withEndedRepairs } from "./decide/offset-repairs.ts";
 import { withOutputs } from "./decide/output-starts.ts";
 import { superseding } from "./decide/pending-offsets.ts";
@@ -61,7 +62,6 @@ import {
 import { Membership, type MembershipOptions } from "./membership.ts";
 import { MixedGroups } from "./migration/mixed-groups.ts";
 import { MirrorCommits } from "./mirror-commits.ts";
-import { type HistoryContext, offsetHistoryOf, withOffsetHistory } from "./offset-history/recording.ts";
 import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
 import { pipelineOf } from "./pipelines.ts";
 import { deadLetterFieldOf, hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";

@@ -6,8 +6,8 @@ import type { ReplicatedState } from "../shard/index.ts";
 import type { AbandonedGroups } from "./abandoned-groups.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { expireOffsets } from "./decide/delete.ts";
+import { type HistoryContext, trimHistory } from "./decide/history-entries.ts";
 import { type Membership, retryBackoffMs } from "./membership.ts";
-import { type HistoryContext, trimHistory } from "./offset-history/recording.ts";
 import type { GroupRecord } from "./records/record.ts";
 import type { Group, Groups } from "./state.ts";
 

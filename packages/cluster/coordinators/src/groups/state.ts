@@ -21,7 +21,7 @@ import {
   topicsBytes,
 } from "./heap-bytes.ts";
 import { groupsPerShardMax } from "./limits.ts";
-import { OffsetHistory } from "./offset-history/entries.ts";
+import { OffsetHistory } from "./offset-history.ts";
 import { OffsetTable } from "./offset-table.ts";
 import type {
   CurrentAssignment,

@@ -1,7 +1,7 @@
 // A group's offset history: what it records, how it thins out, and what it costs.
 
 import { expect, test } from "vitest";
-import { pack, packedOffsetMax, unpack } from "../../src/groups/offset-history/positions.ts";
+import { pack, packedOffsetMax, unpack } from "../../src/groups/records/history-positions.ts";
 import { stableGroup } from "./classic-client.ts";
 import { retentionMs, withShard } from "./rig.ts";
 

@@ -5,7 +5,7 @@ import type { AssignorName, RebalanceCause } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { type StoredRecord, schema } from "../../shard/index.ts";
 import { byTopic, flatten, type OwnedPartition } from "../assignment.ts";
-import { bytesToText } from "../offset-history/positions.ts";
+import { bytesToText } from "./history-positions.ts";
 import { fromOffsetValue, offsetValue, toOffsetValue } from "./offset-value.ts";
 import type { GroupRecord, OffsetPlace } from "./record.ts";
 

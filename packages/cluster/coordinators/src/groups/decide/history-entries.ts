@@ -3,11 +3,11 @@
 
 import { type OffsetHistoryEntry, staticLeaveEpoch } from "@varve/api";
 import { ClusterError, decodeFinished, featureLevels, redriveProgressSuffix } from "@varve/model";
-import type { DecisionContext } from "../decide/context.ts";
+import { fitHistory, historyTombstones } from "../offset-history.ts";
+import { type Position, pack, packedOffsetMax, startsAfter, unpack } from "../records/history-positions.ts";
 import type { CurrentAssignment, GroupRecord, HistoryEntry } from "../records/record.ts";
 import { emptyGroup, type Group, type Groups, offsetKey } from "../state.ts";
-import { fitHistory, historyTombstones } from "./entries.ts";
-import { type Position, pack, packedOffsetMax, startsAfter, unpack } from "./positions.ts";
+import type { DecisionContext } from "./context.ts";
 
 /** The shortest time between two entries that commits cause. */
 const intervalMs = 10_000;

@@ -1,8 +1,8 @@
 // The entries of one group's offset history in memory, and how they thin out with age.
 
-import { historyEntryBytes } from "../heap-bytes.ts";
-import type { GroupRecord, HistoryEntry } from "../records/record.ts";
-import { merge, pack, unpack } from "./positions.ts";
+import { historyEntryBytes } from "./heap-bytes.ts";
+import { merge, pack, unpack } from "./records/history-positions.ts";
+import type { GroupRecord, HistoryEntry } from "./records/record.ts";
 
 const entriesMax = 256;
 /** How far back a full history reaches. */
