@@ -69,6 +69,7 @@ import { FilePublisher } from "./settings/file-publisher.ts";
 import { reserveBlockCache } from "./tiering/block-cache.ts";
 import { restoreApi } from "./tiering/restore-api.ts";
 import { Tiering } from "./tiering/tiering.ts";
+import { TimestampIndex } from "./time-index/timestamp-index.ts";
 import { createTransactions, type Transactions } from "./transactions/transactions.ts";
 import { brokerView } from "./view/broker-view.ts";
 import { monitorWaits } from "./waits/wait-monitor.ts";
@@ -238,6 +239,7 @@ export function createBroker(
     view,
     redirects,
     fetchBudget: new FetchBudget(clock, memory.budget.cacheBytes(diskBudgetBytes)),
+    timestampIndex: new TimestampIndex(({ id, leaderEpoch }) => partitions.led(id, leaderEpoch).kind === "leader"),
     rackReaders: { lastFetchMs: Number.NEGATIVE_INFINITY },
     producerIds: new ProducerIds(link, lifetime.signal, () => metadata.image.nextProducerId),
     get tiering() {

@@ -20,6 +20,7 @@ import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import type { Partitions } from "./partitions.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Tiering } from "./tiering/tiering.ts";
+import type { TimestampIndex } from "./time-index/timestamp-index.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
 import type { ClientRedirects } from "./view/client-redirects.ts";
 import type { ViewMonitor } from "./view/view-monitor.ts";
@@ -81,6 +82,7 @@ export interface BrokerContext {
   readonly producerIds: ProducerIds;
   readonly deadlines: RequestDeadlines;
   readonly fetchBudget: FetchBudget;
+  readonly timestampIndex: TimestampIndex;
   /** When a client that names its rack last fetched from this broker, in monotonic time. */
   readonly rackReaders: { lastFetchMs: number };
   /**

@@ -56,6 +56,42 @@ test("a time is a position and not a filter, as the help says", async () => {
 });
 
 test.each([
+  ["--from 2024-01-01T09:30 --until 2024-01-01T12:00", 0, "10h\n", "1 record"],
+  ["--from 2024-01-01T09:00 --until 2024-01-01T12:00", 0, "9h\n10h\n", "2 records"],
+  ["--from 2024-01-01T09:00 --until 2024-01-01T12:00 --group reader", 0, "9h\n", "1 record"],
+  ["--from 3:4", 0, "14h\n10h\n", "2 records"],
+  ["--from 0:1,3:4 --until 0:9,3:5", 0, "14h\n", "1 record"],
+  ["--from 1:0,3:4 -p 1 --until @9", 0, "one\n", "1 record"],
+  ["--until 0:0,3:4", 0, "9h\n", "1 record"],
+  ["--from 0:0,3:7", 1, "", "t-3 starts at offset 3 and ends at 6"],
+  ["--from 9:0", 3, "", "no partition 9"],
+  ["--from 0:0 --until 3:5", 2, "", "--from has no offset for partition 3"],
+  ["--from 0:0,3:5 --until 0:1,3:4", 2, "", "the range is empty"],
+  ["--from 0:0,0:1", 2, "", "lists partition 0 twice"],
+  ["--from 09:30", 2, "", "a time needs its date"],
+  ["--from 0:0 --group reader", 2, "", "cannot be combined with --group"],
+])("the range %s exits with %i", async (flags, code, out, message) => {
+  expect(await varve("consume", "t", ...flags.split(" "))).toEqual({
+    code,
+    out,
+    err: expect.stringContaining(message),
+  });
+});
+
+test("--follow prints a time range that ends in the future, past a record from a fast clock", async () => {
+  await varve("topic", "create", "skewed", "-p", "1");
+  await using client = await connect(server.address);
+  const nowMs = Date.now();
+  const skews = { first: 0, fast: 600_000, old: -600_000, last: 0 };
+  await client.send(
+    "skewed",
+    Object.entries(skews).map(([value, skewMs]) => ({ value, timestamp: nowMs + skewMs })),
+  );
+  const range = ["--from", String(nowMs), "--until", String(Date.now() + 1_000)];
+  expect(await varve("consume", "skewed", "--follow", ...range)).toMatchObject({ code: 0, out: "first\nlast\n" });
+});
+
+test.each([
   ["text", true, "a\\u001b[2J\\u009b\\u000d\tü\n"],
   ["json", true, '"a\\u001b[2J\\u009b\\r\\tü"'],
   ["text", false, `${controlCodes}\n`],

@@ -28,10 +28,12 @@ const conventions = `## Common flags
 |---|---|
 | \`start\`, \`end\` | The first retained record; after the last committed one |
 | \`@42\` | An offset. PowerShell needs it in quotes. |
+| \`0:17,2:40\` | An offset for each listed partition, in \`consume\` and \`replay\`. Only these partitions are read. |
 | \`2026-05-01\`, \`2026-05-01T12:00:00+02:00\`, \`1777636800000\` | A time, in UTC unless it names a zone, or in Unix milliseconds |
 | \`now\`, \`-2h\`, \`-1h30m\` | A time relative to now, in \`ms\`, \`s\`, \`m\`, \`h\`, \`d\` or \`w\` |
 
-A time stands for the first record at or after it, or the end if there is none. To select by timestamp, use [\`--where\`](../replay.md#filters).`;
+A time stands for the first record at or after it, or the end if there is none. Without a group, two times select
+[exactly the records whose timestamps are between them](time-ranges.md).`;
 
 const commandsIntro =
   "Each command is shown by example, and each flag is described where it first occurs. `ls`, `desc` and `rm` are short for `list`, `describe` and `remove`.";

@@ -1,7 +1,7 @@
 // Reads, filters and paces records into a sink, in groups called steps. Three steps overlap: one is being written to
 // the target, the next is being saved as a checkpoint, and a third is being filled.
 
-import { ClusterError, type ConsumerRecord, type DecodedRecord } from "@varve/client";
+import { ClusterError, type ConsumerRecord } from "@varve/client";
 import { invariant } from "@varve/model";
 import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
 import { type Checkpoint, commitCheckpoint, type ReplayCounts, saveCheckpoint, stageCheckpoint } from "./checkpoint.ts";
@@ -16,6 +16,7 @@ import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } fro
 import { endsOf, type FetchedSlice, readRange, type Slice } from "./reader.ts";
 import { originalOf } from "./redriven.ts";
 import type { Replay } from "./replay.ts";
+import { isSelected } from "./selector.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import { selectionIn } from "./summary.ts";
 import type { Sink } from "./targets/target.ts";
@@ -139,6 +140,8 @@ export class CopyLoop {
       this.#warnings.add(warning);
     for (const warning of rejectionWarnings(this.#options.range.topic, this.#options.rejected))
       this.#warnings.add(warning);
+    const filterWarning = this.#replay.filter?.warning();
+    if (filterWarning !== undefined) this.#warnings.add(filterWarning);
     await this.#flush(true);
     return [...this.#warnings];
   }
@@ -179,7 +182,7 @@ export class CopyLoop {
       return;
     }
     const reusesBuffers = this.#options.sink.addEncoded !== undefined;
-    const skipsDecoding = reusesBuffers && replay.filter === undefined;
+    const skipsDecoding = reusesBuffers && replay.filter === undefined && this.#options.range.timeRange === undefined;
     for await (const slice of readRange(replay, this.#remaining, { reusesBuffers })) {
       const isHolding = this.#flows?.startOf(slice.partition) !== undefined;
       const isCopied = skipsDecoding && !isHolding && (await this.#copyEncoded(slice));
@@ -228,8 +231,8 @@ export class CopyLoop {
   async #copySlice({ partition, records, nextOffset }: Slice): Promise<void> {
     const { sink, counts, range } = this.#options;
     const lastEra = this.#lastEraOf(partition);
-    const { varve, filter, signal, target } = this.#replay;
-    const [needs, readMs] = [filter?.needs, this.#clock.monotonicMs()];
+    const { target } = this.#replay;
+    const readMs = this.#clock.monotonicMs();
     const [slicer, flows, deliveries] = [this.#slicer, this.#flows, this.#deliveries];
     for (let record of records) {
       if (record.offset >= nextOffset) break;
@@ -237,17 +240,17 @@ export class CopyLoop {
       if (eraOf(record.leaderEpoch) > lastEra) throw sourceLossError(range.topic, partition);
       // A replay may share its event loop with a broker.
       if (record.offset % recordsPerClockRead === 0 && slicer.shouldYield) await slicer.yieldNow();
-      const decoding = needs && varve.admin.schemas.decoder.decode(record, needs, readMs, signal);
-      const decoded = decoding instanceof Promise ? await decoding : decoding;
-      let isSelected = this.#matches(record, decoded);
-      const original = isSelected ? originalOf(record, range.topicId) : undefined;
+      const selected = isSelected(this.#replay, range, record, readMs);
+      let isWanted: boolean = selected instanceof Promise ? await selected : selected;
+      const original = isWanted ? originalOf(record, range.topicId) : undefined;
       if (original !== undefined) {
-        if (this.#isInRange(original) && this.#matches(original, decoded)) isSelected = !target.isConsumer;
+        if (this.#isInRange(original) && (await isSelected(this.#replay, range, original, readMs)))
+          isWanted = !target.isConsumer;
         else record = sink.asOriginal?.(record) ?? record;
       }
-      if (flows?.startOf(partition) !== undefined && (!isSelected || flows.interrupts(record)))
+      if (flows?.startOf(partition) !== undefined && (!isWanted || flows.interrupts(record)))
         await this.#copyFlow(partition);
-      if (!isSelected) {
+      if (!isWanted) {
         sink.noteFiltered?.(record);
         counts.filtered += 1;
         this.#next[partition] = record.offset + 1;
@@ -307,11 +310,6 @@ export class CopyLoop {
   #isInRange({ partition, offset }: ConsumerRecord): boolean {
     const range = this.#options.range.partitions.find((each) => each.partition === partition);
     return range !== undefined && range.from <= offset && offset < range.until;
-  }
-
-  #matches({ partition, offset, timestamp, key, value, headers }: ConsumerRecord, decoded?: DecodedRecord): boolean {
-    const view = { offset, timestamp, key, value, headers: () => headers };
-    return this.#replay.filter?.matches(partition, view, decoded) ?? true;
   }
 
   async #pace(pacer: Pacer, { timestamp }: ConsumerRecord): Promise<void> {

@@ -1,9 +1,10 @@
 // Runs CEL's `matches` on RE2, as the language specifies. The library uses `RegExp`, which can
 // backtrack for exponential time, and does not let a function be replaced.
 
-import type { ASTNode, Environment, ParseResult } from "@marcbachmann/cel-js";
+import type { Environment, ParseResult } from "@marcbachmann/cel-js";
 import { ClusterError } from "@varve/client";
 import type { RE2JS } from "re2js";
+import { methodCalls } from "./filter-syntax.ts";
 
 const re2Function = "matchesRe2";
 
@@ -27,10 +28,4 @@ export async function parseWithRe2(environment: Environment, expression: string)
     }
   }
   return parsed;
-}
-
-export function methodCalls(node: ASTNode, name: string): Extract<ASTNode, { op: "rcall" }>[] {
-  if (node.op === "value") return [];
-  const nested = [node.args].flat(2).flatMap((child) => (typeof child === "object" ? methodCalls(child, name) : []));
-  return node.op === "rcall" && node.args[0] === name ? [...nested, node] : nested;
 }

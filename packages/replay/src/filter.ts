@@ -4,7 +4,8 @@ import type { ASTNode, Environment } from "@marcbachmann/cel-js";
 import { ClusterError, type DecodedField, type DecodedRecord, type DecodeNeeds, type RecordView } from "@varve/client";
 import { decodedSize } from "@varve/client/tooling";
 import { parseJsonExactly, schemaIdOf } from "@varve/record";
-import { methodCalls, parseWithRe2 } from "./filter-regex.ts";
+import { parseWithRe2 } from "./filter-regex.ts";
+import { methodCalls, nodesOf, useStoredBytes } from "./filter-syntax.ts";
 
 /** Records that a filter left out because it could not evaluate them. */
 export interface FilterFailures {
@@ -60,6 +61,7 @@ let sharedEnvironment: Promise<Environment> | undefined;
 export async function compileFilter(expression: string, limit?: FilterSizeLimit): Promise<RecordFilter> {
   sharedEnvironment ??= loadEnvironment();
   const environment = await sharedEnvironment;
+  checkDepth(environment, expression);
   const { error, type } = environment.check(expression);
   if (error !== undefined) {
     const hint =
@@ -74,6 +76,7 @@ export async function compileFilter(expression: string, limit?: FilterSizeLimit)
   }
   let evaluate = environment.parse(expression);
   if (methodCalls(evaluate.ast, "matches").length > 0) evaluate = await parseWithRe2(environment, expression);
+  useStoredBytes(evaluate.ast);
   // The library's own functions change all of Unicode, and cannot be replaced.
   for (const name of asciiFunctions.keys())
     for (const call of methodCalls(evaluate.ast, name)) call.args[0] = `${name}Only`;
@@ -117,6 +120,15 @@ export async function compileFilter(expression: string, limit?: FilterSizeLimit)
   };
 }
 
+/** Rejects an expression whose check would overflow the stack. That check reports any other error. */
+function checkDepth(environment: Environment, expression: string): void {
+  try {
+    nodesOf(environment.parse(expression).ast);
+  } catch (error) {
+    if (error instanceof ClusterError) throw error;
+  }
+}
+
 function whyUndecoded(bytes: Uint8Array | null, decoded: DecodedField | undefined): string {
   const id = schemaIdOf(bytes);
   if (id === undefined) return "";
@@ -125,11 +137,7 @@ function whyUndecoded(bytes: Uint8Array | null, decoded: DecodedField | undefine
 }
 
 function needOf(node: ASTNode, variable: string): "required" | undefined {
-  const reads = ({ op, args }: ASTNode): boolean =>
-    op === "id"
-      ? args === variable
-      : op !== "value" && [args].flat(2).some((child) => typeof child === "object" && reads(child));
-  return reads(node) ? "required" : undefined;
+  return nodesOf(node).some(({ op, args }) => op === "id" && args === variable) ? "required" : undefined;
 }
 
 function sizeOf(record: RecordView, decoded: DecodedRecord): number {
@@ -142,6 +150,7 @@ async function loadEnvironment(): Promise<Environment> {
   const { Environment } = await import("@marcbachmann/cel-js");
   const environment = new Environment({ homogeneousAggregateLiterals: false, enableOptionalTypes: true });
   for (const [name, type] of Object.entries(variableTypes)) environment.registerVariable(name, type);
+  for (const name of ["keyBytes", "valueBytes", "headerBytes"]) environment.registerVariable(name, "dyn");
   // JSON numbers are CEL doubles and `2` is an int, so standard CEL rejects `value.total * 2`.
   for (const [operator, apply] of Object.entries(arithmetic)) {
     for (const operands of [`double ${operator} int`, `int ${operator} double`]) {
@@ -222,6 +231,19 @@ class Variables {
   get headers(): ReadonlyMap<string, string | null> {
     const headers = this.#record.headers().toReversed();
     return new Map(headers.map(({ key, value }) => [key, decode(value)]));
+  }
+
+  get keyBytes(): Uint8Array | null {
+    return this.#record.key;
+  }
+
+  get valueBytes(): Uint8Array | null {
+    return this.#record.value;
+  }
+
+  get headerBytes(): ReadonlyMap<string, Uint8Array | null> {
+    const headers = this.#record.headers().toReversed();
+    return new Map(headers.map(({ key, value }) => [key, value]));
   }
 
   get offset(): bigint {

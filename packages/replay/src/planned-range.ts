@@ -29,7 +29,7 @@ export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescrip
   const malformed = new ReplayError("invalid", "the plan is malformed; pass it as it was made");
   if (typeof plan?.id !== "string" || typeof plan.resolved?.topicId !== "string") throw malformed;
   if (plan.id !== id) throw new ReplayError("invalid", "the plan was made for another source, range, filter or target");
-  const { topicId, partitionCount, withheld } = plan.resolved;
+  const { topicId, partitionCount, withheld, timeRange } = plan.resolved;
   if (topicId !== source.topicId)
     throw new ReplayError(
       "outdated-plan",
@@ -41,6 +41,7 @@ export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescrip
     ranges.every((range, at) => isValid(range, partitionCount) && range.partition > (ranges[at - 1]?.partition ?? -1));
   const hasCount = Number.isInteger(partitionCount) && partitionCount <= source.partitions.length;
   if (!hasCount || !areValid(plan.partitions) || (withheld !== undefined && !areValid(withheld))) throw malformed;
+  if (timeRange !== undefined && ![timeRange?.fromMs, timeRange?.untilMs].every(Number.isSafeInteger)) throw malformed;
   const partitions = plan.partitions.map(({ partition, from, until }) => ({ partition, from, until }));
   return { ...plan.resolved, topic: source.name, partitions };
 }

@@ -2,6 +2,15 @@
 
 import type { Isolation, Place, TopicDescription, TopicId } from "@varve/client";
 import { resolveLogPlace } from "@varve/client/tooling";
+import {
+  boundIn,
+  decodeFinished,
+  isPartitionOffsets,
+  type PartitionOffsets,
+  partitionsOfRange,
+  type TimeRange,
+  timeRangeOf,
+} from "@varve/model";
 import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import type { Bound, Selection } from "./selection.ts";
@@ -19,6 +28,10 @@ export interface TopicRange {
   /** The number of partitions of the whole topic, whether selected or not. */
   readonly partitionCount: number;
   readonly partitions: readonly PartitionRange[];
+  /** Set if both bounds were times. Only the records of this time range are selected: see `isSelected`. */
+  readonly timeRange?: TimeRange | undefined;
+  /** With a `timeRange`: where each of `partitions` ended when the range was resolved. */
+  readonly logEnds?: readonly number[] | undefined;
   /** Which transactional records are read. Default "read-committed". */
   readonly isolation?: Isolation | undefined;
   /**
@@ -74,16 +87,26 @@ export async function resolveRange(
       `isolation must be "read-committed" or "read-uncommitted", not ${JSON.stringify(isolation)}`,
     );
   }
-  const partitions = selectPartitions(selection, description);
   const from = absolute("from", selection.from ?? "earliest", nowMs);
   const until = absolute("until", selection.until ?? "latest", nowMs);
+  const partitions = selectPartitions(selection, description);
+  const bounds: Bounds =
+    selection.handledBy === undefined
+      ? [from, until]
+      : await locateHandled(context, selection, partitions, [from, until]);
+  const timeRange = timeRangeOf(...bounds);
   const starts = await logBounds(context, topic, "earliest", partitions);
   // The high watermarks are read first, so that only an open transaction can put an end below them.
   const highWatermarks = await logBounds(context, topic, "latest", partitions);
   const ends = await logBounds(context, topic, "latest", partitions, isolation);
   const hasOpenTransaction = ends.some((end, at) => end < highWatermarks[at]!);
   const log = { topic, partitions, starts, ends, isolation };
-  const [froms, untils] = [await locate(context, log, from), await locate(context, log, until)];
+  const [froms, untils] = await locateBounds(context, log, bounds);
+  const pastEnd = isPartitionOffsets(from) ? froms.findIndex((offset, at) => offset > highWatermarks[at]!) : -1;
+  if (pastEnd >= 0) {
+    const log = `${topic}-${partitions[pastEnd]} ends at offset ${highWatermarks[pastEnd]}`;
+    throw new ReplayError("invalid", `the range starts at offset ${froms[pastEnd]}, but ${log}`);
+  }
   if (froms.every((offset, at) => offset > ends[at]!)) {
     throw new ReplayError(
       "invalid",
@@ -96,7 +119,7 @@ export async function resolveRange(
   });
   const isEmpty = offsetCount(ranges) === 0;
   const isReversed = froms.some((offset, at) => offset > untils[at]! && untils[at]! < ends[at]!);
-  if (timeOf(from) > timeOf(until) || (isEmpty && isReversed)) {
+  if (timeOf(from) > timeOf(until) || (isReversed && (isEmpty || [from, until].every(isPartitionOffsets)))) {
     throw new ReplayError("invalid", "the range ends before it starts; are from and until swapped?");
   }
   if (isEmpty && timeOf(from) > nowMs) throw new ReplayError("invalid", "the range starts in the future");
@@ -105,12 +128,10 @@ export async function resolveRange(
     topicId: description.topicId,
     partitionCount: description.partitions.length,
     partitions: ranges,
+    ...(timeRange && { timeRange, logEnds: ends }),
     isolation,
     withheld: hasOpenTransaction
-      ? await findWithheld(context, { ...log, ends: highWatermarks, isolation: "read-uncommitted" }, ends, [
-          from,
-          until,
-        ])
+      ? await findWithheld(context, { ...log, ends: highWatermarks, isolation: "read-uncommitted" }, ends, bounds)
       : undefined,
     resolvedAtMs: nowMs,
   };
@@ -121,9 +142,9 @@ async function findWithheld(
   context: Context,
   log: LogExtent,
   stableEnds: readonly number[],
-  bounds: readonly [from: AbsoluteBound, until: AbsoluteBound],
+  bounds: Bounds,
 ): Promise<PartitionRange[] | undefined> {
-  const [froms, untils] = [await locate(context, log, bounds[0]), await locate(context, log, bounds[1])];
+  const [froms, untils] = await locateBounds(context, log, bounds);
   const withheld = log.partitions
     .map((partition, at) => ({
       partition,
@@ -160,7 +181,11 @@ export async function withoutExpired(
   return { ...range, partitions };
 }
 
-function selectPartitions({ topic, partitions }: Selection, description: TopicDescription): readonly number[] {
+function selectPartitions(selection: Selection, description: TopicDescription): readonly number[] {
+  const { topic, from, until } = selection;
+  const selected = partitionsOfRange(selection.partitions, { from, until });
+  if ("problem" in selected) throw new ReplayError("invalid", selected.problem);
+  const { partitions } = selected;
   const all = [...description.partitions.keys()];
   if (partitions === undefined) return all;
   if (partitions.length === 0) throw new ReplayError("invalid", "the list of partitions is empty");
@@ -170,18 +195,20 @@ function selectPartitions({ topic, partitions }: Selection, description: TopicDe
   return all.filter((partition) => partitions.includes(partition));
 }
 
-type AbsoluteBound = Place | { readonly group: string };
+type AbsoluteBound = Place | PartitionOffsets | { readonly group: string };
+type Bounds = readonly [from: AbsoluteBound, until: AbsoluteBound];
 
 function absolute(name: string, given: Bound, nowMs: number): AbsoluteBound {
   const bound = resolveLogPlace(given, nowMs);
   if (bound === "earliest" || bound === "latest") return bound;
   if (typeof bound === "object") {
     if ("group" in bound) return bound;
-    const value = "offset" in bound ? bound.offset : bound.timestamp;
-    if (Number.isSafeInteger(value) && value >= 0) return bound;
+    const values =
+      "offsets" in bound ? Object.values(bound.offsets ?? [-1]) : ["offset" in bound ? bound.offset : bound.timestamp];
+    if (values.every((value) => Number.isSafeInteger(value) && value >= 0)) return bound;
   }
   const forms =
-    '"earliest", "latest", text such as "-2h", { group }, or { offset }, { timestamp } or { agoMs } with a non-negative integer';
+    '"earliest", "latest", text such as "-2h", { group }, or { offset }, { offsets }, { timestamp } or { agoMs } with a non-negative integer';
   throw new ReplayError("invalid", `${name} must be ${forms}, not ${JSON.stringify(given)}`);
 }
 
@@ -198,13 +225,53 @@ interface LogExtent {
   readonly isolation: Isolation;
 }
 
+/** Converts the times at which the group `handledBy` handled records to the offsets of those records. */
+async function locateHandled(
+  context: Context,
+  { topic, handledBy }: Selection,
+  partitions: readonly number[],
+  [from, until]: Bounds,
+): Promise<Bounds> {
+  const fromMs = from === "earliest" ? undefined : timeOf(from);
+  const untilMs = until === "latest" ? undefined : timeOf(until);
+  if ([fromMs, untilMs].includes(Number.NaN))
+    throw new ReplayError("invalid", `the bounds of what group ${handledBy} handled must be times, or be left out`);
+  const { varve, signal } = context;
+  const handled = await varve.admin.groups.handledBetween(handledBy!, { topic, fromMs, untilMs, signal });
+  const starts = await logBounds(context, topic, "earliest", partitions);
+  const froms: Record<number, number> = {};
+  const untils: Record<number, number> = {};
+  for (const [at, partition] of partitions.entries()) {
+    const { from = starts[at]!, until = from } = handled.find((each) => each.partition === partition) ?? {};
+    // Only a start at a time can miss records that retention has deleted.
+    froms[partition] = fromMs === undefined ? Math.min(Math.max(from, starts[at]!), until) : from;
+    untils[partition] = until;
+  }
+  return [{ offsets: froms }, { offsets: untils }];
+}
+
+/** Returns the start offsets and the end offsets for two bounds, each in the order of the log's partitions. */
+async function locateBounds(
+  context: Context,
+  log: LogExtent,
+  [from, until]: Bounds,
+): Promise<[readonly number[], readonly number[]]> {
+  const timeRange = timeRangeOf(from, until);
+  if (timeRange === undefined) return [await locate(context, log, from), await locate(context, log, until, true)];
+  const { topic, partitions, isolation, ends } = log;
+  const { varve, signal } = context;
+  const spans = await varve.raw.locateTimeRange(topic, timeRange, { partitions, isolation, signal });
+  return [spans.map(({ from }, at) => Math.min(from, ends[at]!)), spans.map(({ until }) => until)];
+}
+
 async function locate(
   { varve, signal }: Context,
   { topic, partitions, starts, ends, isolation }: LogExtent,
   bound: AbsoluteBound,
+  isEnd = false,
 ): Promise<readonly number[]> {
   if (typeof bound === "string") return bound === "earliest" ? starts : ends;
-  if ("offset" in bound) return partitions.map(() => bound.offset);
+  if ("offset" in bound || "offsets" in bound) return partitions.map((partition) => boundIn(bound, partition).offset);
   if ("timestamp" in bound) {
     const found = await varve.admin.listOffsets(topic, bound, { partitions, isolation, signal });
     return ends.map((end, at) => Math.min(found[at]!.offset ?? end, end));
@@ -212,7 +279,12 @@ async function locate(
   const commits = await varve.admin.groups.offsets(bound.group, { topics: [topic], signal });
   if (commits.length === 0)
     throw new ReplayError("not-found", `group ${bound.group} has no committed offsets for ${topic}`);
-  const committed = new Map(commits.map(({ partition, offset }) => [partition, offset]));
+  const committed = new Map(
+    commits.map(({ partition, offset, metadata }) => [
+      partition,
+      (isEnd && decodeFinished(offset, metadata)?.end) || offset,
+    ]),
+  );
   // A live group may have moved past the ends that were read a moment ago.
   return partitions.map((partition, at) => Math.min(committed.get(partition) ?? starts[at]!, ends[at]!));
 }

@@ -4,9 +4,9 @@ import type { TopicDescription } from "@varve/client";
 import { type Checkpoint, loadCheckpoint } from "./checkpoint.ts";
 import type { Context, ReplayOptions, ReplayPorts } from "./context.ts";
 import { ReplayError } from "./error.ts";
-import { compileFilter, type RecordFilter } from "./filter.ts";
 import { Hash } from "./hash.ts";
 import { nodePorts } from "./node/ports.ts";
+import { filterOf, type SelectionFilter } from "./selector.ts";
 import { checkPositive, type ReplaySpec } from "./spec.ts";
 import { locateState, type StateLocation, type StateLookup } from "./state-path.ts";
 import { fileTarget } from "./targets/file.ts";
@@ -17,7 +17,7 @@ import type { Target } from "./targets/target.ts";
 import { topicTarget } from "./targets/topic.ts";
 
 export interface Replay extends StateLookup, StateLocation {
-  readonly filter: RecordFilter | undefined;
+  readonly filter: SelectionFilter | undefined;
 }
 
 export async function identifyReplay(context: Context, spec: ReplaySpec, options: ReplayOptions): Promise<Replay> {
@@ -25,7 +25,7 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   const { topic, from = "earliest", until = "latest", where, stateDirectory } = spec;
   checkPositive({ rate: spec.rate, speed: spec.speed });
   if (stateDirectory === "") throw new ReplayError("invalid", "the state directory must not be an empty string");
-  const filter = where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(where);
+  const filter = await filterOf(spec, options);
   const ports = options.ports ?? nodePorts;
   const source = await varve.admin.describeTopic(topic, { signal });
   const { clusterId } = await varve.admin.describeCluster({ signal });
@@ -35,6 +35,7 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   const identity = [topic, from, until, partitions, where, target.identity];
   // The default adds nothing, so that checkpoints written without this option are still found.
   if (spec.isolation !== undefined && spec.isolation !== "read-committed") identity.push(spec.isolation);
+  if (spec.handledBy !== undefined) identity.push({ group: spec.handledBy });
   const idOf = (parts: readonly unknown[]) => new Hash().text(JSON.stringify(parts)).value.toString(16);
   const replay = { ...context, spec, ports, source, filter, target, specId: idOf(identity) };
   return { ...replay, ...(await locateState(replay, idOf([clusterId, ...identity]))) };

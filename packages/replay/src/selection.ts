@@ -1,20 +1,32 @@
 // Which records a replay or a comparison reads.
 
-import type { Isolation, LogPlaceInput } from "@varve/client";
+import type { Isolation, LogPlaceInput, Topic } from "@varve/client";
+import type { PartitionOffsets } from "@varve/model";
 
 /**
  * The start or end of a replay's range. A relative time counts back from the first run. `{ group }`
- * stands for that group's committed offsets.
+ * stands for that group's committed offsets; as an end, it also covers what the group has finished
+ * ahead of them. `{ offsets }` has an offset by partition, and selects those partitions.
  */
-export type Bound = LogPlaceInput | { readonly group: string };
+export type Bound = LogPlaceInput | PartitionOffsets | { readonly group: string };
 
 /** Selects the records of one topic to replay or compare. */
 export interface Selection {
   readonly topic: string;
+  /** The typed topic that the caller has given as `topic`. @internal */
+  readonly typedTopic?: Topic | undefined;
   /** Where the range starts, inclusive. Default "earliest". */
   readonly from?: Bound | undefined;
-  /** Where the range ends, exclusive. Default "latest". */
+  /**
+   * Where the range ends, exclusive. Default "latest". If both bounds are times, the range holds
+   * exactly the records whose timestamps are between them.
+   */
   readonly until?: Bound | undefined;
+  /**
+   * A consumer group. The bounds then are the times between which that group handled the records,
+   * whatever their timestamps. The range may hold a few more.
+   */
+  readonly handledBy?: string | undefined;
   /** The partitions to read. Default: all. */
   readonly partitions?: readonly number[] | undefined;
   /** A CEL expression. Only records for which it is true are selected. */

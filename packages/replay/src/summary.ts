@@ -22,8 +22,9 @@ export interface RangeSummary {
 }
 
 /** Returns the fields of a spec that choose its records. They hold no secret, so plans and checkpoints show them. */
-export function selectionIn({ topic, from, until, partitions, where, isolation, skipExpired }: Selection): Selection {
-  return { topic, from, until, partitions, where, isolation, skipExpired };
+export function selectionIn(spec: Selection): Selection {
+  const { topic, from, until, handledBy, partitions, where, isolation, skipExpired } = spec;
+  return { topic, from, until, handledBy, partitions, where, isolation, skipExpired };
 }
 
 export function summarize(

@@ -1,4 +1,5 @@
-// Lets a replay name its topics by typed topics. Only a handler gets decoded records; other targets get the bytes.
+// Lets a replay name its topics by typed topics. A filter and a handler get decoded records; other targets get
+// the bytes.
 
 import {
   InvalidRecordError,
@@ -32,18 +33,17 @@ export interface TypedReplaySpec<T extends TopicRef> extends Omit<ReplaySpec, "t
 }
 
 export function untypedSelection(selection: TypedSelection): Selection {
-  return { ...selection, topic: topicName(selection.topic) };
+  const { topic } = selection;
+  return { ...selection, topic: topicName(topic), typedTopic: typeof topic === "object" ? topic : undefined };
 }
 
 export function untypedSpec<T extends TopicRef>(spec: ReplaySpec | TypedReplaySpec<T>): ReplaySpec {
-  const source: TopicRef = spec.topic;
-  const topic = topicName<string>(source);
+  const untyped = untypedSelection(spec) as ReplaySpec;
   // The replay itself reports a malformed target.
   const target: object = Object(spec.to);
-  if ("topic" in target)
-    return { ...spec, topic, to: { ...target, topic: topicName<string>(target.topic as TopicRef) } };
-  if (!("handler" in target) || topic === source) return { ...spec, topic } as ReplaySpec;
-  return { ...spec, topic, to: decodingTarget(source as Topic, target as TypedHandlerTarget<Topic>) };
+  if ("topic" in target) return { ...untyped, to: { ...target, topic: topicName<string>(target.topic as TopicRef) } };
+  if (!("handler" in target) || typeof spec.topic === "string") return untyped;
+  return { ...untyped, to: decodingTarget(spec.topic, target as TypedHandlerTarget<Topic>) };
 }
 
 function decodingTarget(topic: Topic, target: TypedHandlerTarget<Topic>): HandlerTarget {

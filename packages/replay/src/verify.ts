@@ -1,14 +1,16 @@
 // Checks a replay into a topic: its frozen range against the records with its producer id.
 
 import type { TopicRef, Varve } from "@varve/client";
+import { resolveLogPlace } from "@varve/client/tooling";
+import { timeRangeOf } from "@varve/model";
 import { createContext, type ReplayOptions } from "./context.ts";
 import { compare, type DiffOptions } from "./diff/compare.ts";
 import { commonTails, expiredCount, isExplainedByRetention } from "./diff/expired.ts";
 import type { DiffReport } from "./diff/report.ts";
 import { ReplayError } from "./error.ts";
-import { compileFilter } from "./filter.ts";
-import { logBounds, offsetCount, type TopicRange, withoutExpired } from "./range.ts";
-import { findCheckpoint, identifyReplay } from "./replay.ts";
+import { listStarts, logBounds, offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
+import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
+import { filterOf } from "./selector.ts";
 import type { ReplaySpec } from "./spec.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
 import type { TopicState } from "./targets/topic-state.ts";
@@ -59,7 +61,9 @@ export async function verifyReplay<T extends TopicRef>(
   const { topicId, producerId, joinsKeys, partitions: states } = saved.step.state as TopicState;
   const ends = await logBounds(replay, topic, "latest", [...states.keys()]);
   const partitions = states.map(({ start }, partition) => ({ partition, from: start, until: ends[partition]! }));
-  const source = { ...(await readable(saved.range)), filter: replay.filter };
+  const copiesFrom = topicId === saved.range.topicId ? states.map(({ start }) => start) : [];
+  const range = await withWholeTimeRange(replay, saved.range, copiesFrom, notes);
+  const source = { ...(await readable(range)), filter: replay.filter };
   // The replay's records are in no transaction, but may lie behind another writer's open one.
   const written: TopicRange = {
     topic,
@@ -72,12 +76,13 @@ export async function verifyReplay<T extends TopicRef>(
   const canSkip = saved.isFinished && expiredCount(source) + expiredCount(target) > 0;
   if (canSkip && spec.skipExpired && states.length === saved.range.partitionCount && !joinsKeys) {
     // A filter counts the records that it cannot evaluate, so this extra pass needs its own.
-    const filter = spec.where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(spec.where);
+    const filter = await filterOf(spec, options);
     [source.range, target.range] = await commonTails(replay, { ...source, filter }, target);
   }
   const report = await compare(replay, source, target, {
     ...options,
     timestamps: config["message.timestamp.type"] === "CreateTime",
+    countsAll: canSkip && spec.skipExpired,
   });
   notes.push(...report.notes);
   if (canSkip && !report.equal) {
@@ -98,4 +103,34 @@ export async function verifyReplay<T extends TopicRef>(
     }
   }
   return { ...report, notes };
+}
+
+/**
+ * Searches the source again for the times that a run resolved, so that a wrong range shows as missing records. A run of
+ * 0.5.0 took two times for positions.
+ * @param copiesFrom by partition, where the run's own records start, if its target is its source.
+ */
+async function withWholeTimeRange(
+  { varve, signal, spec }: Replay,
+  range: TopicRange,
+  copiesFrom: readonly number[],
+  notes: string[],
+): Promise<TopicRange> {
+  const { topic, resolvedAtMs, logEnds, isolation = "read-committed" } = range;
+  const [from, until] = [spec.from, spec.until].map((bound) => resolveLogPlace(bound, resolvedAtMs ?? Number.NaN));
+  const timeRange = range.timeRange ?? (resolvedAtMs === undefined ? undefined : timeRangeOf(from, until));
+  if (timeRange === undefined || spec.handledBy !== undefined) return range;
+  const selected = range.partitions.map(({ partition }) => partition);
+  const spans = await varve.raw.locateTimeRange(topic, timeRange, { partitions: selected, isolation, signal });
+  const later: PartitionRange[] = [];
+  const partitions = range.partitions.map((run, at) => {
+    const { partition, from, until: last } = spans[at]!;
+    const until = Math.min(last, logEnds?.[at] ?? copiesFrom[partition] ?? last);
+    if (from < last && until < last && copiesFrom.length === 0)
+      later.push({ partition, from: Math.max(from, until), until: last });
+    return from < until ? { partition, from: Math.min(run.from, from), until: Math.max(run.until, until) } : run;
+  });
+  if (later.length > 0)
+    notes.push(`Records of the time range arrived after the run had begun: ${listStarts(topic, later)}.`);
+  return { ...range, partitions, timeRange };
 }

@@ -1,6 +1,6 @@
 // How a diff classifies differences, also when they outgrow its window.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { diffTopics } from "../src/index.ts";
 import { onStage, orders } from "./stage.ts";
 
@@ -65,4 +65,17 @@ test("topics with different partition counts are compared without order", () =>
       const report = await diffTopics(varve, { topic: "one" }, { topic: "other" }, { window });
       expect(report).toMatchObject({ missing: 1, extra: 1, changed: 1, reordered: 0, orderChecked: false });
     }
+  }));
+
+test("a comparison by keys stops reading again once it has its examples", () =>
+  onStage(async ({ varve, create }) => {
+    const records = (value: string) => Array.from({ length: 500 }, (_, at) => ({ key: `c${at}`, value }));
+    await create("one", records("old"));
+    await create("other", records("new"), { partitions: 6 });
+    const consume = vi.spyOn(varve, "consume");
+    const report = await diffTopics(varve, { topic: "one" }, { topic: "other" }, { window: 10 });
+    expect(consume).toHaveBeenCalledTimes(6);
+    expect(report).toMatchObject({ equal: false, changed: 20 });
+    expect(report.differences).toHaveLength(10);
+    expect(report.notes).toContainEqual(expect.stringContaining("lower bounds: up to 480 more records"));
   }));

@@ -69,3 +69,39 @@ test.each([
 ])("the filter %j is rejected", async (expression, message) => {
   await expect(compileFilter(expression)).rejects.toThrow(message);
 });
+
+test.each([
+  String.raw`key == b"\x00\x00\x00\xc8"`,
+  String.raw`b"\x00\x00\x00\xc9" != key`,
+  String.raw`bytes(key) == b"\x00\x00\x00\xc8"`,
+  String.raw`key in [b"a", b"\x00\x00\x00\xc8"]`,
+  String.raw`value == b"\x00\x00\x00\xc8" && bytes(text).size() == 4`,
+  String.raw`headers.id == b"\x00\x00\x00\xc8" && bytes(headers["id"]).hex() == "000000c8"`,
+])("%s tells apart bytes that are not UTF-8", async (expression) => {
+  const filter = await compileFilter(expression);
+  const matches = [200, 201].map((last) => {
+    const id = Uint8Array.of(0, 0, 0, last);
+    return filter.matches(0, {
+      offset: 0,
+      timestamp: 0,
+      key: id,
+      value: id,
+      headers: () => [{ key: "id", value: id }],
+    });
+  });
+  expect(matches).toEqual([true, false]);
+  expect(filter.warning()).toBeUndefined();
+});
+
+test("a field or a loop variable is still converted from its text", async () => {
+  const filter = await compileFilter('bytes(value.id) == b"x" && value.keys.exists(key, bytes(key) == b"y")');
+  expect(filter.matches(0, record('{"id":"x","keys":["y"]}'))).toBe(true);
+});
+
+test("a chain of terms works up to a limit that the error names", async () => {
+  const chain = (length: number) => Array.from({ length }, (_, at) => `key == "c${at}"`).join(" || ");
+  expect((await compileFilter(chain(1_500))).matches(0, record("{}"))).toBe(true);
+  for (const length of [1_501, 30_000])
+    await expect(compileFilter(chain(length))).rejects.toThrow(/1500 operators|maxAstNodes/);
+  await expect(compileFilter(chain(5_000))).rejects.toThrow("it chains more than 1500 operators");
+});

@@ -1,7 +1,8 @@
 // Ranges bounded by a consumer group, and compacted or transactional sources.
 
+import { topic } from "@varve/client";
 import { expect, test } from "vitest";
-import { diffTopics, verifyReplay } from "../src/index.ts";
+import { diffTopics, runReplay, verifyReplay } from "../src/index.ts";
 import { defaultSpec, onStage, orders } from "./stage.ts";
 
 test("a replay from or until a live group's position leaves the group as it was", () =>
@@ -63,4 +64,83 @@ test("a replay copies committed records as plain ones, and verifies behind the t
       });
       expect(await diffTopics(varve, { topic: "orders" }, { topic: "everything" })).toMatchObject({ equal: false });
     });
+  }));
+
+test("an end at a group covers the records that it has finished ahead of its commit", () =>
+  onStage(async ({ varve, cluster, create, replay }) => {
+    const records = Array.from({ length: 200 }, (_, at) => ({ key: `c${at}`, value: String(at) }));
+    await create("orders", records, { partitions: 1 });
+    const waiting = Promise.withResolvers<void>();
+    const options = { group: "billing", from: "earliest", orderBy: "key", concurrency: 8 } as const;
+    const run = varve.run("orders", options, ({ offset }) =>
+      offset === 20 || offset === 199 ? waiting.promise : undefined,
+    );
+    await cluster.pass(10_000);
+    expect(await varve.admin.groups.offsets("billing")).toMatchObject([{ offset: 20 }]);
+    expect(await replay({ until: { group: "billing" } })).toMatchObject({ written: 199 });
+    expect(await replay({ from: { group: "billing" } })).toMatchObject({ written: 180 });
+    waiting.resolve();
+    await run.close();
+  }));
+
+test("bounds with an offset per partition select those partitions", () =>
+  onStage(async ({ create, replay }) => {
+    const records = Array.from({ length: 30 }, (_, at) => ({ partition: at % 3, value: String(at) }));
+    await create("orders", records);
+    const { plan } = await replay({ from: { offsets: { 0: 2, 2: 7 } }, until: { offsets: { 0: 5, 2: 99 } } });
+    expect(plan.partitions).toMatchObject([
+      { partition: 0, from: 2, until: 5 },
+      { partition: 2, from: 7, until: 10 },
+    ]);
+    expect(await replay({ until: { offsets: { 0: 1, 1: 4 } }, partitions: [1] })).toMatchObject({ written: 4 });
+    const mistakes = [
+      [{ from: { offsets: { 0: 1 } }, until: { offsets: { 1: 4 } } }, "from has no offset for partition 1"],
+      [{ from: { offsets: { 3: 1 } } }, "orders has partitions 0 to 2, not 3"],
+      [{ from: { offsets: { 0: 1, 1: 11 } } }, "starts at offset 11, but orders-1 ends at offset 10"],
+      [{ from: { offsets: { 0: 1, 1: 5 } }, until: { offsets: { 0: 4, 1: 2 } } }, "ends before it starts"],
+      [{ from: { offsets: { 0: -1 } } }, "non-negative integer"],
+      [{ from: { offsets: {} } }, "the list of partitions is empty"],
+    ] as const;
+    for (const [spec, message] of mistakes) await expect(replay(spec)).rejects.toThrow(message);
+  }));
+
+test("a typed replay filters the values that readers get, and an untyped one warns of the missing field", () =>
+  onStage(async ({ varve, create, replay }) => {
+    const validate = (value: unknown) => ({ value: { currency: "EUR", ...(value as object) } });
+    const typed = topic("orders", { "~standard": { version: 1, vendor: "test", validate } } as const);
+    const values = ["{}", "{}", '{"currency":"EUR"}', '{"currency":"USD"}', null, "not JSON"];
+    await create(
+      "orders",
+      values.map((value) => ({ key: "c1", value })),
+    );
+    const where = 'value.currency == "EUR"';
+    expect(await runReplay(varve, { topic: typed, where, to: { topic: "euros" } })).toMatchObject({ written: 3 });
+    const warnings = [expect.stringContaining("the filter skipped records that it could not evaluate")];
+    expect(await replay({ where })).toMatchObject({ written: 1, warnings });
+    expect(await replay({ where })).toMatchObject({ warnings });
+  }));
+
+test("handledBy selects what a group that was behind handled between two times", () =>
+  onStage(async ({ varve, cluster, ports, create, replay }) => {
+    await create("orders", orders(160), { partitions: 1 });
+    const { clock } = varve.raw.ports;
+    const handle = async (end: number) => {
+      const options = { group: "billing", from: "earliest", until: { offset: end } } as const;
+      for await (const _ of varve.consume("orders", options));
+      await cluster.pass(120_000);
+    };
+    await handle(40);
+    const from = { timestamp: clock.wallMs() };
+    await handle(140);
+    const until = { timestamp: clock.wallMs() };
+    await cluster.pass(120_000);
+    await handle(150);
+    const spec = { handledBy: "billing", from, until };
+    expect(await replay(spec)).toMatchObject({ written: 100, plan: { partitions: [{ from: 40, until: 140 }] } });
+    expect(await verifyReplay(varve, { ...defaultSpec, ...spec }, { ports })).toMatchObject({ equal: true });
+    expect(await replay({ from, until })).toMatchObject({ written: 0 });
+    expect(await replay({ handledBy: "billing", from })).toMatchObject({ written: 110 });
+    expect(await replay({ handledBy: "billing" })).toMatchObject({ written: 150 });
+    await expect(replay({ handledBy: "billing", from: { offset: 3 } })).rejects.toThrow("must be times");
+    await expect(replay({ handledBy: "biling" })).rejects.toThrow("biling");
   }));

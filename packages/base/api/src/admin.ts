@@ -9,6 +9,7 @@ import type {
   PartitionId,
   PendingEnd,
   PipelineTopic,
+  TimeRange,
   TopicId,
 } from "@varve/model";
 import type { Isolation } from "./data.ts";
@@ -327,6 +328,22 @@ export interface ListOffsetsEntry {
   readonly allowsPendingEnd?: boolean | undefined;
   /** Whether "latest" returns, as `timestampMs`, a time after which nothing was written to the partition. */
   readonly wantsWriteTime?: boolean | undefined;
+  /** A search that "latest" also runs. */
+  readonly timeScan?: TimeScan | undefined;
+}
+
+/** A search for the records of a time range, among the offsets from `from` up to `until`, exclusive. */
+export interface TimeScan extends TimeRange {
+  readonly from: Offset;
+  readonly until: Offset;
+}
+
+export interface TimeScanResult {
+  /** The searched records of the time range lie from `first` up to `end`, exclusive. Undefined if there is none. */
+  readonly first: Offset | undefined;
+  readonly end: Offset | undefined;
+  /** Where the search has stopped. A request reads a limited amount, so the caller continues here. */
+  readonly scannedTo: Offset;
 }
 
 export interface ListedOffset {
@@ -341,6 +358,8 @@ export interface ListedOffset {
   readonly recordsEnd?: Offset | undefined;
   /** Set if the result covers only the records that are known to be committed. Needs `allowsPendingEnd`. */
   readonly pendingEnd?: PendingEnd | undefined;
+  /** Absent if the broker has ignored the entry's `timeScan`. */
+  readonly timeScan?: TimeScanResult | undefined;
 }
 
 export interface QuorumReplica {

@@ -25,6 +25,8 @@ export const featureLevels = {
   growthPoints: 9,
   /** A group's repairs. */
   repairs: 9,
+  /** HTTP cursors that carry the start of a time range. */
+  timeRangeCursors: 9,
 } as const;
 
 /** The lowest and highest feature level at which a node can run, both inclusive. */

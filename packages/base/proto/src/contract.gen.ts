@@ -1612,6 +1612,10 @@ export interface ListOffsetsEntryInput {
    * With `latest`, asks for the time of the partition's last write in `timestamp_ms`.
    */
   wantsWriteTime?: boolean | undefined;
+  /**
+   * With `latest`, also searches for the records of a time range. It is ignored without the permission to read.
+   */
+  timeScan?: TimeScanInput | null | undefined;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
   _allowsPendingEnd?: "allowsPendingEnd" | undefined;
@@ -1640,6 +1644,10 @@ export interface ListOffsetsEntry {
    * With `latest`, asks for the time of the partition's last write in `timestamp_ms`.
    */
   wantsWriteTime?: boolean | undefined;
+  /**
+   * With `latest`, also searches for the records of a time range. It is ignored without the permission to read.
+   */
+  timeScan: TimeScan | null;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
   _allowsPendingEnd?: "allowsPendingEnd" | undefined;
@@ -1681,6 +1689,10 @@ export interface ListOffsetsResultInput {
    * If set, the result covers only the records that are known to be committed, and later ones may have been acked.
    */
   pendingEnd?: PendingEndInput | null | undefined;
+  /**
+   * Absent if the broker has ignored `time_scan`.
+   */
+  timeScan?: TimeScanResultInput | null | undefined;
   _offset?: "offset" | undefined;
   _timestampMs?: "timestampMs" | undefined;
   _recordsEndOffset?: "recordsEndOffset" | undefined;
@@ -1705,6 +1717,10 @@ export interface ListOffsetsResult {
    * If set, the result covers only the records that are known to be committed, and later ones may have been acked.
    */
   pendingEnd: PendingEnd | null;
+  /**
+   * Absent if the broker has ignored `time_scan`.
+   */
+  timeScan: TimeScanResult | null;
   _offset?: "offset" | undefined;
   _timestampMs?: "timestampMs" | undefined;
   _recordsEndOffset?: "recordsEndOffset" | undefined;
@@ -2746,6 +2762,54 @@ export interface TierSizes {
    * Of closed segments that are not uploaded yet.
    */
   pendingBytes: number;
+}
+
+/**
+ * Searches the offsets [from_offset, until_offset) for the timestamps [from_ms, until_ms).
+ */
+export interface TimeScanInput {
+  fromOffset?: number | undefined;
+  untilOffset?: number | undefined;
+  fromMs?: number | undefined;
+  untilMs?: number | undefined;
+}
+
+/**
+ * Searches the offsets [from_offset, until_offset) for the timestamps [from_ms, until_ms).
+ */
+export interface TimeScan {
+  fromOffset: number;
+  untilOffset: number;
+  fromMs: number;
+  untilMs: number;
+}
+
+/**
+ * The searched records with such a timestamp lie in [first_offset, end_offset). Both are absent if there is none.
+ */
+export interface TimeScanResultInput {
+  firstOffset?: number | undefined;
+  endOffset?: number | undefined;
+  /**
+   * A request reads a limited amount. If this is below `until_offset`, continue here.
+   */
+  scannedToOffset?: number | undefined;
+  _firstOffset?: "firstOffset" | undefined;
+  _endOffset?: "endOffset" | undefined;
+}
+
+/**
+ * The searched records with such a timestamp lie in [first_offset, end_offset). Both are absent if there is none.
+ */
+export interface TimeScanResult {
+  firstOffset?: number | undefined;
+  endOffset?: number | undefined;
+  /**
+   * A request reads a limited amount. If this is below `until_offset`, continue here.
+   */
+  scannedToOffset: number;
+  _firstOffset?: "firstOffset" | undefined;
+  _endOffset?: "endOffset" | undefined;
 }
 
 export interface TopicDescriptionInput {

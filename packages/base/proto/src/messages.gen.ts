@@ -3795,6 +3795,7 @@ ListOffsetsEntry.prototype.leaderEpoch = null;
 ListOffsetsEntry.prototype.readCommitted = false;
 ListOffsetsEntry.prototype.allowsPendingEnd = null;
 ListOffsetsEntry.prototype.wantsWriteTime = null;
+ListOffsetsEntry.prototype.timeScan = null;
 var $oneOfFields;
 Object.defineProperty(ListOffsetsEntry.prototype, "position", {
 get: $util.oneOfGetter($oneOfFields = ["earliest", "latest", "timestampMs"]),
@@ -3840,6 +3841,8 @@ if (m.allowsPendingEnd != null && Object.hasOwnProperty.call(m, "allowsPendingEn
 w.uint32(64).bool(m.allowsPendingEnd);
 if (m.wantsWriteTime != null && Object.hasOwnProperty.call(m, "wantsWriteTime"))
 w.uint32(72).bool(m.wantsWriteTime);
+if (m.timeScan != null && Object.hasOwnProperty.call(m, "timeScan"))
+$root.varve.v1.TimeScan.encode(m.timeScan, w.uint32(82).fork(), q + 1).ldelim();
 return w;
 };
 ListOffsetsEntry.decode = function decode(r, l, e, n) {
@@ -3891,6 +3894,10 @@ case 9: {
 m.wantsWriteTime = r.bool();
 break;
 }
+case 10: {
+m.timeScan = $root.varve.v1.TimeScan.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -3916,6 +3923,7 @@ d.topicId = $util.newBuffer(d.topicId);
 }
 d.partition = 0;
 d.readCommitted = false;
+d.timeScan = null;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -3961,9 +3969,257 @@ d.wantsWriteTime = m.wantsWriteTime;
 if (o.oneofs)
 d._wantsWriteTime = "wantsWriteTime";
 }
+if (m.timeScan != null && Object.hasOwnProperty.call(m, "timeScan")) {
+d.timeScan = $root.varve.v1.TimeScan.toObject(m.timeScan, o, q + 1);
+}
 return d;
 };
 return ListOffsetsEntry;
+})();
+v1.TimeScan = (function() {
+function TimeScan(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TimeScan.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TimeScan.prototype.untilOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TimeScan.prototype.fromMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TimeScan.prototype.untilMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TimeScan.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset"))
+w.uint32(8).int64(m.fromOffset);
+if (m.untilOffset != null && Object.hasOwnProperty.call(m, "untilOffset"))
+w.uint32(16).int64(m.untilOffset);
+if (m.fromMs != null && Object.hasOwnProperty.call(m, "fromMs"))
+w.uint32(24).int64(m.fromMs);
+if (m.untilMs != null && Object.hasOwnProperty.call(m, "untilMs"))
+w.uint32(32).int64(m.untilMs);
+return w;
+};
+TimeScan.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TimeScan();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.fromOffset = r.int64();
+break;
+}
+case 2: {
+m.untilOffset = r.int64();
+break;
+}
+case 3: {
+m.fromMs = r.int64();
+break;
+}
+case 4: {
+m.untilMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TimeScan.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.untilOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.untilOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.untilMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.untilMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromOffset = typeof m.fromOffset === "number" ? BigInt(m.fromOffset) : $util.Long.fromBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0, false).toBigInt();
+else if (typeof m.fromOffset === "number")
+d.fromOffset = o.longs === String ? String(m.fromOffset) : m.fromOffset;
+else
+d.fromOffset = o.longs === String ? $util.Long.prototype.toString.call(m.fromOffset) : o.longs === Number ? new $util.LongBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0).toNumber() : m.fromOffset;
+}
+if (m.untilOffset != null && Object.hasOwnProperty.call(m, "untilOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.untilOffset = typeof m.untilOffset === "number" ? BigInt(m.untilOffset) : $util.Long.fromBits(m.untilOffset.low >>> 0, m.untilOffset.high >>> 0, false).toBigInt();
+else if (typeof m.untilOffset === "number")
+d.untilOffset = o.longs === String ? String(m.untilOffset) : m.untilOffset;
+else
+d.untilOffset = o.longs === String ? $util.Long.prototype.toString.call(m.untilOffset) : o.longs === Number ? new $util.LongBits(m.untilOffset.low >>> 0, m.untilOffset.high >>> 0).toNumber() : m.untilOffset;
+}
+if (m.fromMs != null && Object.hasOwnProperty.call(m, "fromMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromMs = typeof m.fromMs === "number" ? BigInt(m.fromMs) : $util.Long.fromBits(m.fromMs.low >>> 0, m.fromMs.high >>> 0, false).toBigInt();
+else if (typeof m.fromMs === "number")
+d.fromMs = o.longs === String ? String(m.fromMs) : m.fromMs;
+else
+d.fromMs = o.longs === String ? $util.Long.prototype.toString.call(m.fromMs) : o.longs === Number ? new $util.LongBits(m.fromMs.low >>> 0, m.fromMs.high >>> 0).toNumber() : m.fromMs;
+}
+if (m.untilMs != null && Object.hasOwnProperty.call(m, "untilMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.untilMs = typeof m.untilMs === "number" ? BigInt(m.untilMs) : $util.Long.fromBits(m.untilMs.low >>> 0, m.untilMs.high >>> 0, false).toBigInt();
+else if (typeof m.untilMs === "number")
+d.untilMs = o.longs === String ? String(m.untilMs) : m.untilMs;
+else
+d.untilMs = o.longs === String ? $util.Long.prototype.toString.call(m.untilMs) : o.longs === Number ? new $util.LongBits(m.untilMs.low >>> 0, m.untilMs.high >>> 0).toNumber() : m.untilMs;
+}
+return d;
+};
+return TimeScan;
+})();
+v1.TimeScanResult = (function() {
+function TimeScanResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TimeScanResult.prototype.firstOffset = null;
+TimeScanResult.prototype.endOffset = null;
+TimeScanResult.prototype.scannedToOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(TimeScanResult.prototype, "_firstOffset", {
+get: $util.oneOfGetter($oneOfFields = ["firstOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(TimeScanResult.prototype, "_endOffset", {
+get: $util.oneOfGetter($oneOfFields = ["endOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+TimeScanResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.firstOffset != null && Object.hasOwnProperty.call(m, "firstOffset"))
+w.uint32(8).int64(m.firstOffset);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(16).int64(m.endOffset);
+if (m.scannedToOffset != null && Object.hasOwnProperty.call(m, "scannedToOffset"))
+w.uint32(24).int64(m.scannedToOffset);
+return w;
+};
+TimeScanResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TimeScanResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.firstOffset = r.int64();
+break;
+}
+case 2: {
+m.endOffset = r.int64();
+break;
+}
+case 3: {
+m.scannedToOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TimeScanResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.scannedToOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.scannedToOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.firstOffset != null && Object.hasOwnProperty.call(m, "firstOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.firstOffset = typeof m.firstOffset === "number" ? BigInt(m.firstOffset) : $util.Long.fromBits(m.firstOffset.low >>> 0, m.firstOffset.high >>> 0, false).toBigInt();
+else if (typeof m.firstOffset === "number")
+d.firstOffset = o.longs === String ? String(m.firstOffset) : m.firstOffset;
+else
+d.firstOffset = o.longs === String ? $util.Long.prototype.toString.call(m.firstOffset) : o.longs === Number ? new $util.LongBits(m.firstOffset.low >>> 0, m.firstOffset.high >>> 0).toNumber() : m.firstOffset;
+if (o.oneofs)
+d._firstOffset = "firstOffset";
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+if (o.oneofs)
+d._endOffset = "endOffset";
+}
+if (m.scannedToOffset != null && Object.hasOwnProperty.call(m, "scannedToOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.scannedToOffset = typeof m.scannedToOffset === "number" ? BigInt(m.scannedToOffset) : $util.Long.fromBits(m.scannedToOffset.low >>> 0, m.scannedToOffset.high >>> 0, false).toBigInt();
+else if (typeof m.scannedToOffset === "number")
+d.scannedToOffset = o.longs === String ? String(m.scannedToOffset) : m.scannedToOffset;
+else
+d.scannedToOffset = o.longs === String ? $util.Long.prototype.toString.call(m.scannedToOffset) : o.longs === Number ? new $util.LongBits(m.scannedToOffset.low >>> 0, m.scannedToOffset.high >>> 0).toNumber() : m.scannedToOffset;
+}
+return d;
+};
+return TimeScanResult;
 })();
 v1.Earliest = (function() {
 function Earliest(p) {
@@ -4129,6 +4385,7 @@ ListOffsetsResult.prototype.timestampMs = null;
 ListOffsetsResult.prototype.leaderEpoch = 0;
 ListOffsetsResult.prototype.recordsEndOffset = null;
 ListOffsetsResult.prototype.pendingEnd = null;
+ListOffsetsResult.prototype.timeScan = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListOffsetsResult.prototype, "_offset", {
@@ -4164,6 +4421,8 @@ if (m.recordsEndOffset != null && Object.hasOwnProperty.call(m, "recordsEndOffse
 w.uint32(40).int64(m.recordsEndOffset);
 if (m.pendingEnd != null && Object.hasOwnProperty.call(m, "pendingEnd"))
 $root.varve.v1.PendingEnd.encode(m.pendingEnd, w.uint32(50).fork(), q + 1).ldelim();
+if (m.timeScan != null && Object.hasOwnProperty.call(m, "timeScan"))
+$root.varve.v1.TimeScanResult.encode(m.timeScan, w.uint32(58).fork(), q + 1).ldelim();
 return w;
 };
 ListOffsetsResult.decode = function decode(r, l, e, n) {
@@ -4203,6 +4462,10 @@ case 6: {
 m.pendingEnd = $root.varve.v1.PendingEnd.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
+case 7: {
+m.timeScan = $root.varve.v1.TimeScanResult.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -4222,6 +4485,7 @@ if (o.defaults) {
 d.error = null;
 d.leaderEpoch = 0;
 d.pendingEnd = null;
+d.timeScan = null;
 }
 if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
@@ -4261,6 +4525,9 @@ d._recordsEndOffset = "recordsEndOffset";
 }
 if (m.pendingEnd != null && Object.hasOwnProperty.call(m, "pendingEnd")) {
 d.pendingEnd = $root.varve.v1.PendingEnd.toObject(m.pendingEnd, o, q + 1);
+}
+if (m.timeScan != null && Object.hasOwnProperty.call(m, "timeScan")) {
+d.timeScan = $root.varve.v1.TimeScanResult.toObject(m.timeScan, o, q + 1);
 }
 return d;
 };

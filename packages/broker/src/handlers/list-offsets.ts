@@ -19,6 +19,7 @@ import type { BrokerContext } from "../context.ts";
 import { unknownEndFailure } from "../local-logs/unknown-end.ts";
 import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
+import { newScanBudget, type ScanBudget, scanTimes } from "../time-index/time-scan.ts";
 import { readableEnd } from "./readable-end.ts";
 
 /** A partition that this broker leads, and its end offset when an offset lookup began. */
@@ -43,9 +44,12 @@ export async function listOffsets(
 ): Promise<readonly Outcome<ListedOffset>[]> {
   const barrierFailure = entries.some(dependsOnEnd) ? await awaitCurrentMetadata(context, signal) : undefined;
   const outcomes: Outcome<ListedOffset>[] = [];
+  const budget = newScanBudget(context);
   for (const entry of entries) {
     const mayBeStale = barrierFailure !== undefined && dependsOnEnd(entry);
-    outcomes.push(mayBeStale ? { kind: "failed", failure: barrierFailure } : await listOne(context, entry, signal));
+    outcomes.push(
+      mayBeStale ? { kind: "failed", failure: barrierFailure } : await listOne(context, entry, budget, signal),
+    );
   }
   return outcomes;
 }
@@ -58,6 +62,7 @@ function dependsOnEnd({ position }: OffsetLookup): boolean {
 async function listOne(
   context: BrokerContext,
   entry: OffsetLookup,
+  budget: ScanBudget,
   signal: AbortSignal,
 ): Promise<Outcome<ListedOffset>> {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
@@ -80,7 +85,8 @@ async function listOne(
       if (endUnknown !== undefined) return { kind: "failed", failure: endUnknown };
       const recordsEnd = partition.log.recordsEnd(end);
       const timestampMs = entry.wantsWriteTime ? await partition.log.lastWriteMs() : undefined;
-      const value = { offset: end, timestampMs, leaderEpoch, ...caveat };
+      const scanned = entry.timeScan && { timeScan: await scanTimes(context, led, entry.timeScan, budget, signal) };
+      const value = { offset: end, timestampMs, leaderEpoch, ...caveat, ...scanned };
       return { kind: "ok", value: recordsEnd === end ? value : { ...value, recordsEnd } };
     }
     case "timestamp":

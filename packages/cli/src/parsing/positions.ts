@@ -1,7 +1,7 @@
 // Parses positions in a log, for `consume`, `group seek` and `replay`.
 
 import type { Place } from "@varve/client";
-import { parseLogPlace } from "@varve/model";
+import { parseLogPlace, parseRangeBound, type RangeBound } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 
 /**
@@ -10,6 +10,13 @@ import { UsageError } from "../definition/command.ts";
  */
 export function parsePosition(flag: string, text: string, nowMs: number): Place {
   const parsed = parseLogPlace(flag, text, nowMs);
+  if ("problem" in parsed) throw new UsageError([parsed.problem]);
+  return parsed.place;
+}
+
+/** Like `parsePosition`, for a bound of a range, which may also list offsets by partition. */
+export function parseRangeFlag(flag: string, text: string, nowMs: number): RangeBound {
+  const parsed = parseRangeBound(flag, text, nowMs);
   if ("problem" in parsed) throw new UsageError([parsed.problem]);
   return parsed.place;
 }

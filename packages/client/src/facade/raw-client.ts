@@ -1,6 +1,11 @@
 // `varve.raw`: low-level access to logs and queues.
 
+import type { Isolation } from "@varve/api";
+import type { Offset, TimeRange } from "@varve/model";
+import type { CallOptions } from "../base/options/call-options.ts";
 import type { ClientContext } from "../connection/client-context.ts";
+import { listPositions, type Position } from "../connection/routing/list-positions.ts";
+import { type OffsetSpan, scanTimes } from "../connection/routing/scan-times.ts";
 import { RawJobs } from "../jobs/raw/raw-jobs.ts";
 import type { Member } from "../log/group/member.ts";
 import { RawLog } from "../log/producer/raw-log.ts";
@@ -9,12 +14,42 @@ import { RawLog } from "../log/producer/raw-log.ts";
 export class RawClient extends RawLog {
   /** Acquires and acknowledges jobs without a worker. */
   readonly jobs: RawJobs;
+  readonly #context: ClientContext;
   readonly #members: ReadonlySet<Member>;
 
   constructor(context: ClientContext, members: ReadonlySet<Member>) {
     super(context);
     this.jobs = new RawJobs(context);
+    this.#context = context;
     this.#members = members;
+  }
+
+  /**
+   * Finds offsets that enclose all records of a time range, in each partition. Other records may lie between them.
+   * @internal
+   */
+  async locateTimeRange(
+    topic: string,
+    timeRange: TimeRange,
+    options: CallOptions & {
+      readonly partitions: readonly number[];
+      readonly isolation: Isolation;
+      readonly allowPendingEnd?: boolean;
+    },
+  ): Promise<readonly OffsetSpan[]> {
+    const { partitions, isolation, allowPendingEnd, signal } = options;
+    const list = (position: Position) =>
+      listPositions(
+        this.#context,
+        partitions.map((partition) => ({ topic, partition, position, isolation, allowPendingEnd })),
+        signal,
+      );
+    const ends = await list("latest");
+    const spans = (await list({ timestamp: timeRange.fromMs })).map(({ partition, offset }, at) => {
+      const until = ends[at]!.offset!;
+      return { topic, partition, from: Math.min(offset ?? until, until) as Offset, until, timeRange };
+    });
+    return scanTimes(this.#context, spans, signal);
   }
 
   /**

@@ -105,7 +105,7 @@ const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByP
   record: names("key", "value", "headers", "timestamp", "partition", "jobOptions"),
   jobOptions: jobOptionNames,
   consume: { ...reading, ...names("partitions") },
-  assignment: names("topic", "partition", "from"),
+  assignment: names("topic", "partition", "from", "until"),
   "group consume": { ...member, ...names("commit", "positionsIn", "readPositions") },
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
   retry: { ...retryBounds, ...names("when") },

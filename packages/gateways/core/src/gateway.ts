@@ -164,6 +164,11 @@ export class Gateway {
     return [...this.#options.catalog().topicIds.keys()].some((name) => this.topicOf(name)?.topicId === topicId);
   }
 
+  /** The cluster's feature level, from this node's metadata. */
+  get featureLevel(): number {
+    return this.#options.catalog().featureLevel ?? 0;
+  }
+
   /** Closes all clients. Their unacknowledged records fail. */
   async close(): Promise<void> {
     this.interest.close();

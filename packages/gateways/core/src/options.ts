@@ -44,5 +44,9 @@ export interface GatewayOptions {
   /** Looks up a topic in this node's metadata, without regard to ACLs. */
   readonly topicOf: (name: string) => KnownTopic | undefined;
   /** Returns the topics and ACLs of this node's metadata. Each member is replaced when its contents change. */
-  readonly catalog: () => { readonly topicIds: { keys(): Iterable<string> }; readonly acls: object };
+  readonly catalog: () => {
+    readonly topicIds: { keys(): Iterable<string> };
+    readonly acls: object;
+    readonly featureLevel?: number;
+  };
 }

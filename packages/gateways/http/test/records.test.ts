@@ -111,6 +111,17 @@ describe("read", () => {
     expect((await pages(`${path}?limit=70`, "end", "previous")).reverse().flat()).toEqual(all);
   });
 
+  test("the pages of a time range hold exactly its records, though one is early and one late", async () => {
+    await varve.admin.createTopic({ name: "strays", partitions: 1 });
+    const seconds = [0, 99, 1, 2, 3, 4, 5, 6, 7, 3, 8];
+    await varve.send(
+      "strays",
+      seconds.map((second) => ({ value: String(second), timestamp: startMs + second * 1_000 })),
+    );
+    const route = `/v1/topics/strays/records?limit=2&until=${startMs + 6_000}`;
+    expect((await pages(route, String(startMs + 2_000), "cursor")).flat()).toEqual(["2", "3", "4", "5", "3"]);
+  });
+
   test.each([
     ["from=end&limit=3", ["297", "298", "299"]],
     ["from=end&limit=2&partition=1&partition=2", ["280", "290"]],
@@ -119,6 +130,7 @@ describe("read", () => {
     ["from=28&partition=1", ["280", "290"]],
     ["from=1:29,2:44", ["49", "290"]],
     ["from=1:29,2:44&partition=1", ["290"]],
+    ["from=1:28,2:43&until=1:29,2:44", ["48", "280"]],
     ["from=now", []],
     ["from=end&limit=2&filter=value < 20", ["18", "19"]],
   ])("%s", async (query, values) => {

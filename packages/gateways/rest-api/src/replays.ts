@@ -17,13 +17,17 @@ import {
 } from "./schema.ts";
 
 function bound(about: string, example: string) {
-  const description = `${position.description} An object names a group's committed offsets. ${about}`;
+  const description = `${position.description} Offsets such as 0:17,2:40 select those partitions. An object names a group's committed offsets. ${about}`;
   return { ...textOr(object({ group: groupId })), description, examples: [example] };
 }
 
 const rangeOptions = {
   from: bound("Default: start.", "start"),
   until: bound("Exclusive. Default: end.", "end"),
+  handledBy: {
+    ...groupId,
+    description: "Selects the records that this group handled between the times from and until.",
+  },
   partitions: partitionNumbers,
   filter: text("A CEL expression, as for reading records."),
   skipExpired: boolean("Skips offsets that retention has deleted instead of failing."),

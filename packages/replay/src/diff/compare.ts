@@ -2,15 +2,17 @@
 // or a share of the keys if the partition counts differ. Only buckets that differ are read again.
 
 import type { Varve } from "@varve/client";
+import { resolveLogPlace } from "@varve/client/tooling";
 import { type Context, createContext, type ReplayOptions } from "../context.ts";
-import { compileFilter } from "../filter.ts";
 import { Hash } from "../hash.ts";
 import { resolveRange, withoutExpired } from "../range.ts";
+import { filterOf } from "../selector.ts";
 import { checkPositive } from "../spec.ts";
 import { type TypedSelection, untypedSelection } from "../typed.ts";
 import { transactionWarnings } from "../warnings.ts";
 import { align, Lookahead } from "./align.ts";
 import { decodeExamples } from "./decode-examples.ts";
+import { EarlyRecords } from "./early-records.ts";
 import { type Fingerprint, readFingerprints, type Side } from "./fingerprints.ts";
 import { classify, type DiffReport } from "./report.ts";
 
@@ -28,6 +30,8 @@ export interface DiffOptions extends Pick<ReplayOptions, "compileFilter"> {
 }
 
 const keyBuckets = 65_536;
+/** How often a comparison by keys reads both topics again once it has its examples. This keeps its time linear. */
+const rereadsMax = 2;
 
 /** Compares two topics' records by key, value, headers and order. Offsets need not be equal. */
 export async function diffTopics(
@@ -40,28 +44,46 @@ export async function diffTopics(
   const nowMs = varve.raw.ports.clock.wallMs();
   const resolve = async (given: TypedSelection): Promise<Side> => {
     const selection = untypedSelection(given);
-    const filter =
-      selection.where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(selection.where);
+    const filter = await filterOf(selection, options);
     const description = await varve.admin.describeTopic(selection.topic, { signal: context.signal });
     const range = await resolveRange(context, selection, description, nowMs);
     return { range: await withoutExpired(context, range, selection.skipExpired), filter };
   };
-  return compare(context, await resolve(source), await resolve(target), options);
+  const [left, right] = [await resolve(source), await resolve(target)];
+  const [sourceMs, targetMs] = [source, target].map(
+    ({ from = "earliest" }) => (resolveLogPlace(from, nowMs) as { readonly timestamp?: number }).timestamp,
+  );
+  const sharesStart =
+    sourceMs === targetMs && (right.range.timeRange ?? source.handledBy ?? target.handledBy) === undefined;
+  return compare(context, left, right, { ...options, sharedStartMs: sharesStart ? sourceMs : undefined });
 }
 
-export async function compare(context: Context, source: Side, target: Side, options: DiffOptions): Promise<DiffReport> {
+interface CompareOptions extends DiffOptions {
+  /** The time at which both ranges start, if it is a position in both. */
+  readonly sharedStartMs?: number | undefined;
+  /** Whether every difference is counted, however often that reads both topics. */
+  readonly countsAll?: boolean | undefined;
+}
+
+export async function compare(
+  context: Context,
+  source: Side,
+  given: Side,
+  options: CompareOptions,
+): Promise<DiffReport> {
   const { timestamps = false, limit = 10 } = options;
   const window = Math.ceil(options.window ?? 50_000);
   checkPositive({ window });
-  const orderChecked = source.range.partitionCount === target.range.partitionCount && !target.joinsKeys;
+  const orderChecked = source.range.partitionCount === given.range.partitionCount && !given.joinsKeys;
   const bucketCount = orderChecked ? source.range.partitionCount : keyBuckets;
   const bucketOf = ({ partition, keyHash, hash }: Fingerprint) =>
     orderChecked ? partition : (keyHash ?? hash) % keyBuckets;
 
-  async function digest(side: Side): Promise<Digest> {
+  async function digest(side: Side, early?: EarlyRecords): Promise<Digest> {
     const [counts, hashes] = [new Float64Array(bucketCount), new Float64Array(bucketCount)];
     for await (const records of readFingerprints(context, side, timestamps)) {
       for (const record of records) {
+        early?.note(record);
         const bucket = bucketOf(record);
         // Summing is blind to order, unless each term includes the record's position.
         const term = orderChecked ? new Hash().number(counts[bucket]!).number(record.hash).value : record.hash;
@@ -83,7 +105,10 @@ export async function compare(context: Context, source: Side, target: Side, opti
     }
   }
 
-  const [left, right] = [await digest(source), await digest(target)];
+  const early = options.sharedStartMs === undefined ? undefined : new EarlyRecords(options.sharedStartMs, window);
+  const left = await digest(source, early);
+  const target = (await early?.widen(context, given)) ?? given;
+  const right = await digest(target);
   const groups = differingBuckets(left, right, orderChecked ? 0 : window);
   const report: DiffReport = {
     equal: groups.length === 0,
@@ -103,7 +128,14 @@ export async function compare(context: Context, source: Side, target: Side, opti
     if (warning !== undefined) report.notes.push(`In ${range.topic}, ${warning}.`);
   }
   const decodable: number[] = [];
-  for (const buckets of groups) {
+  for (const [rereads, buckets] of groups.entries()) {
+    if (!orderChecked && !options.countsAll && rereads >= rereadsMax && report.differences.length >= limit) {
+      const unread = groups.slice(rereads).reduce((sum, group) => sum + recordCount(left, group), 0);
+      report.notes.push(
+        `The counts are lower bounds: up to ${unread} more records of the source differ. A shorter range counts all.`,
+      );
+      break;
+    }
     await using sources = new Lookahead(reread(source, buckets), recordCount(left, buckets));
     await using targets = new Lookahead(reread(target, buckets), recordCount(right, buckets));
     for await (const unmatched of align(sources, targets, window))

@@ -1,18 +1,19 @@
 // Reads one side of a comparison as fixed-size fingerprints, so no record is kept in memory.
 
-import { forEachDecoded } from "@varve/client/tooling";
 import { baseOffsetOf, comparableHeaders, lastOffsetOf, schemaIdOf } from "@varve/record";
 import type { Context } from "../context.ts";
-import type { RecordFilter } from "../filter.ts";
 import { Hash } from "../hash.ts";
 import type { TopicRange } from "../range.ts";
 import { batchesOfProducer, readRange } from "../reader.ts";
+import { isSelected, type SelectionFilter } from "../selector.ts";
 
 export interface Side {
   readonly range: TopicRange;
-  readonly filter?: RecordFilter | undefined;
+  readonly filter?: SelectionFilter | undefined;
   /** If set, only this producer's records are compared. */
   readonly producerId?: number;
+  /** If set, only the selected records that pass this test are compared. */
+  readonly isCompared?: (record: Fingerprint) => boolean;
   /** Whether the records were partitioned by key, and so may be in other partitions than on the other side. */
   readonly joinsKeys?: boolean | undefined;
 }
@@ -20,6 +21,7 @@ export interface Side {
 export interface Fingerprint {
   readonly partition: number;
   readonly offset: number;
+  readonly timestamp: number;
   /** A hash of the record's key, value, headers and, if timestamps are compared, its timestamp. */
   readonly hash: number;
   /** A hash of the record's key. Undefined for a null key. */
@@ -41,33 +43,37 @@ const decoder = new TextDecoder();
 /** Reads one side of a topic comparison, and yields the hashes and locations of its records, one fetch at a time. */
 export async function* readFingerprints(
   context: Context,
-  { range, filter, producerId }: Side,
+  { range, filter, producerId, isCompared }: Side,
   timestamps: boolean,
 ): AsyncGenerator<Fingerprint[]> {
+  const reader = { ...context, filter };
   for await (const { partition, records, nextOffset } of readRange(context, range, { partitionMaxBytes: fetchBytes })) {
     const isWanted = producerId === undefined ? undefined : writtenBy(records.bytes, producerId);
     const fingerprints: Fingerprint[] = [];
-    await forEachDecoded(context.varve, records, filter?.needs ?? {}, context.signal, (record, decoded) => {
-      const { offset, key, value } = record;
-      if (offset >= nextOffset || isWanted?.(offset) === false) return;
-      if (filter?.matches(partition, record, decoded) === false) return;
+    const readMs = context.varve.raw.ports.clock.monotonicMs();
+    for (const record of records) {
+      const { offset, timestamp, key, value, headers } = record;
+      if (offset >= nextOffset) break;
+      if (isWanted?.(offset) === false) continue;
+      const selected = isSelected(reader, range, record, readMs);
+      if (!(selected instanceof Promise ? await selected : selected)) continue;
       const hash = new Hash().bytes(key);
       const keyHash = key === null ? undefined : hash.value;
       hash.bytes(value);
-      const headers = record.headers();
       const compared = headers.length === 0 ? headers : comparableHeaders({ key, value, headers }, range.topicId);
       for (const header of compared) hash.text(header.key).bytes(header.value);
-      if (timestamps) hash.number(record.timestamp);
+      if (timestamps) hash.number(timestamp);
       fingerprints.push({
         partition,
         offset,
+        timestamp,
         hash: hash.value,
         keyHash,
         key: key && decoder.decode(key.subarray(0, keyPreviewBytes)),
         hasSchemaId: (schemaIdOf(key) ?? schemaIdOf(value)) !== undefined,
       });
-    });
-    yield fingerprints;
+    }
+    yield isCompared === undefined ? fingerprints : fingerprints.filter(isCompared);
   }
 }
 

@@ -15,14 +15,14 @@ export const consumeFlags = {
     value: "position",
     default: "start",
     about:
-      "Where to begin: start, end, @offset, a time as in 2026-05-01T12:00:00 (UTC without a zone), or how long ago as in -2h",
+      "Where to begin: start, end, @offset, offsets as in 0:17,2:40, a time as in 2026-05-01T12:00:00 (UTC without a zone), or how long ago as in -2h",
   },
   until: {
     kind: "text",
     short: "u",
     value: "position",
     about:
-      "Stop before this position, by default the current end. A time stands for the first record at or after it and is not a filter",
+      "Stop before this position, by default the current end. A time stands for the first record at or after it and is not a filter, but without --group two times select exactly the timestamps between them",
   },
   group: {
     kind: "text",

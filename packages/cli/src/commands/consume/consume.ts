@@ -1,12 +1,13 @@
 // `varve consume`: writes a range of a topic to standard output, alone or as a member of a group.
 
-import { ClusterError, type Until, type Varve } from "@varve/client";
+import { ClusterError, type Varve } from "@varve/client";
 import { heldPartitionNotes } from "@varve/client/tooling";
+import { boundIn } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { grouped, printable } from "../../terminal/table.ts";
-import { type ConsumeFlags, describeLog, parseRange, planPasses } from "./range.ts";
+import { type ConsumeFlags, describeLog, parseRange, planPasses, type Range } from "./range.ts";
 import { TopicPrinter } from "./topic-printer.ts";
 
 export async function run(invocation: Invocation<ConsumeFlags>): Promise<number> {
@@ -43,7 +44,7 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
     }
     // Also with --quiet, since the output is incomplete.
     if (!flags.follow && totals.records !== flags.count && flags.isolation !== "read-uncommitted")
-      await sayHeld(invocation, varve, range.partitions ?? partitions.map((item) => item.partition), range.until);
+      await sayHeld(invocation, varve, range.partitions ?? partitions.map((item) => item.partition), range);
     if (quiet) return 0;
     if (totals.scanned === 0 && flags.until !== undefined && group === undefined) {
       say(
@@ -58,21 +59,25 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
 /** Names the open transactions at which the read ended early. The read has succeeded even if this lookup fails. */
 async function sayHeld(
   { args, say, signal }: Invocation<ConsumeFlags>,
-  { admin }: Varve,
+  { admin, raw }: Varve,
   indexes: readonly number[],
-  until: Until,
+  { until, timeRange }: Range,
 ): Promise<void> {
   const partitions = indexes.map((partition) => ({ topic: args[0]!, partition }));
   try {
-    const ends =
-      typeof until === "object" && "timestamp" in until
-        ? await admin.listOffsets(args[0]!, until, { partitions: indexes, isolation: "read-uncommitted", signal })
-        : [];
-    const endOf = (partition: number) =>
-      typeof until === "object" && "offset" in until
-        ? until.offset
-        : ends.find((end) => end.partition === partition)?.offset;
     const held = await admin.transactions.heldPartitions(partitions, { signal });
+    if (held.length === 0) return;
+    const options = { partitions: indexes, isolation: "read-uncommitted", signal } as const;
+    const spans = timeRange && (await raw.locateTimeRange(args[0]!, timeRange, options));
+    const ends =
+      spans?.map(({ partition, from, until }) => ({ partition, offset: from < until ? until : 0 })) ??
+      (typeof until === "object" && "timestamp" in until ? await admin.listOffsets(args[0]!, until, options) : []);
+    const endOf = (partition: number) => {
+      const bound = boundIn(until, partition);
+      return typeof bound === "object" && "offset" in bound
+        ? bound.offset
+        : ends.find((end) => end.partition === partition)?.offset;
+    };
     for (const note of heldPartitionNotes(
       held.filter(({ partition, stableEnd }) => stableEnd < (endOf(partition) ?? Infinity)),
     ))

@@ -1,18 +1,28 @@
 // Checks --from and --until against the log, and splits the range into passes that each end.
 
-import { ClusterError, type Isolation, type Place, type Until, type Varve } from "@varve/client";
+import { ClusterError, type Isolation, type PartitionOffset, type Place, type Until, type Varve } from "@varve/client";
+import {
+  boundIn,
+  isPartitionOffsets,
+  type PartitionOffsets,
+  partitionsOfRange,
+  type TimeRange,
+  timeRangeOf,
+} from "@varve/model";
 import { UsageError } from "../../definition/command.ts";
 import type { connectionFlags, isolationFlags } from "../../definition/flag-tables.ts";
 import type { FlagValues } from "../../definition/flags.ts";
 import { parsePartitions } from "../../parsing/ids.ts";
-import { parsePosition } from "../../parsing/positions.ts";
+import { parseRangeFlag } from "../../parsing/positions.ts";
 import type { consumeFlags } from "./consume-flags.ts";
 
 export type ConsumeFlags = typeof connectionFlags & typeof consumeFlags & typeof isolationFlags;
 
 export interface Range {
-  readonly from: Place;
-  readonly until: Until;
+  readonly from: Place | PartitionOffsets;
+  readonly until: Until | PartitionOffsets;
+  /** Set if only the records of a time range are printed. */
+  readonly timeRange?: TimeRange | undefined;
   /** The partitions to read. Undefined selects all. */
   readonly partitions: readonly number[] | undefined;
 }
@@ -22,8 +32,8 @@ export interface Pass extends Range {
   /** If set, reading also stops before this offset in each partition. */
   readonly belowOffset?: number;
   /**
-   * If set, reading ends at this wall-clock time, and each partition stops at its first record with this timestamp
-   * or a later one.
+   * If set, reading ends at this wall-clock time, and without a `timeRange` each partition stops at its first record
+   * with this timestamp or a later one.
    */
   readonly stopAtMs?: number;
 }
@@ -33,16 +43,24 @@ export interface Pass extends Range {
  * @throws {UsageError}
  */
 export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Range {
-  const from = parsePosition("--from", flags.from, nowMs);
-  const partitions = parsePartitions(flags.partition);
-  if (flags.until === undefined) return { partitions, from, until: flags.follow ? "never" : "end" };
-  const until = parsePosition("--until", flags.until, nowMs);
+  const from = parseRangeFlag("--from", flags.from, nowMs);
+  const until = parseRangeFlag("--until", flags.until ?? "end", nowMs);
   if (until === "earliest") throw new UsageError(["--until start ends before it begins"]);
-  const isReversed = [offsetOf, timeOf].some(
-    (numberOf) => (numberOf(from) ?? -Infinity) > (numberOf(until) ?? Infinity),
+  if (flags.group !== undefined && [from, until].some(isPartitionOffsets))
+    throw new UsageError(["offsets by partition cannot be combined with --group, which assigns the partitions"]);
+  const selected = partitionsOfRange(parsePartitions(flags.partition), { "--from": from, "--until": until });
+  if ("problem" in selected) throw new UsageError([selected.problem]);
+  const { partitions } = selected;
+  if (flags.until === undefined) return { partitions, from, until: flags.follow ? "never" : "end" };
+  const isReversed = (partitions ?? [0]).some((partition) =>
+    [offsetOf, timeOf].some(
+      (numberOf) =>
+        (numberOf(boundIn(from, partition)) ?? -Infinity) > (numberOf(boundIn(until, partition)) ?? Infinity),
+    ),
   );
   if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);
-  return { partitions, from, until: until === "latest" ? "end" : until };
+  const timeRange = flags.group === undefined ? timeRangeOf(from, until) : undefined;
+  return { partitions, from, until: until === "latest" ? "end" : until, timeRange };
 }
 
 /**
@@ -56,23 +74,38 @@ export async function planPasses(
   flags: FlagValues<ConsumeFlags>,
   signal: AbortSignal,
 ): Promise<readonly Pass[]> {
-  const { partitions } = range;
+  const { partitions, timeRange } = range;
   const listEnds = (isolation: Isolation) =>
     varve.admin.listOffsets(topic, "latest", { partitions, isolation, allowPendingEnd: true, signal });
-  const fromOffset = offsetOf(range.from);
-  if (
-    fromOffset !== undefined &&
-    (await listEnds("read-uncommitted")).every(({ offset, pendingEnd }) => (pendingEnd?.logEnd ?? offset!) < fromOffset)
-  ) {
+  const isPastEnd = ({ partition, offset, pendingEnd }: PartitionOffset) =>
+    (pendingEnd?.logEnd ?? offset!) < offsetOf(boundIn(range.from, partition))!;
+  const hasOffsets = offsetOf(range.from) !== undefined || isPartitionOffsets(range.from);
+  const logEnds = hasOffsets ? await listEnds("read-uncommitted") : [];
+  const pastEnd = logEnds.filter(isPastEnd).map(({ partition }) => partition);
+  if (pastEnd.length > 0 && (isPartitionOffsets(range.from) || pastEnd.length === logEnds.length)) {
     throw new ClusterError(
       "OFFSET_OUT_OF_RANGE",
-      `--from ${flags.from} is past the end: ${await describeLog(varve, topic, partitions, signal)}`,
+      `--from ${flags.from} is past the end: ${await describeLog(varve, topic, partitions && pastEnd, signal)}`,
     );
   }
   const stopAtMs = timeOf(range.until);
   // A future time has no offset yet: follow until then, and read the remaining backlog afterwards.
   if (flags.follow && stopAtMs !== undefined && stopAtMs > Date.now())
-    return [{ ...range, until: "never", stopAtMs }, range];
+    return [{ ...range, until: "never", stopAtMs }, timeRange === undefined ? range : { ...range, until: "end" }];
+  if (timeRange !== undefined) {
+    // The first search of a large topic builds its index, which must not count towards --timeout.
+    const all = (await listEnds(flags.isolation)).map(({ partition }) => partition);
+    const options = { partitions: all, isolation: flags.isolation, allowPendingEnd: true, signal };
+    await varve.raw.locateTimeRange(topic, timeRange, options);
+  }
+  if (!flags.follow && isPartitionOffsets(range.until)) {
+    const { offsets } = range.until;
+    const ends = (await listEnds(flags.isolation)).map(({ partition, offset, pendingEnd }) => [
+      partition,
+      Math.min(offsets[partition]!, pendingEnd?.logEnd ?? offset!),
+    ]);
+    return [{ ...range, until: { offsets: Object.fromEntries(ends) } }];
+  }
   const belowOffset = offsetOf(range.until);
   if (flags.follow || belowOffset === undefined) return [range];
   // A consumer would wait for an offset past the end, so shorter partitions stop at their end.
@@ -102,10 +135,10 @@ export async function describeLog(
   return `${name} starts at offset ${Math.min(...(await list("earliest")))} and ends at ${Math.max(...(await list("latest")))}`;
 }
 
-function offsetOf(place: Place | Until): number | undefined {
+function offsetOf(place: Range["from" | "until"]): number | undefined {
   return typeof place === "object" && "offset" in place ? place.offset : undefined;
 }
 
-function timeOf(place: Place | Until): number | undefined {
+function timeOf(place: Range["from" | "until"]): number | undefined {
   return typeof place === "object" && "timestamp" in place ? place.timestamp : undefined;
 }

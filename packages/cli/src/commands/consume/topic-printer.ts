@@ -14,6 +14,7 @@ import {
   type Varve,
 } from "@varve/client";
 import { forEachDecoded } from "@varve/client/tooling";
+import { boundIn, isInTimeRange, isPartitionOffsets } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
 import type { Invocation } from "../../definition/command.ts";
 import { pollUntil } from "../../queries/polling.ts";
@@ -138,7 +139,9 @@ export class TopicPrinter {
       say(`varve: skipped: ${error.message}`);
       return "skip";
     };
-    const options = { from, until, signal, onDamaged, isolation: flags.isolation };
+    // Offsets by partition come with a list of partitions, so the first one's bounds are only placeholders then.
+    const boundsIn = (partition: number) => ({ from: boundIn(from, partition), until: boundIn(until, partition) });
+    const options = { ...boundsIn(partitions?.[0] ?? 0), signal, onDamaged, isolation: flags.isolation };
     if (flags.group !== undefined) {
       return varve.consume(topic, {
         ...options,
@@ -165,7 +168,12 @@ export class TopicPrinter {
       }));
       return varve.consume(assignments, options);
     }
-    const consumer = varve.consume(topic, { ...options, partitions });
+    const consumer = [from, until].some(isPartitionOffsets)
+      ? varve.consume(
+          partitions!.map((partition) => ({ topic, partition, ...boundsIn(partition) })),
+          options,
+        )
+      : varve.consume(topic, { ...options, partitions });
     if (stopAtMs !== undefined) {
       await consumer.ready();
       this.#resumeAt = new Map(consumer.assignment.map(({ partition }) => [partition, consumer.position(partition)]));
@@ -213,11 +221,13 @@ export class TopicPrinter {
   async #printBatch(
     varve: Varve,
     batch: ConsumedBatch,
-    { belowOffset = Infinity, stopAtMs = Infinity }: Pass,
+    { belowOffset = Infinity, stopAtMs = Infinity, timeRange }: Pass,
   ): Promise<number> {
     const { totals } = this;
     let stoppedAt: number | undefined;
     const print = (record: RecordView, decoded?: DecodedRecord) => {
+      // A range that ends in the future is followed with an unbounded consumer, which delivers other records too.
+      if (!isInTimeRange(timeRange, record.timestamp)) return;
       if (this.#hasEnough || record.offset >= belowOffset || record.timestamp >= stopAtMs) stoppedAt ??= record.offset;
       if (stoppedAt !== undefined) return;
       totals.scanned += 1;

@@ -28,16 +28,21 @@ export function planSummary(plan: ReplayPlan): string {
 
 /** Formats a replay's bounds, with the times that they were resolved to, as in `2026-05-01T12:00:00.000Z to end`. */
 export function boundsText(
-  { from, until }: Selection,
+  { from, until, handledBy }: Selection,
   { fromMs, untilMs }: Pick<ReplayPlan, "fromMs" | "untilMs">,
 ): string {
-  return `${boundText(from ?? "earliest", fromMs)} to ${boundText(until ?? "latest", untilMs)}`;
+  const bounds = `${boundText(from ?? "earliest", fromMs)} to ${boundText(until ?? "latest", untilMs)}`;
+  return handledBy === undefined ? bounds : `handled by ${handledBy} from ${bounds}`;
 }
 
 function boundText(bound: Bound, timeMs: number | undefined): string {
   if (timeMs !== undefined) return new Date(timeMs).toJSON() ?? String(timeMs);
   if (typeof bound === "string") return bound === "earliest" ? "start" : bound === "latest" ? "end" : bound;
   if ("group" in bound) return `group:${bound.group}`;
+  if ("offsets" in bound)
+    return Object.entries(bound.offsets)
+      .map((pair) => pair.join(":"))
+      .join();
   return "offset" in bound ? `@${bound.offset}` : JSON.stringify(bound);
 }
 

@@ -14,11 +14,14 @@ export async function run(
 ): Promise<number> {
   const { args, flags, signal } = invocation;
   const source = selectionOf(invocation);
+  // The times at which a group handled records say nothing about the target.
+  const { from, until } = source.handledBy === undefined ? source : {};
   const target = {
     ...source,
     topic: args[1]!,
-    from: targetBound("--target-from", flags["target-from"], source.from),
-    until: targetBound("--target-until", flags["target-until"], source.until),
+    from: targetBound("--target-from", flags["target-from"], from),
+    until: targetBound("--target-until", flags["target-until"], until),
+    handledBy: undefined,
   };
   const options = { timestamps: flags.timestamps, limit: flags.limit, signal };
   return printReport(

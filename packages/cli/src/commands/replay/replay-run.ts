@@ -33,7 +33,6 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const result = await withCluster(invocation, (varve) => runWithProgress(invocation, varve, spec)).catch(
     (error: unknown) => rethrowOfRun(error, flags),
   );
-  if (result.filterWarning !== undefined) say(`varve: ${result.filterWarning}`);
   const { warnings = [], plan } = result;
   if (flags.format === "text") {
     for (const warning of warnings) if (!plan.warnings?.includes(warning)) say(`varve: ${warning}`);

@@ -7,13 +7,18 @@ export const selectionFlags = {
     kind: "text",
     value: "position",
     default: "start",
-    about: "Start of the range: start, @offset, a time, -2h or group:NAME",
+    about: "Start of the range: start, @offset, offsets as in 0:17,2:40, a time, -2h or group:NAME",
   },
   until: {
     kind: "text",
     value: "position",
     default: "end",
     about: "End of the range, exclusive, in the same forms as --from",
+  },
+  "handled-by": {
+    kind: "text",
+    value: "group",
+    about: "Select the records that this group handled between the times --from and --until",
   },
   partition: { kind: "text", short: "p", value: "n,…", many: true, about: "Only these partitions" },
   where: {

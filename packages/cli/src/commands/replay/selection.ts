@@ -3,7 +3,7 @@
 import type { Bound, Selection } from "@varve/replay";
 import type { Invocation } from "../../definition/command.ts";
 import { parsePartitions } from "../../parsing/ids.ts";
-import { parsePosition } from "../../parsing/positions.ts";
+import { parseRangeFlag } from "../../parsing/positions.ts";
 import type { SelectionFlags } from "./selection-flags.ts";
 
 /**
@@ -13,7 +13,7 @@ import type { SelectionFlags } from "./selection-flags.ts";
 export function parseBound(flag: string, text: string): Bound {
   if (text.startsWith("group:")) return { group: text.slice("group:".length) };
   const nowMs = Date.now();
-  const place = parsePosition(flag, text, nowMs);
+  const place = parseRangeFlag(flag, text, nowMs);
   if (typeof place === "string" || !("timestamp" in place) || /^\s*\d/.test(text)) return place;
   // The parser clamps at the Unix epoch, and that does not move with the clock.
   return place.timestamp <= 0 ? { timestamp: 0 } : { agoMs: nowMs - place.timestamp };
@@ -24,6 +24,7 @@ export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Select
     topic: args[0]!,
     from: parseBound("--from", flags.from),
     until: parseBound("--until", flags.until),
+    handledBy: flags["handled-by"],
     partitions: parsePartitions(flags.partition),
     where: flags.where,
     isolation: flags.isolation,

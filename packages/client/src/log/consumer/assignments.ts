@@ -5,23 +5,29 @@ import { anySignal, type Backoff } from "@varve/runtime";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
-import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
+import type { Assignment, ConsumerOptions, Until } from "./consumer-options.ts";
 import { type Place, type PlacedPartition, retryIndefinitely } from "./locator.ts";
-import { type Resolved, resolvePlace } from "./places.ts";
+import { type Resolved, resolvePlace, resolveUntil } from "./places.ts";
 
 export interface ResolvedAssignment extends TopicPartition {
   readonly from: Place | undefined;
+  readonly until: Until | undefined;
+}
+
+/** A partition to read, from `place` on. */
+export interface BoundedPartition extends PlacedPartition {
+  readonly until: Until;
 }
 
 export interface Assigned {
   /** The partitions to read, each with its start position. Never empty. */
-  readonly partitions: readonly PlacedPartition[];
+  readonly partitions: readonly BoundedPartition[];
   /** Topics whose new partitions are picked up automatically. */
   readonly followed: readonly string[];
 }
 
 /**
- * Validates and resolves the `from` position of each assignment.
+ * Validates and resolves the bounds of each assignment.
  * @throws as `resolvePlace`.
  */
 export function resolveAssignments(
@@ -30,8 +36,13 @@ export function resolveAssignments(
 ): readonly (string | ResolvedAssignment)[] {
   return Array.from(what, (item) => {
     if (typeof item === "string") return item;
-    const { topic, partition, from } = item;
-    return { topic, partition, from: from === undefined ? undefined : resolvePlace(context, "from", from) };
+    const { topic, partition, from, until } = item;
+    return {
+      topic,
+      partition,
+      from: from === undefined ? undefined : resolvePlace(context, "from", from),
+      until: until === undefined ? undefined : resolveUntil(context, until),
+    };
   });
 }
 
@@ -59,16 +70,16 @@ export async function assign(
       return retryIndefinitely(context, backoff, within, () => lookUp(item, within));
     }),
   );
-  const partitions: PlacedPartition[] = [];
+  const partitions: BoundedPartition[] = [];
   const followed: string[] = [];
   for (const [at, item] of what.entries()) {
     const { name: topic, partitions: known } = topics[at]!;
     if (typeof item !== "string") {
-      partitions.push({ topic, partition: item.partition, place: item.from ?? from });
+      partitions.push({ topic, partition: item.partition, place: item.from ?? from, until: item.until ?? until });
       continue;
     }
     if (requested === undefined && until === "never") followed.push(topic);
-    for (const partition of requested ?? known.keys()) partitions.push({ topic, partition, place: from });
+    for (const partition of requested ?? known.keys()) partitions.push({ topic, partition, place: from, until });
   }
   if (partitions.length === 0)
     throw new ClusterError("INVALID_REQUEST", "consume() needs at least one topic or partition");

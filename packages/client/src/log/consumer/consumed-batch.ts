@@ -2,7 +2,16 @@
 // so malformed ones surface during iteration.
 
 import type { AbortedTransaction } from "@varve/api";
-import { ClusterError, type Compression, codecs, type Offset, queueHeaders, type TopicId } from "@varve/model";
+import {
+  ClusterError,
+  type Compression,
+  codecs,
+  isInTimeRange,
+  type Offset,
+  queueHeaders,
+  type TimeRange,
+  type TopicId,
+} from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -45,6 +54,8 @@ export interface ConsumedBatchFields {
   readonly from: Offset;
   /** Records at or above this offset are skipped. */
   readonly nextOffset: Offset;
+  /** Records outside this time range are skipped. */
+  readonly timeRange?: TimeRange | undefined;
   readonly highWatermark: Offset;
   readonly logStart: Offset;
   /** The fetched record batches, back to back. Each is complete and has a verified checksum. */
@@ -97,8 +108,8 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
 
   /**
    * The encoded record batches, back to back, without transaction markers and without the aborted batches that
-   * this consumer hides. They may hold records outside `from` and `nextOffset`, and others that a group's iteration
-   * would skip: requeued dead letters, and what a repair does not repeat.
+   * this consumer hides. They may hold records outside `from` and `nextOffset` or the consumer's time range, and
+   * others that a group's iteration would skip: requeued dead letters, and what a repair does not repeat.
    */
   get bytes(): Uint8Array {
     this.#visibleBytes ??= visibleBatches(this.#fields);
@@ -274,7 +285,7 @@ class RecordCursor {
   }
 
   next(): boolean {
-    const { from, nextOffset, repair } = this.#fields;
+    const { from, nextOffset, repair, timeRange } = this.#fields;
     for (;;) {
       try {
         if (!this.#isOpen && !this.#open()) return false;
@@ -282,7 +293,8 @@ class RecordCursor {
           const { offset } = this.reader;
           this.#first = offset + 1;
           if (repair?.skips(offset, offset + 1, this.leaderEpoch!)) continue;
-          if (offset >= from && offset < nextOffset && (this.reader.headerCount < 2 || !this.#isSkipped())) return true;
+          if (offset < from || offset >= nextOffset || !isInTimeRange(timeRange, this.reader.timestamp)) continue;
+          if (this.reader.headerCount < 2 || !this.#isSkipped()) return true;
         }
       } catch (error) {
         // A codec that this process cannot load is not corruption.

@@ -6,9 +6,10 @@ import { describeValue } from "../../base/errors/describe-value.ts";
 import type { DamagedRecordsError } from "../../base/errors/errors.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 
-/** A partition to read. Its `from` overrides the consumer's. */
+/** A partition to read. Its `from` and `until` override the consumer's. */
 export interface Assignment extends TopicPartition {
   readonly from?: LogPlaceInput | undefined;
+  readonly until?: Until | LogPlaceInput | undefined;
 }
 
 /** Where reading stops: never, at the initial end of the log, or before an offset or timestamp. */
@@ -23,7 +24,8 @@ export interface ConsumerOptions {
   readonly from?: LogPlaceInput | undefined;
   /**
    * Where the consumer stops reading: at the "end" that the log has when it starts, or before an offset or time.
-   * Default "never".
+   * Default "never". If `from` is a time too, a consumer without a group delivers exactly the records whose
+   * timestamps are in that range, wherever they lie in the log.
    */
   readonly until?: Until | LogPlaceInput | undefined;
   /**

@@ -1,7 +1,7 @@
 // The core of every consumer: queues fetched batches, and advances positions as they are consumed.
 
 import type { AbortedTransaction, Isolation } from "@varve/api";
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, type Offset, timeRangeOf } from "@varve/model";
 import { Backoff, turn } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { DamagedRecordsError } from "../../base/errors/errors.ts";
@@ -9,7 +9,13 @@ import { consumerBounds, withDefaults } from "../../base/options/options.ts";
 import { RetryState } from "../../base/retries/retry-state.ts";
 import type { ClientContext, Heap } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
-import { assign, type ResolvedAssignment, resolveAssignments, startIndependently } from "./assignments.ts";
+import {
+  assign,
+  type BoundedPartition,
+  type ResolvedAssignment,
+  resolveAssignments,
+  startIndependently,
+} from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch, type OnDamage } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
@@ -17,15 +23,16 @@ import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import { Fetcher } from "./fetcher.ts";
 import { type OpenReader, probeFormerEnd } from "./former-end.ts";
 import { GrowthGate, ownProgress } from "./growth-gate.ts";
-import { endLookup, type Located, locate, locateStarts, type Place, type PlacedPartition } from "./locator.ts";
+import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
 import { awaitEnd } from "./pending-end.ts";
 import { type Resolved, resolveRange } from "./places.ts";
 import { PartitionPosition } from "./position.ts";
 import { type GroupControl, PositionRecovery } from "./position-recovery.ts";
+import { locateBounds } from "./read-bounds.ts";
 import type { BatchSource } from "./record-stream.ts";
 import type { ResponseLease } from "./response-lease.ts";
 
-interface Start extends PlacedPartition {
+interface Start extends BoundedPartition {
   readonly position: PartitionPosition;
 }
 
@@ -267,7 +274,10 @@ export class PartitionReader implements BatchSource {
         position: this.#newPosition(item.topic, item.partition),
       }),
     );
-    for (const { position, place } of starts) position.startsAtEnd = place === "latest";
+    for (const { position, place, until } of starts) {
+      position.startsAtEnd = place === "latest";
+      position.timeRange = timeRangeOf(place, until);
+    }
     this.#followed = new Set(followed);
     this.#wake();
     await startIndependently(this.#context, starts, (some) => this.#initPositions(some));
@@ -281,16 +291,10 @@ export class PartitionReader implements BatchSource {
   }
 
   async #initPositions(starts: readonly Start[]): Promise<void> {
-    const { until } = this.#options;
-    const places = until === "never" ? starts : starts.map((item) => ({ ...item, ifEndPending: "fail" as const }));
-    const begins = await locateStarts(this.#context, this.#backoff, places, this.#ending.signal);
-    if (until !== "never") {
-      const ends = await this.#locate(starts.map((item) => ({ ...item, ...endLookup(until) })));
-      for (const [at, { offset, pendingEnd }] of ends.entries())
-        this.#setEnd(starts[at]!.position, pendingEnd ? "pending" : offset);
-    }
-    begins.forEach(({ offset, topicId }, at) => {
+    const bounds = await locateBounds(this.#context, this.#backoff, starts, this.#ending.signal);
+    bounds.forEach(({ start: { offset, topicId }, end }, at) => {
       const { position } = starts[at]!;
+      this.#setEnd(position, end?.pendingEnd ? "pending" : end?.offset);
       position.topicId ??= topicId;
       // The application may have called `seek` meanwhile.
       if (!position.hasStarted) position.startAt(offset);
@@ -334,7 +338,7 @@ export class PartitionReader implements BatchSource {
   }
 
   #batchOf(
-    { topic, topicId, partition, fetchFrom, end, highWatermark, logStart, repair }: PartitionPosition,
+    { topic, topicId, partition, fetchFrom, end, timeRange, highWatermark, logStart, repair }: PartitionPosition,
     batches: CheckedBatches,
     aborted: readonly AbortedTransaction[] | undefined,
     onDamage: OnDamage,
@@ -350,6 +354,7 @@ export class PartitionReader implements BatchSource {
       logStart: logStart!,
       bytes: batches.bytes,
       aborted,
+      timeRange,
       skipRedrivenIn: this.#group && topicId && { groupId: this.#group.groupId, topicId },
       repair: repair && fetchFrom < repair.until ? repair : undefined,
       compression: this.#context.ports.compression,
@@ -408,7 +413,7 @@ export class PartitionReader implements BatchSource {
     this.#queue.drop(position);
     position.restartAt(position.next);
     position.topicId = undefined;
-    if (onOutOfRange === "throw" || until !== "never") {
+    if (onOutOfRange === "throw" || until !== "never" || position.end !== undefined) {
       this.#stop(
         position,
         new ClusterError(

@@ -58,7 +58,8 @@ export function resolveSeek(context: ClientContext, input: LogPlaceInput | numbe
   return resolvePlace(context, "the seek position", typeof input === "number" ? { offset: input } : input);
 }
 
-function resolveUntil(context: ClientContext, input: LogPlaceInput | "never"): Until {
+/** Like `resolvePlace`, for an `until` option. */
+export function resolveUntil(context: ClientContext, input: LogPlaceInput | "never"): Until {
   if (input === "never") return input;
   const place = resolvePlace(context, "until", input, '"never", "end" or "latest"');
   if (place === "earliest")

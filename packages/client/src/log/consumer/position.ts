@@ -1,7 +1,7 @@
 // A consumer's state for one partition: consumed offset, fetch offset and in-flight fetch.
 
 import type { FetchEntry } from "@varve/api";
-import { type Offset, offsetZero, type TopicId } from "@varve/model";
+import { type Offset, offsetZero, type TimeRange, type TopicId } from "@varve/model";
 import type { RetryState } from "../../base/retries/retry-state.ts";
 import type { PartitionMetadata } from "../../connection/metadata/topic-metadata.ts";
 import type { RepairFilter } from "./repair-filter.ts";
@@ -56,6 +56,8 @@ export class PartitionPosition {
   fetchFrom: Offset = offsetZero;
   /** The exclusive end offset, if `until` sets one. */
   end: Offset | undefined;
+  /** If set, only the records of this time range are delivered. */
+  timeRange: TimeRange | undefined;
   /** The bytes that were fetched but not yet consumed. */
   bufferedBytes = 0;
   /** When the last successful fetch response arrived (monotonic). */

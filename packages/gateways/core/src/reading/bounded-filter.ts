@@ -20,12 +20,12 @@ const loops = ["exists", "all", "exists_one", "filter"];
 // biome-ignore format: keeps the list compact
 const functions = [
   "has", "size", "contains", "startsWith", "endsWith", "matches", "lowerAscii", "upperAscii", "trim",
-  "int", "uint", "double", "string", "bool", "type", "dyn", "hasValue", "orValue",
+  "int", "uint", "double", "string", "bytes", "bool", "type", "dyn", "hasValue", "orValue",
 ];
 /** The CEL variables whose values can be as large as the record. */
-const recordVariables = ["key", "value", "text", "headers"];
+const recordVariables = ["key", "value", "text", "headers", "keyBytes", "valueBytes", "headerBytes"];
 const scalarVariables = ["key", "text", "partition", "offset", "timestamp"];
-const conversions = ["string", "int", "uint", "double", "bool"];
+const conversions = ["string", "int", "uint", "double", "bytes", "bool"];
 
 export interface BoundedFilter extends RecordFilter {
   /** Whether the filter is short, with few terms and no loop or pattern, so that it takes little memory. */

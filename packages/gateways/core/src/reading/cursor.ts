@@ -16,6 +16,8 @@ export interface Cursor {
    * cursor from below feature level 7.
    */
   readonly epochs?: readonly number[] | undefined;
+  /** The start of the time range that the read began with. It applies to each page whose end is a time too. */
+  readonly fromMs?: number | undefined;
 }
 
 export const topicTagLength = 6;
@@ -68,12 +70,13 @@ function indexWidth(epochCount: number): number {
 
 /**
  * Encodes a cursor as text such as `npQk3fZa_2_0-01.1c..0`: direction, all or some partitions, topic tag, epochs,
- * and the offset in base 36 of each partition that is read.
+ * and the offset in base 36 of each partition that is read. A `~` and `fromMs` may follow.
  */
-export function encodeCursor({ topicTag, direction, isWholeTopic, offsets, epochs }: Cursor): string {
+export function encodeCursor({ topicTag, direction, isWholeTopic, offsets, epochs, fromMs }: Cursor): string {
   const parts: string[] = [];
   for (const [partition, offset] of offsets) parts[partition] = offset.toString(36);
-  return `${direction[0]}${isWholeTopic ? "a" : "p"}${topicTag}${encodeEpochs(epochs, parts)}.${parts.join(".")}`;
+  const time = fromMs === undefined ? "" : `~${fromMs.toString(36)}`;
+  return `${direction[0]}${isWholeTopic ? "a" : "p"}${topicTag}${encodeEpochs(epochs, parts)}.${parts.join(".")}${time}`;
 }
 
 /**
@@ -81,7 +84,8 @@ export function encodeCursor({ topicTag, direction, isWholeTopic, offsets, epoch
  * @throws {ClusterError} INVALID_REQUEST
  */
 export function decodeCursor(text: string): Cursor {
-  const [head = "", ...parts] = text.split(".");
+  const time = /~(-?[\da-z]{1,10})$/.exec(text);
+  const [head = "", ...parts] = text.slice(0, time?.index).split(".");
   const offsets = new Map(
     parts.flatMap((part, partition) => (part === "" ? [] : [[partition, Number.parseInt(part, 36)] as const])),
   );
@@ -94,6 +98,7 @@ export function decodeCursor(text: string): Cursor {
     isWholeTopic: head[1] === "a",
     offsets,
     epochs: decodeEpochs(head.slice(tagEnd), [...offsets.keys()]),
+    ...(time && { fromMs: Number.parseInt(time[1]!, 36) }),
   };
 }
 

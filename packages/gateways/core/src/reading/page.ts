@@ -8,7 +8,7 @@ import type { Cursor } from "./cursor.ts";
 import type { ReadRange } from "./range.ts";
 import { type ReadRecord, Scanner, type ScanOptions, type Span, sizeOf } from "./scan.ts";
 
-export interface PageQuery extends ScanOptions {
+export interface PageQuery extends Omit<ScanOptions, "timeRange"> {
   readonly limit: number;
   /**
    * Allows a page with fewer records than the limit, so that fewer scanned records are left for the next page to
@@ -81,7 +81,7 @@ export async function readPage(
   const { cursor, bounds } = range;
   const isForward = cursor.direction === "newer";
   if (quota !== undefined) await awaitQuota(varve.raw.ports.clock, quota, Number.POSITIVE_INFINITY, signal);
-  const scanner = new Scanner(varve, range.topic, { filter, decoding, quota });
+  const scanner = new Scanner(varve, range.topic, { timeRange: range.timeRange, filter, decoding, quota });
   const shares = mayBeShort ? Math.min(sharesMax, cursor.offsets.size) : 1;
   const lanes = [...cursor.offsets].map(
     ([partition, offset]) => new Lane(partition, offset, limit / shares, pageBytesMax / shares),

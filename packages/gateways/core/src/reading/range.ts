@@ -1,15 +1,20 @@
 // Resolves where a read starts and ends in each partition.
 
 import type { Position, Varve } from "@varve/client";
-import { ClusterError, type LogPlace } from "@varve/model";
+import {
+  boundIn,
+  ClusterError,
+  isPartitionOffsets,
+  partitionsOfRange,
+  type RangeBound,
+  type TimeRange,
+  timeRangeOf,
+} from "@varve/model";
 import { type Cursor, topicTagLength } from "./cursor.ts";
 import type { LogEpochs } from "./log-epochs.ts";
 
-/**
- * Where a read starts. From "latest" it reads older records, and from any other place newer ones. `offsets` also
- * selects the partitions to read.
- */
-export type Start = LogPlace | { readonly offsets: ReadonlyMap<number, number> } | { readonly cursor: Cursor };
+/** Where a read starts. From "latest" it reads older records, and from any other place newer ones. */
+export type Start = RangeBound | { readonly cursor: Cursor };
 
 export interface RangeQuery {
   readonly topic: string;
@@ -17,7 +22,7 @@ export interface RangeQuery {
   /** The partitions to read; all by default. */
   readonly partitions?: readonly number[] | undefined;
   /** Where the range ends, exclusive. Default "latest": the last stable offsets. */
-  readonly until?: LogPlace | undefined;
+  readonly until?: RangeBound | undefined;
   /** Looks up leader epochs. Needed to resume from a client's cursor, or to give the client one. */
   readonly logs?: LogEpochs | undefined;
   /** Whether a forward read may stop at the known end below min ISR, as long as it finds records before that. */
@@ -30,6 +35,8 @@ export interface ReadRange {
   readonly cursor: Cursor;
   /** The offsets to read in each partition. `end` is exclusive. */
   readonly bounds: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
+  /** Set if the read has two time bounds, and so skips the other records within `bounds`. */
+  readonly timeRange?: TimeRange | undefined;
   /** The number of offsets after the given cursor that retention has deleted. */
   readonly expired: number;
   /** Whether records after `bounds` may have been acknowledged. Needs `allowPendingEnd`. */
@@ -52,12 +59,16 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
       `the cursor is for another topic, or ${topic} was deleted and created again`,
     );
   }
-  const explicit = given?.offsets ?? (typeof start === "object" && "offsets" in start ? start.offsets : undefined);
-  const selection = given?.isWholeTopic ? undefined : (explicit?.keys() ?? query.partitions);
+  const explicit = given?.offsets;
+  const chosen = given === undefined ? query.partitions : given.isWholeTopic ? undefined : [...given.offsets.keys()];
+  const selected = partitionsOfRange(chosen, { from: start, until });
+  if ("problem" in selected) throw new ClusterError("INVALID_REQUEST", selected.problem);
+  const selection = selected.partitions;
   const partitions = choosePartitions(topic, described.partitions.length, selection);
 
   const direction = given?.direction ?? (start === "latest" ? "older" : "newer");
-  const allowPendingEnd = query.allowPendingEnd && direction === "newer" && (start === "earliest" || !!explicit);
+  const hasOffsets = start === "earliest" || given !== undefined || isPartitionOffsets(start);
+  const allowPendingEnd = query.allowPendingEnd && direction === "newer" && hasOffsets;
   const lookUp = (position: Position) =>
     varve.admin.listOffsets(topic, position, { partitions, isolation: "read-committed", allowPendingEnd, signal });
   const list = async (position: Position) => (await lookUp(position)).map(({ offset }) => offset);
@@ -69,14 +80,21 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
   const divergences = given && (await logs?.divergences(given, logEnds, signal));
   const clamp = (offset: number | undefined, at: number) =>
     Math.min(Math.max(offset ?? ends[at]!, starts[at]!), ends[at]!);
-  const resolve = async (place: LogPlace): Promise<readonly number[]> => {
+  const resolve = async (place: RangeBound): Promise<readonly number[]> => {
     if (typeof place === "string") return (place === "earliest" ? starts : ends).map(clamp);
-    return ("offset" in place ? partitions.map(() => place.offset) : await list(place)).map(clamp);
+    return ("timestamp" in place ? await list(place) : partitions.map((each) => boundIn(place, each).offset)).map(
+      clamp,
+    );
   };
-  const untils = await resolve(until);
+  const timeRange = timeRangeOf(given === undefined ? start : { timestamp: given.fromMs }, until);
+  const spans =
+    timeRange &&
+    (await varve.raw.locateTimeRange(topic, timeRange, { partitions, isolation: "read-committed", signal }));
+  const froms = spans?.map(({ from }, at) => clamp(from, at));
+  const untils = spans?.map(({ until }, at) => clamp(until, at)) ?? (await resolve(until));
   const wanted =
     explicit === undefined
-      ? await resolve(start as LogPlace)
+      ? (froms ?? (await resolve(start as RangeBound)))
       : partitions.map((partition) => divergences?.get(partition) ?? explicit.get(partition) ?? 0);
   for (const [at, partition] of partitions.entries()) {
     // A cursor that is ahead of a lagging mirror has passed records whose epoch this log may not have yet.
@@ -94,6 +112,7 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
       direction,
       isWholeTopic: selection === undefined,
       epochs,
+      fromMs: timeRange?.fromMs,
       // Only a divergence moves a cursor back, and not a new leader that reports an earlier end.
       offsets: new Map(
         partitions.map((partition, at) => [
@@ -102,7 +121,10 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
         ]),
       ),
     },
-    bounds: new Map(partitions.map((partition, at) => [partition, { start: starts[at]!, end: untils[at]! }])),
+    bounds: new Map(
+      partitions.map((partition, at) => [partition, { start: (froms ?? starts)[at]!, end: untils[at]! }]),
+    ),
+    timeRange,
     isEndPending,
     expired: isResumed ? wanted.reduce((sum, offset, at) => sum + Math.max(0, starts[at]! - offset), 0) : 0,
   };

@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord, DecodedRecord, Varve } from "@varve/client";
 import { decodedSize } from "@varve/client/tooling";
-import { ClusterError } from "@varve/model";
+import { ClusterError, isInTimeRange, type TimeRange } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
@@ -13,6 +13,7 @@ import type { Decoding } from "./decoders.ts";
 export type ReadRecord = ConsumerRecord & { decoded?: DecodedRecord | undefined };
 
 export interface ScanOptions {
+  readonly timeRange?: TimeRange | undefined;
   readonly filter?: RecordFilter | undefined;
   readonly decoding?: Decoding | undefined;
   /** The reader's fetch quota, unless the brokers charge it. */
@@ -60,6 +61,7 @@ export class Scanner {
   readonly #varve: Varve;
   readonly #clock: Clock;
   readonly #topic: string;
+  readonly #timeRange: TimeRange | undefined;
   readonly #filter: RecordFilter | undefined;
   readonly #decoding: Decoding | undefined;
   readonly #quota: RateQuota | undefined;
@@ -68,10 +70,11 @@ export class Scanner {
   #fetchedBytes = 0;
   #decodedBytes = 0;
 
-  constructor(varve: Varve, topic: string, { filter, decoding, quota }: ScanOptions) {
+  constructor(varve: Varve, topic: string, { timeRange, filter, decoding, quota }: ScanOptions) {
     this.#varve = varve;
     this.#clock = varve.raw.ports.clock;
     this.#topic = topic;
+    this.#timeRange = timeRange;
     this.#filter = filter;
     this.#decoding = decoding;
     this.#quota = quota;
@@ -142,14 +145,15 @@ export class Scanner {
       const { offset, timestamp, key, value } = record;
       if (offset >= span.end) break;
       if (offset < span.next) continue;
-      const pending = decoding?.decoder.decode(record, decoding.needs, readMs, signal);
+      const isInRange = isInTimeRange(this.#timeRange, timestamp);
+      const pending = isInRange ? decoding?.decoder.decode(record, decoding.needs, readMs, signal) : undefined;
       const decoded = pending instanceof Promise ? await pending : pending;
       this.scanned += 1;
       this.#decodedBytes += sizeOf(record) + (decoded === undefined ? 0 : decodedSize(decoded));
       if (decoding?.isShown) record.decoded = decoded;
       span.next = offset + 1;
       const view = { offset, timestamp, key, value, headers: () => record.headers };
-      const passes = this.#filter?.matches(span.partition, view, decoded) ?? true;
+      const passes = isInRange && (this.#filter?.matches(span.partition, view, decoded) ?? true);
       if (passes && !span.found(record)) return false;
       if (!this.#slicer.shouldYield) continue;
       progress(span);

@@ -1,40 +1,46 @@
 // Parses the query parameters that say where a read starts and ends.
 
 import { decodeCursor, type Start } from "@varve/gateway";
-import { ClusterError, type LogPlace, parseLogPlace } from "@varve/model";
+import {
+  ClusterError,
+  type LogPlace,
+  parseLogPlace,
+  parseRangeBound,
+  type RangeBound,
+  timeRangeOf,
+} from "@varve/model";
 
 /**
  * Parses a log position in the command line's syntax, or an offset without `@`.
  * @throws {ClusterError} INVALID_REQUEST
  */
 export function parsePlace(name: string, given: string, nowMs: number): LogPlace {
-  // An unescaped + in a URL arrives as a space.
-  const text = /^\d{1,9}$/.test(given)
-    ? `@${given}`
-    : given.slice(0, 100).replace(/(:[\d.]+) (\d\d(?::?\d\d)?)$/, "$1+$2");
-  const parsed = parseLogPlace(name, text, nowMs);
+  const parsed = parseLogPlace(name, normalized(given).slice(0, 100), nowMs);
   if ("problem" in parsed) throw new ClusterError("INVALID_REQUEST", parsed.problem);
   return parsed.place;
 }
 
-interface StartQuery {
-  readonly from: string;
-  readonly cursor?: string | undefined;
-  readonly partition?: readonly number[] | undefined;
+/** Like `parsePlace`, for a bound of a range, which may also list offsets by partition. */
+export function parseBound(name: string, given: string, nowMs: number): RangeBound {
+  const parsed = parseRangeBound(name, normalized(given), nowMs);
+  if ("problem" in parsed) throw new ClusterError("INVALID_REQUEST", parsed.problem);
+  return parsed.place;
 }
 
-/**
- * Parses where a read starts. `from` may also list partitions with their offsets, as in `0:17,2:40`. A cursor
- * overrides it.
- */
-export function parseStart({ from, cursor, partition }: StartQuery, nowMs: number): Start {
-  if (cursor !== undefined) return { cursor: decodeCursor(cursor) };
-  const pairs = from.split(",").map((pair) => /^(\d{1,9}):(\d{1,15})$/.exec(pair));
-  if (pairs.includes(null)) return parsePlace("from", from, nowMs);
-  const offsets = new Map(pairs.map((pair) => [Number(pair![1]), Number(pair![2])]));
-  const unlisted = partition?.find((chosen) => !offsets.has(chosen));
-  if (unlisted !== undefined) throw new ClusterError("INVALID_REQUEST", `from has no offset for partition ${unlisted}`);
-  return {
-    offsets: partition === undefined ? offsets : new Map(partition.map((chosen) => [chosen, offsets.get(chosen)!])),
-  };
+/** Parses where a read starts. A cursor overrides `from`, except as the start of a time range that it does not carry. */
+export function parseStart(
+  { from, cursor }: { readonly from: string; readonly cursor?: string | undefined },
+  until: RangeBound,
+  nowMs: number,
+): Start {
+  if (cursor === undefined) return parseBound("from", from, nowMs);
+  const parsed = parseRangeBound("from", normalized(from), nowMs);
+  const fromMs = "place" in parsed ? timeRangeOf(parsed.place, until)?.fromMs : undefined;
+  return { cursor: { fromMs, ...decodeCursor(cursor) } };
+}
+
+function normalized(given: string): string {
+  if (/^\d{1,9}$/.test(given)) return `@${given}`;
+  // An unescaped + in a URL arrives as a space.
+  return given.length > 100 ? given : given.replace(/(:[\d.]+) (\d\d(?::?\d\d)?)$/, "$1+$2");
 }

@@ -6,7 +6,7 @@ import type { ReplayRange } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import { requirePermission } from "../admin/permissions.ts";
 import { HttpError } from "../problem.ts";
-import { parsePlace } from "../records/positions.ts";
+import { parseBound } from "../records/positions.ts";
 
 /**
  * Converts a request's range to a replay's selection. Its filter is unchecked, so give the replay
@@ -14,12 +14,20 @@ import { parsePlace } from "../records/positions.ts";
  * @throws {ClusterError} for a bad position, or a topic that the caller may not read.
  */
 export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): Selection {
-  const { topic, from = "start", until = "end", partitions, skipExpired } = body;
+  const { topic, from = "start", until = "end", handledBy, partitions, skipExpired } = body;
   requirePermission(caller, "read", { type: "topic", name: topic });
   const where = body.filter?.trim() || undefined;
   const toBound = (name: string, given: typeof from): Bound =>
-    typeof given === "string" ? parsePlace(name, given, nowMs) : given;
-  return { topic, from: toBound("from", from), until: toBound("until", until), partitions, where, skipExpired };
+    typeof given === "string" ? parseBound(name, given, nowMs) : given;
+  return {
+    topic,
+    from: toBound("from", from),
+    until: toBound("until", until),
+    handledBy,
+    partitions,
+    where,
+    skipExpired,
+  };
 }
 
 const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number, code: ErrorCode, advice: string] } = {

@@ -3,6 +3,7 @@
 import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
 import {
+  type Cursor,
   compileBoundedFilter,
   encodeCursor,
   locateRange,
@@ -11,6 +12,7 @@ import {
   readPage,
   recordJson,
 } from "@varve/gateway";
+import { featureLevels } from "@varve/model";
 import {
   array,
   decodeOption,
@@ -30,7 +32,7 @@ import type { App, AppContext } from "../context.ts";
 import { csvHeader, csvRow } from "../records/csv.ts";
 import { exportPages, type ReadNextPage } from "../records/export.ts";
 import { failIfCutShort } from "../records/failed-download.ts";
-import { parsePlace, parseStart } from "../records/positions.ts";
+import { parseBound, parseStart } from "../records/positions.ts";
 import { ReadSlots } from "../records/read-slots.ts";
 
 const exportTypes = { jsonl: "application/x-ndjson", csv: "text/csv" } as const;
@@ -50,7 +52,10 @@ const schema = {
           default: "start",
         },
       ),
-      until: text("A time or offset before which to stop.", { default: "end" }),
+      until: text(
+        "A time, an offset or offsets before which to stop. Two times select exactly the records with timestamps between them.",
+        { default: "end" },
+      ),
       cursor: text("The `cursor` or `previous` of another page. It replaces `from` and `partition`."),
       partition: { ...array(integer(undefined, { minimum: 0, maximum: int32Max }), "Default: all."), minItems: 1 },
       limit: integer(
@@ -91,8 +96,11 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
       for (const operation of needed) requirePermission(caller, operation, resource);
     };
     requireRead();
-    const start = parseStart(query, clock.wallMs());
-    const until = parsePlace("until", query.until, clock.wallMs());
+    const until = parseBound("until", query.until, clock.wallMs());
+    const start = parseStart(query, until, clock.wallMs());
+    // Below that level, the next page may go to a node that rejects such a cursor.
+    const cursorText = (cursor: Cursor) =>
+      encodeCursor(gateway.featureLevel >= featureLevels.timeRangeCursors ? cursor : { ...cursor, fromMs: undefined });
     const format = query.format ?? formatOf(request.headers.accept);
     const tooLarge = format === "json" ? "warn" : "fail";
     const filter = query.filter?.trim() ? await compileBoundedFilter(query.filter, tooLarge) : undefined;
@@ -120,8 +128,8 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
       const expired = range.expired > 0 ? `retention has deleted ${range.expired} offsets after the cursor` : undefined;
       const warning = [expired, filter?.warning()].filter(Boolean).join("; ") || undefined;
       const rest = JSON.stringify({
-        cursor: encodeCursor(newer),
-        previous: encodeCursor(older),
+        cursor: cursorText(newer),
+        previous: cursorText(older),
         more: more || range.isEndPending,
         scanned,
         warning,

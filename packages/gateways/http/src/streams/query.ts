@@ -7,8 +7,9 @@ import {
   type SubscriptionQuery,
   subscriptionTopicsMax,
 } from "@varve/gateway";
+import { ClusterError, isPartitionOffsets, partitionsOfRange } from "@varve/model";
 import { array, type Schema, type StreamOptions, text, type ValueFormat } from "@varve/rest-api";
-import { parseStart } from "../records/positions.ts";
+import { parseBound } from "../records/positions.ts";
 
 export const topicsSchema: Schema<readonly string[]> = {
   ...array(text(undefined, { minLength: 1 }), "Names, and patterns in which * matches any characters."),
@@ -30,8 +31,12 @@ export function queryOf(
   { from, cursor, filter, decode, sample }: StreamOptions,
   nowMs: number,
 ): SubscriptionQuery {
-  // Without a cursor, `parseStart` returns none.
-  const start = parseStart({ from, partition: partitions }, nowMs) as SubscriptionQuery["start"];
+  const place = parseBound("from", from, nowMs);
+  const selected = partitionsOfRange(partitions, { from: place });
+  if ("problem" in selected) throw new ClusterError("INVALID_REQUEST", selected.problem);
+  const start = isPartitionOffsets(place)
+    ? { offsets: new Map(selected.partitions!.map((partition) => [partition, place.offsets[partition]!])) }
+    : place;
   return { topics, partitions, start, cursor, filter, decode, sample };
 }
 

@@ -293,6 +293,7 @@ function toLookup({
   readCommitted,
   allowsPendingEnd,
   wantsWriteTime,
+  timeScan,
 }: values.ListOffsetsEntry): ListOffsetsEntry {
   if (kind === undefined) throw invalidRequest("position must be one of earliest, latest, timestamp_ms");
   const position: OffsetPosition = kind === "timestampMs" ? { kind: "timestamp", timestampMs } : { kind };
@@ -302,6 +303,7 @@ function toLookup({
     leaderEpoch,
     ...(allowsPendingEnd && { allowsPendingEnd }),
     ...(wantsWriteTime && { wantsWriteTime }),
+    ...(timeScan && { timeScan }),
     ...(readCommitted && { isolation: "read-committed" }),
   };
 }

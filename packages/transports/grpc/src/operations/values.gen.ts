@@ -1568,6 +1568,7 @@ export type ListOffsetsResult = api.Outcome<{
   readonly leaderEpoch: number;
   readonly recordsEnd?: Offset;
   readonly pendingEnd?: PendingEnd;
+  readonly timeScan?: TimeScanResult;
 }>;
 export type ListOffsetsResultInput = api.Outcome<{
   readonly offset?: number | undefined;
@@ -1575,6 +1576,7 @@ export type ListOffsetsResultInput = api.Outcome<{
   readonly leaderEpoch?: number | undefined;
   readonly recordsEnd?: number | undefined;
   readonly pendingEnd?: PendingEndInput | undefined;
+  readonly timeScan?: TimeScanResultInput | undefined;
 }>;
 export function toListOffsetsResult(message: contract.ListOffsetsResult, bounds: Bounds): ListOffsetsResult {
 return toOutcome(message, () => ({
@@ -1583,6 +1585,7 @@ return toOutcome(message, () => ({
   leaderEpoch: message.leaderEpoch,
   ...(message.recordsEndOffset != null && { recordsEnd: toOffset(message.recordsEndOffset, "records_end_offset") }),
   ...(message.pendingEnd != null && { pendingEnd: toPendingEnd(message.pendingEnd, bounds) }),
+  ...(message.timeScan != null && { timeScan: toTimeScanResult(message.timeScan, bounds) }),
 }));
 }
 export function fromListOffsetsResult(value: ListOffsetsResultInput): contract.ListOffsetsResultInput {
@@ -1592,6 +1595,7 @@ return fromOutcome(value, (value) => ({
   leaderEpoch: value.leaderEpoch,
   recordsEndOffset: value.recordsEnd,
   pendingEnd: value.pendingEnd === undefined ? undefined : fromPendingEnd(value.pendingEnd),
+  timeScan: value.timeScan === undefined ? undefined : fromTimeScanResult(value.timeScan),
 }));
 }
 
@@ -1624,6 +1628,31 @@ return {
 };
 }
 
+export type TimeScanResult = {
+  readonly first: Offset | undefined;
+  readonly end: Offset | undefined;
+  readonly scannedTo: Offset;
+};
+export type TimeScanResultInput = {
+  readonly first?: number | undefined;
+  readonly end?: number | undefined;
+  readonly scannedTo?: number | undefined;
+};
+export function toTimeScanResult(message: contract.TimeScanResult, _bounds: Bounds): TimeScanResult {
+return {
+  first: message.firstOffset != null ? toOffset(message.firstOffset, "first_offset") : undefined,
+  end: message.endOffset != null ? toOffset(message.endOffset, "end_offset") : undefined,
+  scannedTo: toOffset(message.scannedToOffset, "scanned_to_offset"),
+};
+}
+export function fromTimeScanResult(value: TimeScanResultInput): contract.TimeScanResultInput {
+return {
+  firstOffset: value.first,
+  endOffset: value.end,
+  scannedToOffset: value.scannedTo,
+};
+}
+
 export type ListOffsetsRequest = {
   readonly entries: readonly ListOffsetsEntry[];
 };
@@ -1650,6 +1679,7 @@ export type ListOffsetsEntry = {
   readonly readCommitted: boolean;
   readonly allowsPendingEnd?: boolean;
   readonly wantsWriteTime?: boolean;
+  readonly timeScan?: TimeScan;
   readonly position: contract.ListOffsetsEntry["position"];
 };
 export type ListOffsetsEntryInput = {
@@ -1661,6 +1691,7 @@ export type ListOffsetsEntryInput = {
   readonly readCommitted?: boolean | undefined;
   readonly allowsPendingEnd?: boolean | undefined;
   readonly wantsWriteTime?: boolean | undefined;
+  readonly timeScan?: TimeScanInput | undefined;
 };
 export function toListOffsetsEntry(message: contract.ListOffsetsEntry, bounds: Bounds): ListOffsetsEntry {
 return {
@@ -1672,6 +1703,7 @@ return {
   readCommitted: message.readCommitted,
   ...(message.allowsPendingEnd != null && { allowsPendingEnd: message.allowsPendingEnd }),
   ...(message.wantsWriteTime != null && { wantsWriteTime: message.wantsWriteTime }),
+  ...(message.timeScan != null && { timeScan: toTimeScan(message.timeScan, bounds) }),
   position: message.position,
 };
 }
@@ -1685,6 +1717,7 @@ return {
   readCommitted: value.readCommitted,
   allowsPendingEnd: value.allowsPendingEnd,
   wantsWriteTime: value.wantsWriteTime,
+  timeScan: value.timeScan === undefined ? undefined : fromTimeScan(value.timeScan),
 };
 }
 
@@ -1711,6 +1744,35 @@ return {
 }
 export function fromLatest(_value: LatestInput): contract.LatestInput {
 return {
+};
+}
+
+export type TimeScan = {
+  readonly from: Offset;
+  readonly until: Offset;
+  readonly fromMs: number;
+  readonly untilMs: number;
+};
+export type TimeScanInput = {
+  readonly from?: number | undefined;
+  readonly until?: number | undefined;
+  readonly fromMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+};
+export function toTimeScan(message: contract.TimeScan, _bounds: Bounds): TimeScan {
+return {
+  from: toOffset(message.fromOffset, "from_offset"),
+  until: toOffset(message.untilOffset, "until_offset"),
+  fromMs: message.fromMs,
+  untilMs: message.untilMs,
+};
+}
+export function fromTimeScan(value: TimeScanInput): contract.TimeScanInput {
+return {
+  fromOffset: value.from,
+  untilOffset: value.until,
+  fromMs: value.fromMs,
+  untilMs: value.untilMs,
 };
 }
 

@@ -5,6 +5,7 @@ import type {
   BrokerApi,
   FetchRequest,
   FetchResult,
+  OffsetLookup,
   TopicPage,
   TopicReference,
   TopicSummary,
@@ -36,6 +37,9 @@ const mirrorActionNames = new Map(["pause", "resume", "remove", "split"].map((ki
 export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess): BrokerApi {
   const onPartition = (operation: AclOperation) => (entry: { readonly id: PartitionId }) =>
     topics.check(operation, entry.id);
+  /** A time scan reads the log, so it needs more than the other lookups. */
+  const withAllowedScan = (entry: OffsetLookup) =>
+    entry.timeScan && topics.check("read", entry.id) ? { ...entry, timeScan: undefined } : entry;
   const requireTopic = (operation: AclOperation, name: string) => caller.require(operation, { type: "topic", name });
   const topicLabel = (topic: TopicReference) =>
     "name" in topic ? topic.name : (topics.nameOf(topic.topicId) ?? topic.topicId);
@@ -85,7 +89,7 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         });
       }),
     listOffsets: (entries, signal) =>
-      runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed, signal)),
+      runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed.map(withAllowedScan), signal)),
     endOfEpoch(lookup) {
       const failure = topics.check("describe", lookup.id);
       return failure === undefined ? api.endOfEpoch(lookup) : { kind: "failed", failure };

@@ -8,7 +8,8 @@ import { isUtc, withZone } from "../ui/time.tsx";
 /** The fields of the record search form. Empty ones mean the newest records, all partitions, and no filter. */
 export type Search = Readonly<Record<"from" | "partition" | "filter", string>>;
 
-export const positionHint = (): string => `start, end, an offset, -2h or a ${isUtc.value ? "UTC" : "local"} time.`;
+export const positionHint = (): string =>
+  `start, end, an offset, offsets such as 0:17,2:40, -2h or a ${isUtc.value ? "UTC" : "local"} time.`;
 export const filterExample = 'value.total > 100 && text.contains("EUR")';
 
 export const searchExample = "Text in the key or value, or CEL: value.total > 100";

@@ -6,6 +6,7 @@ import { type Command, cliPosition } from "../text/cli.ts";
 export function selectionFlags({
   from,
   until,
+  handledBy,
   partitions,
   filter,
   skipExpired,
@@ -14,6 +15,7 @@ export function selectionFlags({
   return {
     from: bound(from),
     until: bound(until),
+    "handled-by": handledBy,
     partition: partitions?.join(","),
     where: filter,
     "skip-expired": skipExpired,

@@ -6,7 +6,7 @@ import { request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { useResource } from "../api/use-resource.ts";
-import { count, duration, sentence } from "../text/format.ts";
+import { count, duration } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
 import { Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
@@ -76,7 +76,6 @@ function Run({ run }: { run: ReplayRun }) {
   const timeLeft = duration(run.state === "running" ? timeLeftMs : null);
   return (
     <>
-      {run.warning && <Notice tone="warn">{sentence(run.warning)}</Notice>}
       {run.warnings?.map((warning) => (
         <Notice key={warning} tone="warn">
           {warning}

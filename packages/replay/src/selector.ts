@@ -1,0 +1,62 @@
+// Decides which records between a range's offsets are selected. Every reader of a selection asks `isSelected`.
+
+import { type ConsumerRecord, type DecodedRecord, InvalidRecordError, type Topic } from "@varve/client";
+import { isInTimeRange } from "@varve/model";
+import type { Context, ReplayOptions } from "./context.ts";
+import { compileFilter, type RecordFilter } from "./filter.ts";
+import type { TopicRange } from "./range.ts";
+import type { Selection } from "./selection.ts";
+
+export interface SelectionFilter extends RecordFilter {
+  /** The typed topic whose values the filter tests, if the selection names one. */
+  readonly typedTopic?: Topic | undefined;
+}
+
+/** Compiles a selection's `where`, if it has one. */
+export async function filterOf(
+  { where, typedTopic }: Selection,
+  options: Pick<ReplayOptions, "compileFilter">,
+): Promise<SelectionFilter | undefined> {
+  if (where === undefined) return undefined;
+  const filter = await (options.compileFilter ?? compileFilter)(where);
+  return typedTopic === undefined || filter.needs?.value === undefined ? filter : { ...filter, typedTopic };
+}
+
+/**
+ * Whether a record is in the range's time range and passes the filter. The caller checks its offset.
+ * @param readMs when the record was fetched (monotonic).
+ * @returns a promise only if the record has to wait for a schema or a typed topic.
+ */
+export function isSelected(
+  { varve, signal, filter }: Context & { readonly filter?: SelectionFilter | undefined },
+  { timeRange }: Pick<TopicRange, "timeRange">,
+  record: ConsumerRecord,
+  readMs: number,
+): boolean | Promise<boolean> {
+  if (!isInTimeRange(timeRange, record.timestamp)) return false;
+  if (filter === undefined) return true;
+  const { partition, offset, timestamp, key, value } = record;
+  const matches = (decoded?: DecodedRecord) =>
+    filter.matches(partition, { offset, timestamp, key, value, headers: () => record.headers }, decoded);
+  const decoding = filter.needs && varve.admin.schemas.decoder.decode(record, filter.needs, readMs, signal);
+  if (filter.typedTopic !== undefined && value !== null)
+    return withTypedValue(filter.typedTopic, record, decoding).then(matches);
+  return decoding instanceof Promise ? decoding.then(matches) : matches(decoding);
+}
+
+/** Replaces the stored value by the one that the topic's readers get. An invalid record is tested as it is stored. */
+async function withTypedValue(
+  topic: Topic,
+  record: ConsumerRecord,
+  decoding: DecodedRecord | Promise<DecodedRecord> | undefined,
+): Promise<DecodedRecord | undefined> {
+  const stored = await decoding;
+  try {
+    const { value } = await topic.decode(record);
+    const json = () => JSON.stringify(value);
+    return { ...stored, value: { schemaId: 0, size: record.value!.length, format: "JSON", value, json } };
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return stored;
+    throw error;
+  }
+}
