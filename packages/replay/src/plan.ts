@@ -5,6 +5,7 @@ import type { Checkpoint } from "./checkpoint.ts";
 import { createContext, type ReplayOptions } from "./context.ts";
 import { CopyLoop } from "./copy-loop.ts";
 import { ReplayError } from "./error.ts";
+import { followingRange } from "./following-range.ts";
 import { checkProgress, type PlannedRange, rangeOfPlan, resolvedOf } from "./planned-range.ts";
 import { offsetCount, resolveRange, type TopicRange, withoutExpired } from "./range.ts";
 import { neededOffsets, type TopicCheckpoint } from "./removed-batches.ts";
@@ -101,12 +102,24 @@ async function chooseRange(replay: Replay, saved: TopicRange | undefined): Promi
   return planned;
 }
 
+/** Returns the checkpoint with which a new run appends to the file of a finished one. Other targets need none. */
+function startOf(range: TopicRange, finished: Checkpoint | undefined): Checkpoint | undefined {
+  const counts = { written: 0, bytes: 0, filtered: 0, expired: 0 };
+  return finished && { range, remaining: range.partitions, counts, isFinished: false, step: finished.step };
+}
+
 export async function prepare(replay: Replay): Promise<Prepared> {
   const { spec, target, statePath, siblings = [] } = replay;
-  const saved = spec.restart ? undefined : await findCheckpoint(replay);
-  if (saved !== undefined) await checkSource(replay, saved.range, saved.remaining);
-  const checked = saved && (await target.checkWritten?.(saved.step, saved.isFinished));
-  const range = await chooseRange(replay, saved?.range);
+  const found = spec.restart ? undefined : await findCheckpoint(replay);
+  if (found !== undefined) await checkSource(replay, found.range, found.remaining);
+  const written = found && (await target.checkWritten?.(found.step, found.isFinished));
+  const following = found?.isFinished ? await followingRange(replay, found.range) : undefined;
+  const saved = following === undefined ? found : startOf(following, "file" in spec.to ? found : undefined);
+  const checked = saved && written;
+  const range =
+    following !== undefined && spec.plan === undefined
+      ? following
+      : await chooseRange(replay, following === undefined ? saved?.range : undefined);
   let resumed = checked ? { ...saved, step: { ...saved.step, state: checked.state } } : saved;
   let remaining = saved?.remaining ?? range.partitions;
   if (resumed?.step.needsSource) {
@@ -126,12 +139,13 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const notes = [...targetPlan.notes, ...warnings];
   if (duration?.isWarning === false) notes.push(duration.text);
   if (offsetCount(range.partitions) === 0) notes.push("The range is empty.");
+  if (following !== undefined) notes.push("An earlier run has finished, so this one starts at that run's end.");
   if (expired > 0) notes.push(`${expired} offsets of the range have been deleted and will be skipped.`);
   if (statePath === undefined) notes.push("No checkpoint is kept: another run starts from the beginning.");
   else if (spec.restart) notes.push("This is a restart: records that an earlier run wrote are written again.");
   const plan: ReplayPlan = {
     id: replay.specId,
-    status: saved === undefined ? "new" : saved.isFinished ? "finished" : "unfinished",
+    status: saved === undefined || following !== undefined ? "new" : saved.isFinished ? "finished" : "unfinished",
     ...summarize(spec, range, remaining),
     selection: selectionIn(spec),
     target: target.label,

@@ -44,8 +44,8 @@ export interface ReplayResult extends Readonly<ReplayCounts> {
 
 /**
  * Replays a range of a topic to a target. Resolves when the target has the whole range. With a
- * `stateDirectory`, the same call resumes after an error, an abort or a crash, and does nothing
- * once the replay has finished.
+ * `stateDirectory`, the same call resumes after an error, an abort or a crash. Once the replay has
+ * finished, it sends the newer records if the spec has no `until`, and otherwise nothing.
  * @throws {ReplayError | ClusterError} or the signal's reason.
  */
 export function runReplay<T extends TopicRef>(

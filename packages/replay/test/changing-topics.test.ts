@@ -32,12 +32,12 @@ test("a range that an open transaction shortens has a warning, whose advice copi
       await tx.send("orders", orders(1));
       await varve.send("orders", orders(20));
       expect(await replay()).toMatchObject({ written: 10, warnings });
+      expect((await replay()).plan).toMatchObject({ status: "finished", notes: warnings });
       expect((await diffTopics(varve, { topic: "orders" }, { topic: "copy" })).notes).toEqual(warnings);
       for (const spec of [{ until: { offset: 10 } }, { isolation: "read-uncommitted" as const }])
         expect((await planReplay(varve, { ...defaultSpec, ...spec }, { ports })).warnings).toEqual([]);
     });
     await cluster.pass(500);
-    expect((await replay()).plan).toMatchObject({ status: "finished", notes: warnings });
     expect((await verifyReplay(varve, defaultSpec, { ports })).notes).toEqual(warnings);
     expect((await replay({ from: { offset: 10 } })).warnings).toEqual([]);
     expect(await read("copy")).toEqual(await read("orders"));
@@ -148,12 +148,12 @@ test("a replay that compaction has overtaken warns of deleted and missing keys",
     await interrupt();
     await varve.send("orders", keyed(20, "new").slice(10));
     await cluster.pass(40_000);
-    const { warnings } = await replay();
+    const { warnings, plan } = await replay();
     expect(warnings).toEqual([
       expect.stringContaining("may keep deleted keys"),
       expect.stringMatching(/may lack keys.*orders-0 from offset 22/),
     ]);
-    expect((await replay()).warnings).toEqual(warnings);
+    expect((await replay({ plan })).warnings).toEqual(warnings);
     expect((await verifyReplay(varve, defaultSpec, { ports })).notes).toEqual(expect.arrayContaining(warnings));
     expect((await replay({ to: { topic: "other" } })).warnings).toEqual([]);
   }));

@@ -46,7 +46,13 @@ test("a run with a plan writes its range, although time has passed and the topic
     });
     expect(await recordsOf(varve, "copy")).toHaveLength(4);
     expect(await verifyReplay(varve, { ...defaultSpec, ...spec }, { ports })).toMatchObject({ equal: true });
-    for (const again of [{ ...spec, plan }, spec]) expect((await stage.replay(again)).plan.status).toBe("finished");
+    expect((await stage.replay({ ...spec, plan })).plan.status).toBe("finished");
+    // The same command without the plan shares the checkpoint, and goes on from its end.
+    const { partitions } = (await stage.replay(spec)).plan;
+    expect(partitions).toMatchObject([
+      ...plan.partitions.map(({ until }) => ({ from: until })),
+      ...partitions.slice(plan.partitions.length).map(() => ({ from: 0 })),
+    ]);
   }));
 
 test("a plan fails before any write if its records have expired or its topic was created again", () =>

@@ -1,7 +1,7 @@
 // Each record is written once despite crashes of the replay, power failures and broker faults.
 
 import { expect, test } from "vitest";
-import { runReplay, verifyReplay } from "../src/index.ts";
+import { planReplay, runReplay, verifyReplay } from "../src/index.ts";
 import { defaultSpec, onStage, orders, type Stage } from "./stage.ts";
 
 test.each([
@@ -151,3 +151,47 @@ test.each([1, 2, 3])("broker faults, kills and another writer leave each record 
     { brokers: 3, seed },
   ),
 );
+
+test("a finished replay without an end goes on from there, also into new partitions", () =>
+  onStage(async ({ varve, ports, create, read, replay, interrupt }) => {
+    await create("orders", orders(10));
+    const spec = { from: { agoMs: 3_600_000 } };
+    expect(await replay(spec)).toMatchObject({ written: 10 });
+    expect(await replay(spec)).toMatchObject({ plan: { status: "finished" } });
+    await varve.send("orders", orders(5));
+    await interrupt(spec);
+    expect(await replay(spec)).toMatchObject({ written: 5 });
+    expect(await read("copy")).toEqual(await read("orders"));
+    expect(await verifyReplay(varve, { ...defaultSpec, ...spec }, { ports })).toMatchObject({
+      equal: true,
+      sourceRecords: 5,
+    });
+    await varve.admin.createPartitions("orders", 4);
+    await varve.send("orders", { partition: 3, value: "new" });
+    expect(await replay(spec)).toMatchObject({ written: 1, plan: { status: "new" } });
+    expect(await read("copy")).toHaveLength(16);
+  }));
+
+test("a finished replay appends newer records to its file", () =>
+  onStage(async ({ varve, ports, create, replay }) => {
+    await create("orders", orders(10));
+    const spec = { to: { file: "orders.jsonl" } };
+    await replay(spec);
+    await varve.send("orders", orders(5));
+    expect(await replay(spec)).toMatchObject({ written: 5 });
+    expect(String(ports.files.get("out/orders.jsonl")!.bytes).trimEnd().split("\n")).toHaveLength(15);
+  }));
+
+test("a finished replay with an end, a plan or its source as target does not go on", () =>
+  onStage(async ({ varve, ports, create, replay }) => {
+    await create("orders", orders(10));
+    const plan = await planReplay(varve, defaultSpec, { ports });
+    const specs = [{ plan }, { until: "now" as const }, { to: { topic: "orders" } }];
+    for (const spec of specs) await replay(spec);
+    await varve.send("orders", orders(5));
+    for (const spec of specs) expect(await replay(spec)).toMatchObject({ plan: { status: "finished" } });
+    const next = await planReplay(varve, defaultSpec, { ports });
+    await varve.send("orders", orders(1));
+    expect(await replay({ plan: next })).toMatchObject({ written: 15 });
+    expect(await replay({ plan: next })).toMatchObject({ plan: { status: "finished" } });
+  }));

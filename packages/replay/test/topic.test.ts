@@ -39,7 +39,7 @@ test("a queue on a new target does not start at an offset of the source", () =>
     expect(keys).not.toContain("queue.start.offset");
   }));
 
-test("a rerun resumes the frozen range, then does nothing until it is restarted", () =>
+test("a rerun resumes the frozen range, then sends what is newer, and then nothing until it is restarted", () =>
   onStage(async ({ varve, cluster, create, read, replay, interrupt }) => {
     await create("orders", orders(5));
     await cluster.pass(3_000);
@@ -49,8 +49,10 @@ test("a rerun resumes the frozen range, then does nothing until it is restarted"
     await cluster.pass(3_000);
     await varve.send("orders", orders(2));
     expect(await replay(spec)).toMatchObject({ written: 20, plan: { status: "unfinished" } });
-    expect(await replay(spec)).toMatchObject({ written: 20, plan: { status: "finished" } });
     expect(await read("copy")).toHaveLength(20);
+    expect(await replay(spec)).toMatchObject({ written: 2, plan: { status: "new" } });
+    expect(await replay(spec)).toMatchObject({ written: 2, plan: { status: "finished" } });
+    expect(await read("copy")).toHaveLength(22);
     expect(await replay({ ...spec, restart: true })).toMatchObject({ written: 2 });
   }));
 

@@ -50,12 +50,13 @@ test("lookups, seeks and a paced replay by time cross the bucket's segments and 
     }
 
     const committed = await read("t", "read-committed");
-    const [first, last] = [6_500, 14_500].map((time) => committed.findIndex(({ timestamp }) => timestamp >= time));
+    const first = committed.findIndex(({ timestamp }) => timestamp >= 6_500);
     const seek = await world.run(admin.groups.seek("g", { timestamp: 6_500 }, { topics: ["t"] }));
-    expect(seek.partitions).toMatchObject([{ offset: committed[first!]!.offset }]);
+    expect(seek.partitions).toMatchObject([{ offset: committed[first]!.offset }]);
     await world.run(admin.createTopic({ name: "copy", partitions: 1, config: { "retention.ms": -1 } }));
     const range = { from: { timestamp: 6_500 }, until: { timestamp: 14_500 } };
     await world.run(runReplay(varve, { topic: "t", ...range, speed: 10, to: { topic: "copy" } }));
     const timesOf = (records: typeof committed) => records.map(({ timestamp }) => timestamp);
-    expect(timesOf(await read("copy", "read-committed"))).toEqual(timesOf(committed.slice(first, last)));
+    const expected = timesOf(committed).filter((timestamp) => timestamp >= 6_500 && timestamp < 14_500);
+    expect(timesOf(await read("copy", "read-committed"))).toEqual(expected);
   }));
