@@ -69,22 +69,23 @@ export async function planReplay<T extends TopicRef>(
   // With the eras, a run detects that a failover or a restore has replaced records since the plan.
   const plan = { ...prepared, resolved: resolvedOf(range.eras === undefined ? await withEras(replay, range) : range) };
   if (!options.countMatches) return plan;
-  const matches = await countMatches(replay, range);
-  const failures = replay.filter?.warning();
-  const added = failures === undefined ? [] : [`In ${range.topic}, ${failures}.`];
+  const { matches, warnings: added } = await countMatches(replay, range);
   return { ...plan, matches, notes: [...plan.notes, ...added], warnings: [...(plan.warnings ?? []), ...added] };
 }
 
 /** Runs the replay into a sink that drops its records, so that the count cannot differ from a run's. */
-async function countMatches(replay: Replay, range: TopicRange): Promise<number> {
+async function countMatches(
+  replay: Replay,
+  range: TopicRange,
+): Promise<{ matches: number; warnings: readonly string[] }> {
   const spec = { ...replay.spec, rate: undefined, speed: undefined, skipExpired: true };
   const { checkWritten: _, concurrent: __, ...target } = replay.target;
   const counts = { written: 0, bytes: 0, filtered: 0, expired: 0 };
   const sink = { isFull: false, add() {}, seal: () => ({ state: null, chunks: [] }) };
   const progress = { remaining: range.partitions, counts, rejected: [], unsent: [], warnings: [] };
   const options = { range, sink, directory: undefined, failure: new AbortController(), onProgress: undefined };
-  await new CopyLoop({ ...replay, spec, target }, { ...options, ...progress }).run();
-  return counts.written;
+  const warnings = await new CopyLoop({ ...replay, spec, target }, { ...options, ...progress }).run();
+  return { matches: counts.written, warnings };
 }
 
 /** Returns the range of a run: that of its checkpoint, of its plan, or else of its bounds as of now. */

@@ -28,6 +28,7 @@ export function resolvedOf({ topic, partitions, ...resolved }: TopicRange): Plan
 export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescription): TopicRange {
   const malformed = new ReplayError("invalid", "the plan is malformed; pass it as it was made");
   if (typeof plan?.id !== "string" || typeof plan.resolved?.topicId !== "string") throw malformed;
+  if (!["new", "unfinished", "finished"].includes(plan.status)) throw malformed;
   if (plan.id !== id) throw new ReplayError("invalid", "the plan was made for another source, range, filter or target");
   const { topicId, partitionCount, withheld, timeRange } = plan.resolved;
   if (topicId !== source.topicId)
@@ -64,8 +65,12 @@ export function checkProgress({ status }: PlannedRange, planned: TopicRange, sav
       "stale",
       "the plan continues an earlier run, but the state directory has no checkpoint of it",
     );
-  const textOf = ({ partitions }: TopicRange) =>
-    JSON.stringify([partitions.map(({ partition, from, until }) => [partition, from, until])]);
+  const textOf = ({ partitions, timeRange }: TopicRange) =>
+    JSON.stringify([
+      timeRange?.fromMs,
+      timeRange?.untilMs,
+      partitions.map(({ partition, from, until }) => [partition, from, until]),
+    ]);
   if (saved !== undefined && textOf(saved) !== textOf(planned))
     throw new ReplayError("stale", "an earlier run of this replay has fixed another range than the plan's");
 }

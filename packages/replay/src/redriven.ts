@@ -11,7 +11,7 @@ const markHeaders: readonly string[] = [queueHeaders.onlyGroup, queueHeaders.onl
 export function originalOf(record: ConsumerRecord, topicId: TopicId): ConsumerRecord | undefined {
   if (record.headers.length < 2 || redriveMarkOf(record, topicId)?.isScoped !== true) return undefined;
   // A copy from an early release or from another topic names no origin. Only a whole partition surely includes it.
-  const { partition, offset, timestamp } = redrivenFrom(record, topicId) ?? { ...record, offset: 0 };
+  const { partition, offset, timestamp } = redrivenFrom(record, topicId) ?? { ...record, offset: 0, timestamp: 0 };
   const headers = record.headers.filter(({ key }) => !markHeaders.includes(key));
   return new ConsumerRecord(record.topic, partition, offset as Offset, timestamp, record.key, record.value, headers);
 }

@@ -85,6 +85,20 @@ test("a plan and a checkpoint must agree, unless the run restarts", () =>
     expect(await replay({ plan: early, restart: true })).toMatchObject({ written: 10 });
   }));
 
+test("a plan with two relative times keeps its time range, which a checkpoint must share", () =>
+  onStage(async (stage) => {
+    const { cluster, replay } = stage;
+    const minutesAgo = [30, 59, 61, 20];
+    const records = orders(4).map((record, at) => ({ ...record, timestamp: cluster.now() - minutesAgo[at]! * 60_000 }));
+    await stage.create("orders", records, { partitions: 1 });
+    const spec = { from: "-1h", until: "-10m" } as const;
+    const plan = await planOf(stage, spec);
+    await cluster.pass(120_000);
+    expect(await replay(spec)).toMatchObject({ written: 2, plan: { partitions: plan.partitions } });
+    await expect(replay({ ...spec, plan })).rejects.toThrow("another range");
+    expect(await replay({ ...spec, plan, restart: true })).toMatchObject({ written: 3 });
+  }));
+
 test("a plan is rejected for another replay, or if it is malformed", () =>
   onStage(async (stage) => {
     await stage.create("orders", orders(10));
@@ -95,6 +109,7 @@ test("a plan is rejected for another replay, or if it is malformed", () =>
       { plan, where },
       { plan, to: { topic: "other" } },
       { plan: null },
+      { plan: { ...plan, status: undefined } },
       { plan: { ...plan, resolved: undefined } },
       { plan: { ...plan, resolved: { ...plan.resolved, partitionCount: 1e9 } } },
       { plan: { ...plan, resolved: { ...plan.resolved, withheld: [null] } } },

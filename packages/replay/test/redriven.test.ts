@@ -8,11 +8,16 @@ import { defaultSpec, onStage, orders, recordsOf, type Stage } from "./stage.ts"
 
 const totalOf = (record: ConsumerRecord) => (record.json() as { total: number }).total;
 
-/** Writes ten orders, and then the first three again, as releases have redriven them for the queue "billing". */
+/** Writes ten orders, and then the first three again as redriven copies. */
 async function createWithRedrives({ varve, create }: Stage, { config = {}, hasOrigins = true } = {}): Promise<void> {
   await create("orders", orders(10), { partitions: 1, config });
+  await redrive(varve, (await recordsOf(varve, "orders")).slice(0, 3), hasOrigins);
+}
+
+/** Writes copies for the queue "billing", as releases have. The early ones named no origin. */
+async function redrive(varve: Varve, records: readonly ConsumerRecord[], hasOrigins: boolean): Promise<void> {
   const { topicId } = await varve.admin.describeTopic("orders");
-  const copies = (await recordsOf(varve, "orders")).slice(0, 3).map((record) => ({
+  const copies = records.map((record) => ({
     key: record.key,
     value: record.value,
     headers: [
@@ -53,6 +58,20 @@ test.for([
     await replay({ ...selection, to: { name: "repair", handler: (record) => handled.push(totalOf(record)) } });
     expect(handled).toEqual(totals);
   }),
+);
+
+test.for([true, false])(
+  "a copy stands in for an original outside a time range; it names its origin: %s",
+  (hasOrigins) =>
+    onStage(async (stage) => {
+      const { cluster, varve, create, replay } = stage;
+      const records = orders(2).map((record, at) => ({ ...record, timestamp: cluster.now() - at * 7_200_000 }));
+      await create("orders", records, { partitions: 1 });
+      await redrive(varve, (await recordsOf(varve, "orders")).slice(1), hasOrigins);
+      await cluster.pass(1_000);
+      await replay({ from: "-1h", until: "now" });
+      expect(await readAsGroup(varve)).toEqual([0, 1]);
+    }),
 );
 
 test("a compacted target keeps a redriven record hidden, since it could replace a newer value, and warns", () =>
