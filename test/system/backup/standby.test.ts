@@ -45,7 +45,8 @@ test("pipelines, queues and compacted topics are right after a forced promotion"
   await varve.send("in", values(40));
   await countUpTo(source, 40);
   // A kill leaves the copied offsets behind the copied state only at times. This seek always does.
-  await admin.groups.seek("count", { offset: 30 }, { topics: ["in"] });
+  const plan = await admin.groups.planSeek("no-pipeline", { offset: 30 }, { topics: ["in"] });
+  await admin.groups.applySeek({ ...plan, groupId: "count" });
   await expect.poll(() => target.admin.groups.offsets("count"), patiently).toMatchObject([{ offset: 30 }]);
   for (const name of [...queues, "history", "count.changelog"]) await untilCopied(name);
   await source.kill();

@@ -20,6 +20,11 @@ async function countingSource(sites) {
   return { source, target, pipeline: count(source.varve) };
 }
 
+/** Commits offset 30 for the pipeline, whose own plan would reject that. */
+async function rewindCount({ admin: { groups } }): Promise<void> {
+  await groups.applySeek({ ...(await groups.planSeek("other", { offset: 30 }, { topics: ["in"] })), groupId: "count" });
+}
+
 const lastOutput = async (site) => (await site.read("out")).at(-1)?.value;
 
 test("a pipeline whose state is ahead of its offsets resumes at its state, and a later seek back still stops it", async () => {
@@ -29,7 +34,7 @@ test("a pipeline whose state is ahead of its offsets resumes at its state, and a
   for (let step = 0; step < 40; step += 1) await run(source.varve.send("in", values(1)).then(() => source.sleep(100)));
   pipeline.close();
   await run(Promise.resolve(pipeline));
-  await run(source.admin.groups.seek("count", { offset: 30 }, { topics: ["in"] }));
+  await run(rewindCount(source));
   await eventually(async () => expect(await target.offsetsOf("count")).toMatchObject([{ offset: 30 }]));
   await run(target.mirrors.promote("dr", { force: true }));
 
@@ -40,7 +45,7 @@ test("a pipeline whose state is ahead of its offsets resumes at its state, and a
   expect(await lastOutput(target)).toBe("42");
   resumed.close();
   await run(Promise.resolve(resumed));
-  await run(target.admin.groups.seek("count", { offset: 30 }, { topics: ["in"] }));
+  await run(rewindCount(target));
   await expect(run(Promise.resolve(count(target.varve)))).rejects.toMatchObject({ reason: "rewound" });
 });
 

@@ -84,7 +84,7 @@ function stepsOf({ name, random, report }: Round): Step[] {
     isBefore = (record) =>
       stored.every((one) => one.partition !== record.partition || one.offset > record.offset || test(one)) &&
       test(record);
-    plan = await client.varve.admin.groups.planSeek(copy, target, { topics: [topic] });
+    plan = await client.varve.admin.groups.planSeek(copy, target, { topics: [topic], skipUnread: true });
   }
 
   return [
