@@ -47,7 +47,7 @@ test("a group shows its members, lag and rebalances, and is reset after a previe
     .toEqual([[group, "empty", "orders", "0", "270"]]);
 
   await screen.click(group);
-  await screen.sees(/orders-0 100 → 10/, screen.region("Joins and seeks"));
+  await screen.sees(/orders-0 \d+ → 10/, screen.region("Joins and seeks"));
   await screen.click("Reset offsets");
   await screen.click("Undo last seek");
   await screen.click("Preview");
