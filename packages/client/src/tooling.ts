@@ -1,6 +1,6 @@
 // `@varve/client/tooling`: what the command and the gateways need beside the SDK. Applications do not.
 
-export { placeOfWait } from "@varve/api";
+export { placeOfWait, sinkOffsetMetadata } from "@varve/api";
 export { epochMargin, resolveLogPlace, successorEpochMin } from "@varve/model";
 export {
   connectBounds,
@@ -17,7 +17,7 @@ export { workBounds } from "./jobs/settings/work-options.ts";
 export { healthProblems, healthWarnings } from "./log/admin/health-problems.ts";
 export { isSplitFrom } from "./log/admin/mirror-admin.ts";
 export { assignmentText } from "./log/group-admin/assignment-text.ts";
-export { finishedOffsetsOf } from "./log/group-admin/finished-set.ts";
+export { finishedOffsetsOf, remainingRepeats } from "./log/group-admin/finished-set.ts";
 export { rebalanceNotes } from "./log/group-admin/rebalance-notes.ts";
 export type { RepairCommit } from "./log/group-admin/repair-commit.ts";
 export { decodedJson, decodedSize } from "./log/schemas/record-decoder.ts";

@@ -16,6 +16,8 @@ export async function followingRange(replay: Replay, finished: TopicRange): Prom
   const { topic, until = "latest", handledBy, to } = spec;
   // A replay into its source would take its own copies for new records.
   const isIntoSource = "topic" in to && to.topic === topic;
+  // The records after a repair were handled by the fixed version.
+  if ("group" in to) return undefined;
   if ((until !== "latest" && until !== "end") || handledBy !== undefined || isIntoSource) return undefined;
   const ends = new Map(finished.partitions.map(({ partition, until }) => [partition, until]));
   if (spec.plan !== undefined) {

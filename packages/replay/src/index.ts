@@ -11,6 +11,8 @@ export { compileFilter, type FilterFailures, type RecordFilter } from "./filter.
 export { type ListedReplay, listReplays, type UnreadableReplay } from "./list.ts";
 export { type PlanOptions, planReplay, type ReplayPlan } from "./plan.ts";
 export type { PlannedRange } from "./planned-range.ts";
+export { type CancelledRepair, cancelRepair } from "./repair/cancel.ts";
+export type { RepairCounts } from "./repair/scan.ts";
 export { type ReplayResult, type RunOptions, runReplay } from "./run.ts";
 export type { Bound, Selection } from "./selection.ts";
 export type { Handler, ReplaySpec, ReplayTarget } from "./spec.ts";

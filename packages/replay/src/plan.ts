@@ -9,6 +9,8 @@ import { followingRange } from "./following-range.ts";
 import { checkProgress, type PlannedRange, rangeOfPlan, resolvedOf } from "./planned-range.ts";
 import { offsetCount, resolveRange, type TopicRange, withoutExpired } from "./range.ts";
 import { neededOffsets, type TopicCheckpoint } from "./removed-batches.ts";
+import { Repair } from "./repair/repair.ts";
+import type { RepairCounts } from "./repair/scan.ts";
 import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
 import type { Selection } from "./selection.ts";
 import { checkSource, withEras } from "./source-loss.ts";
@@ -28,6 +30,8 @@ export interface ReplayPlan extends RangeSummary, Omit<PlannedRange, "partitions
   readonly selection: Selection;
   /** With `countMatches`: how many records of the whole range the target gets. */
   readonly matches?: number;
+  /** For a group as target: the records that it gets again, as of now. */
+  readonly repeats?: RepairCounts;
   readonly guarantee: Guarantee;
   /** The directory of the checkpoint. */
   readonly checkpoint: string | undefined;
@@ -65,12 +69,23 @@ export async function planReplay<T extends TopicRef>(
   options: PlanOptions = {},
 ): Promise<ReplayPlan> {
   const replay = await identifyReplay(createContext(varve, options), untypedSpec(given), options);
-  const { plan: prepared, range } = await prepare(replay);
+  const { plan: prepared, range, saved } = await prepare(replay);
   // With the eras, a run detects that a failover or a restore has replaced records since the plan.
   const plan = { ...prepared, resolved: resolvedOf(range.eras === undefined ? await withEras(replay, range) : range) };
+  if ("group" in replay.spec.to) return withRepeats(replay, plan, await Repair.prepare(replay, range, saved?.step.state));
   if (!options.countMatches) return plan;
-  const { matches, warnings: added } = await countMatches(replay, range);
-  return { ...plan, matches, notes: [...plan.notes, ...added], warnings: [...(plan.warnings ?? []), ...added] };
+  const { matches, warnings } = await countMatches(replay, range);
+  return withWarnings({ ...plan, matches }, warnings);
+}
+
+/** Adds to a plan what the read of a repair's range has found. */
+export function withRepeats({ filter }: Replay, plan: ReplayPlan, { counts }: Repair): ReplayPlan {
+  const failures = filter?.warning();
+  return withWarnings({ ...plan, repeats: counts }, failures === undefined ? [] : [failures]);
+}
+
+function withWarnings(plan: ReplayPlan, added: readonly string[]): ReplayPlan {
+  return { ...plan, notes: [...plan.notes, ...added], warnings: [...(plan.warnings ?? []), ...added] };
 }
 
 /** Runs the replay into a sink that drops its records, so that the count cannot differ from a run's. */

@@ -6,6 +6,7 @@ import type { Context, ReplayOptions, ReplayPorts } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { Hash } from "./hash.ts";
 import { nodePorts } from "./node/ports.ts";
+import { groupTarget } from "./repair/group-target.ts";
 import { filterOf, type SelectionFilter } from "./selector.ts";
 import { checkPositive, type ReplaySpec } from "./spec.ts";
 import { locateState, type StateLocation, type StateLookup } from "./state-path.ts";
@@ -68,14 +69,19 @@ export async function findCheckpoint({
 function createTarget(
   context: Context,
   ports: ReplayPorts,
-  { to, stateDirectory }: ReplaySpec,
+  spec: ReplaySpec,
   source: TopicDescription,
   clusterId: string,
 ): Target {
-  if (["topic", "file", "output", "url", "handler"].filter((kind) => kind in Object(to)).length !== 1) {
-    throw new ReplayError("invalid", "to must be one of { topic }, { file }, { output }, { url } or { handler }");
+  const { to, stateDirectory } = spec;
+  if (["topic", "file", "output", "url", "handler", "group"].filter((kind) => kind in Object(to)).length !== 1) {
+    throw new ReplayError(
+      "invalid",
+      "to must be one of { topic }, { file }, { output }, { url }, { handler } or { group }",
+    );
   }
   if ("topic" in to) return topicTarget(context, to, clusterId);
+  if ("group" in to) return groupTarget(context, to, spec);
   if ("file" in to) return fileTarget(ports, to);
   if ("output" in to) return outputTarget(to);
   if ("url" in to) return httpTarget(context, ports, to, source.topicId);

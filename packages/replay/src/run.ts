@@ -8,8 +8,9 @@ import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
 import type { RejectedRecord } from "./deliveries.ts";
 import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
-import { prepare, type ReplayPlan } from "./plan.ts";
+import { prepare, type ReplayPlan, withRepeats } from "./plan.ts";
 import { settleRemoved, type TopicCheckpoint } from "./removed-batches.ts";
+import { Repair } from "./repair/repair.ts";
 import { identifyReplay, type Replay } from "./replay.ts";
 import { withEras } from "./source-loss.ts";
 import type { ReplaySpec } from "./spec.ts";
@@ -20,7 +21,7 @@ export interface RunOptions extends ReplayOptions {
   readonly onPlan?: ((plan: ReplayPlan) => void) | undefined;
   /** Called after each checkpointed write to the target: at least once a second while records flow. */
   readonly onProgress?: ((progress: ReplayProgress) => void) | undefined;
-  /** Called with the cause and the length of a wait of 5 s or more, before a record is sent to a URL again. */
+  /** Called with the cause and the length of a wait of 5 s or more, before a record is sent to a URL again, and when a repair stalls. */
   readonly onWait?: ((message: string) => void) | undefined;
 }
 
@@ -74,13 +75,19 @@ export async function runReplay<T extends TopicRef>(
     held = await lock(directory, statePath);
     await recoverDirectory(directory);
   }
-  const { plan, range, saved: found, isRebuilt } = await prepare(replay);
+  const { plan: prepared, range, saved: found, isRebuilt } = await prepare(replay);
+  const repair = "group" in spec.to ? await Repair.prepare(replay, range, found?.step.state) : undefined;
+  const plan = repair === undefined ? prepared : withRepeats(replay, prepared, repair);
   options.onPlan?.(plan);
   const saved = isRebuilt ? await completeCheckpoint(replay, directory!, found as TopicCheckpoint) : found;
   const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
   const rejected = [...(saved?.rejected ?? [])];
   const warnings = [...(plan.warnings ?? [])];
-  if (plan.status !== "finished") {
+  if (plan.status !== "finished" && repair !== undefined) {
+    const result = await repair.run(directory, options.onProgress);
+    Object.assign(counts, result.counts);
+    warnings.push(...result.warnings);
+  } else if (plan.status !== "finished") {
     const frozen = range.eras === undefined ? await withEras(replay, range) : range;
     const sink = await target.open(range, saved?.step);
     await using _close = { [Symbol.asyncDispose]: async () => sink.close?.() };

@@ -63,10 +63,20 @@ export interface HandlerTarget {
   readonly name?: string | undefined;
 }
 
-export type ReplayTarget = TopicTarget | FileTarget | OutputTarget | HttpTarget | HandlerTarget;
+/**
+ * A consumer group of the SDK, running or not. It gets the selected records that it has finished again, and the later
+ * records of their keys, in order. That is a *repair*. No other reader sees anything.
+ */
+export interface GroupTarget {
+  readonly group: string;
+  /** Gives the selected records new idempotency keys, so that a handler which deduplicates does not skip them. */
+  readonly newKeys?: boolean | undefined;
+}
+
+export type ReplayTarget = TopicTarget | FileTarget | OutputTarget | HttpTarget | HandlerTarget | GroupTarget;
 
 export interface ReplaySpec extends Selection {
-  /** Where the records go: a topic, a file, an output function, a URL or a handler. */
+  /** Where the records go: a topic, a file, an output function, a URL, a handler or a consumer group. */
   readonly to: ReplayTarget;
   /**
    * A plan that `planReplay` has made for this selection and target. The run then replays exactly the plan's range,

@@ -1,12 +1,11 @@
 // Cancels a repair. A key that it has begun still gets its remaining records, or it would end on an old value.
 
 import type { GroupOffset, TopicRef, Varve } from "@varve/client";
-import { finishedOffsetsOf, OffsetSet, type RepairCommit } from "@varve/client/tooling";
+import { finishedOffsetsOf, OffsetSet, type RepairCommit, remainingRepeats } from "@varve/client/tooling";
 import { type Context, createContext, type ReplayOptions } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
-import { groupOffsets, remainingIn } from "./progress.ts";
 import { commitOf, hashOfKey } from "./scan.ts";
 
 export interface CancelledRepair {
@@ -28,13 +27,13 @@ export async function cancelRepair(
   const context = createContext(varve, options);
   const { signal } = context;
   const { name: topic, topicId, partitions } = await varve.admin.describeTopic(ref, { signal });
-  if (remainingIn(await groupOffsets(context, group, topic)) === 0)
+  if (remainingRepeats(await varve.admin.groups.offsets(group, { topics: [topic], signal })) === 0)
     throw new ReplayError("not-found", `group ${group} is running no repair of ${topic}`);
   let result: CancelledRepair = { dropped: 0, remaining: 0 };
   const decide = async (offsets: readonly GroupOffset[]) => {
     const commits = await withoutUnbegun(context, { topic, topicId, partitionCount: partitions.length }, offsets);
-    const remaining = remainingIn(commits);
-    result = { dropped: remainingIn(offsets) - remaining, remaining };
+    const remaining = remainingRepeats(commits);
+    result = { dropped: remainingRepeats(offsets) - remaining, remaining };
     return commits;
   };
   await varve.admin.groups.commitRepair(group, { topic, topicId, decide, signal });

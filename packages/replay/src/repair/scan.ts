@@ -19,6 +19,8 @@ export interface RepairCounts {
   readonly later: number;
 }
 
+type IsSelected = (record: ConsumerRecord, readMs: number) => boolean | Promise<boolean>;
+
 /** What the scan has found in one partition. */
 class Found {
   readonly all = new OffsetSet();
@@ -36,12 +38,12 @@ class Found {
 export class RepairScan {
   readonly #context: Context;
   readonly #range: TopicRange;
-  readonly #isSelected: (record: ConsumerRecord) => boolean;
+  readonly #isSelected: IsSelected;
   readonly #found = new Map<number, Found>();
   readonly #keys = new Set<number>();
 
   /** @param isSelected is called for the records in `range`. */
-  constructor(context: Context, range: TopicRange, isSelected: (record: ConsumerRecord) => boolean) {
+  constructor(context: Context, range: TopicRange, isSelected: IsSelected) {
     this.#context = context;
     this.#range = range;
     this.#isSelected = isSelected;
@@ -66,9 +68,11 @@ export class RepairScan {
     })) {
       const found = this.#found.get(partition)!;
       const { from = 0, until = 0 } = selections.get(partition) ?? {};
+      const readMs = varve.raw.ports.clock.monotonicMs();
       for (const record of records) {
         if (record.offset >= nextOffset) break;
-        this.#note(found, record, record.offset >= from && record.offset < until && this.#isSelected(record));
+        const isSelected = record.offset >= from && record.offset < until && this.#isSelected(record, readMs);
+        this.#note(found, record, isSelected instanceof Promise ? await isSelected : isSelected);
       }
       found.leaderEpoch = Math.max(found.leaderEpoch, records.leaderEpoch ?? 0);
       found.next = nextOffset;

@@ -2,7 +2,7 @@
 
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, isolationFlags } from "../../definition/flag-tables.ts";
-import { checkpointFlags, deliveryFlags, reportFlags, runFlags, stateFlags } from "./flags.ts";
+import { checkpointFlags, deliveryFlags, groupFlags, reportFlags, runFlags, stateFlags } from "./flags.ts";
 import { diffFlags, selectionFlags } from "./selection-flags.ts";
 
 const common = { ...formatFlags, ...connectionFlags, ...selectionFlags, ...isolationFlags };
@@ -14,7 +14,7 @@ export const replayCommands: readonly Command[] = [
     path: "replay plan",
     about: "Show what a replay would do, or its progress",
     arguments: [source],
-    flags: { ...common, ...checkpointFlags, ...stateFlags, ...deliveryFlags },
+    flags: { ...common, ...checkpointFlags, ...stateFlags, ...groupFlags, ...deliveryFlags },
     shared,
     example: "replay plan orders --from -2h --to-topic orders.retry",
     load: () => import("./replay-plan.ts"),
@@ -23,10 +23,19 @@ export const replayCommands: readonly Command[] = [
     path: "replay run",
     about: "Replay a range of a topic; the same command resumes it after an interruption",
     arguments: [source],
-    flags: { ...common, ...checkpointFlags, ...stateFlags, ...deliveryFlags, ...runFlags },
+    flags: { ...common, ...checkpointFlags, ...stateFlags, ...groupFlags, ...deliveryFlags, ...runFlags },
     shared,
     example: "replay run orders --from -2h --to-topic orders.retry --yes",
     load: () => import("./replay-run.ts"),
+  }),
+  command({
+    path: "replay cancel",
+    about: "Stop a group's repair; the keys that it has begun are still completed",
+    arguments: [source],
+    flags: { ...formatFlags, ...connectionFlags, timeout: selectionFlags.timeout, ...groupFlags },
+    shared: ["format", "bootstrap", "timeout"],
+    example: "replay cancel orders --to-group billing",
+    load: () => import("./replay-cancel.ts"),
   }),
   command({
     path: "replay list",

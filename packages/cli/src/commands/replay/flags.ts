@@ -25,7 +25,16 @@ export const checkpointFlags = {
   },
 } as const;
 
+export const groupFlags = {
+  "to-group": {
+    kind: "text",
+    value: "group",
+    about: "Have this running group handle the records again, with the later records of their keys",
+  },
+} as const;
+
 export const deliveryFlags = {
+  "new-keys": { kind: "switch", about: "Give the records that --to-group selects new idempotency keys" },
   "to-file": { kind: "text", value: "file", isPath: true, about: "Write JSON lines to this file" },
   "to-stdout": { kind: "switch", about: "Write JSON lines to standard output" },
   "to-url": { kind: "text", value: "url", about: "POST each record to this HTTP endpoint" },
@@ -94,4 +103,4 @@ export const reportFlags = {
   },
 } as const;
 
-export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof stateFlags & typeof deliveryFlags;
+export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof stateFlags & typeof groupFlags & typeof deliveryFlags;

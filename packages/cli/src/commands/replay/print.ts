@@ -8,7 +8,7 @@ import { counted, grouped, printable, sized, table } from "../../terminal/table.
 import type { PlanFlags } from "./flags.ts";
 
 export function planSummary(plan: ReplayPlan): string {
-  const { source, target, selection, total, remaining, matches, status, guarantee, checkpoint, notes } = plan;
+  const { source, target, selection, total, remaining, matches, repeats, status, guarantee, checkpoint, notes } = plan;
   const state = {
     new: "",
     unfinished: `; resumes with ${grouped(remaining)} left`,
@@ -20,6 +20,11 @@ export function planSummary(plan: ReplayPlan): string {
     `Bounds      ${printable(boundsText(selection, plan))}`,
     ...(selection.where === undefined ? [] : [`Filter      ${printable(selection.where)}`]),
     ...(matches === undefined ? [] : [`Matches     ${counted(matches, "record")}`]),
+    ...(repeats === undefined
+      ? []
+      : [
+          `Repeats     ${counted(repeats.selected, "selected record")}, and ${grouped(repeats.later)} later ones of their keys`,
+        ]),
     `Delivery    ${guarantee}`,
     ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
     ...notes.map((note) => `Note        ${note}`),
@@ -57,7 +62,7 @@ export function progressLine({ total, remaining, written, bytes, timeLeftMs = 0 
   const seconds = Math.ceil(timeLeftMs / 1000);
   const twoDigits = (value: number) => String(Math.floor(value) % 60).padStart(2, "0");
   const left = `${Math.floor(seconds / 3600)}:${twoDigits(seconds / 60)}:${twoDigits(seconds)}`;
-  return `${Math.floor((100 * (total - remaining)) / total)}%, ${counted(written, "record")}, ${sized(bytes)}, ${left} left`;
+  return `${Math.floor((100 * (total - remaining)) / total)}%, ${counted(written, "record")}, ${bytes > 0 ? `${sized(bytes)}, ` : ""}${left} left`;
 }
 
 /**

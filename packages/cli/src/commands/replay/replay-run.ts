@@ -80,7 +80,11 @@ async function runWithProgress(
     );
   } catch (error) {
     if (isResumable) throwUnlessResumable(error);
-    if (isResumable && isText)
+    if (isResumable && isText && "group" in spec.to)
+      say(
+        `varve: the group goes on with the repair; the same command follows it, and \`varve replay cancel\` stops it`,
+      );
+    else if (isResumable && isText)
       say(`varve: the replay is unfinished; the same command${flags.restart ? " without --restart" : ""} resumes it`);
     throw error;
   }
@@ -90,6 +94,7 @@ function resultLine({ plan, written, bytes, filtered, expired, rejected }: Repla
   const records = counted(written, "record");
   if (plan.status === "finished")
     return `Nothing written: this replay already finished with ${records}. --restart runs it again.`;
+  if (plan.repeats !== undefined) return `Repaired: ${plan.target} has finished ${records} again`;
   const parts = [`Replayed ${records} (${sized(bytes)}) to ${plan.target}`];
   const { where } = plan.selection;
   if (filtered > 0)

@@ -67,11 +67,15 @@ function parseSpeed(text: string): number {
 }
 
 async function targetOf({ flags, output }: Invocation<PlanFlags>): Promise<ReplayTarget> {
-  const { "to-topic": topic, "to-file": file, "to-url": url, "to-handler": module } = flags;
-  if ([topic, file, url, module, flags["to-stdout"]].filter(Boolean).length !== 1) {
-    throw new UsageError(["give exactly one of --to-topic, --to-file, --to-stdout, --to-url and --to-handler"]);
+  const { "to-topic": topic, "to-file": file, "to-url": url, "to-handler": module, "to-group": group } = flags;
+  if ([topic, group, file, url, module, flags["to-stdout"]].filter(Boolean).length !== 1) {
+    throw new UsageError([
+      "give exactly one of --to-topic, --to-group, --to-file, --to-stdout, --to-url and --to-handler",
+    ]);
   }
   if (!url && flags["skip-rejected"] !== undefined) throw new UsageError(["--skip-rejected needs --to-url"]);
+  if (!group && flags["new-keys"]) throw new UsageError(["--new-keys needs --to-group"]);
+  if (group) return { group, newKeys: flags["new-keys"] };
   if (topic) return { topic, compression: flags.compression };
   if (file && file !== "-") return { file, overwrite: flags.overwrite };
   if (module) return { name: resolve(module), handler: await loadHandler(module) };

@@ -1,18 +1,27 @@
 // Which records a group has finished in a partition, by all that its commit says.
 
-import { decodeFinished } from "@varve/model";
+import { finishedOffsets } from "@varve/model";
 import { OffsetSet } from "../../base/records/offset-set.ts";
 import type { GroupOffset } from "./queries.ts";
 
+type Commit = Pick<GroupOffset, "metadata" | "repair"> & { readonly offset: number };
+
 /** Returns the offsets below the committed one, those finished ahead of it, and those that a repair skips. */
-export function finishedOffsetsOf({
-  offset,
-  metadata,
-  repair,
-}: Pick<GroupOffset, "metadata" | "repair"> & { readonly offset: number }): OffsetSet {
-  const ahead = new OffsetSet();
-  ahead.add(0, offset);
-  const bitmap = decodeFinished(offset, metadata);
-  for (let at = offset; at < (bitmap?.end ?? 0); at++) if (bitmap!.has(at)) ahead.add(at, at + 1);
-  return repair === undefined ? ahead : ahead.with(OffsetSet.parse(repair.finished));
+export function finishedOffsetsOf({ offset, metadata, repair }: Commit): OffsetSet {
+  const finished = new OffsetSet();
+  finished.add(0, offset);
+  for (const ahead of finishedOffsets(offset, metadata, offset, Number.POSITIVE_INFINITY))
+    finished.add(ahead, ahead + 1);
+  return repair === undefined ? finished : finished.with(OffsetSet.parse(repair.finished));
+}
+
+/** Counts the records that the repairs of these commits have yet to deliver: those of one repair, or of any. */
+export function remainingRepeats(commits: readonly Commit[], repairId?: string): number {
+  let remaining = 0;
+  for (const commit of commits) {
+    const { offset, repair } = commit;
+    if (repair !== undefined && repair.id === (repairId ?? repair.id))
+      remaining += finishedOffsetsOf(commit).countAbsent(offset, repair.until);
+  }
+  return remaining;
 }

@@ -1,7 +1,7 @@
 // `varve.admin.groups`: inspects, moves and deletes consumer groups.
 
 import type { GroupDescription, GroupSummary } from "@varve/api";
-import { ClusterError, type LogPlaceInput, resolveLogPlace } from "@varve/model";
+import { ClusterError, type LogPlaceInput, resolveLogPlace, type TopicId } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { CoordinatorCall } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -157,6 +157,13 @@ export class GroupAdmin {
    */
   commitRepair(groupId: string, request: RepairRequest): Promise<void> {
     return commitRepair(this.#context, groupId, request);
+  }
+
+  /** Throws the error that `commitRepair` would for this group's members, and changes nothing. @internal */
+  async checkRepair(groupId: string, topicId: TopicId, options: CallOptions = {}): Promise<void> {
+    const check: CoordinatorCall<unknown> = (groups, signal) =>
+      groups.withholdTopic({ groupId, topicId, durationMs: 0 }, signal);
+    await this.#context.coordinators.call(groupId, `repairing group ${groupId}`, check, options);
   }
 
   /** Deletes a group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */

@@ -6,6 +6,8 @@ import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
+import { remainingRepeats } from "./finished-set.ts";
+import type { GroupOffset } from "./queries.ts";
 
 const lookupMsMax = 2_000;
 const namedPartitionsMax = 5;
@@ -14,6 +16,16 @@ const namedPartitionsMax = 5;
  * since they need the group coordinator's history or settings.
  */
 const coordinatorKinds: readonly string[] = ["group-stalled", "group-offsets-expiring"];
+
+export function repairNotes(groupId: string, offsets: readonly GroupOffset[]): string[] {
+  return [...Map.groupBy(offsets, ({ topic }) => topic)].flatMap(([topic, own]) => {
+    const remaining = remainingRepeats(own);
+    const cancel = `\`varve replay cancel ${topic} --to-group ${groupId}\` stops it`;
+    return remaining === 0
+      ? []
+      : `A repair of ${topic} has ${remaining} left of the records that it repeats; ${cancel}.`;
+  });
+}
 
 /** Says which node to start, for the first few partitions whose last records cannot be read below min ISR. */
 export function pendingEndNotes(partitions: readonly PartitionRange[]): string[] {

@@ -1,7 +1,7 @@
 // Computes how far a group's committed offsets are behind the ends of its partitions.
 
 import type { GroupState } from "@varve/api";
-import { finishedOffsets, type NodeId, type Offset } from "@varve/model";
+import type { NodeId, Offset } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import {
@@ -15,8 +15,9 @@ import {
 } from "../../connection/routing/partition-ranges.ts";
 import { type HeldPartition, heldPartitionNotes } from "../transaction-admin/held-partitions.ts";
 import { TransactionAdmin } from "../transaction-admin/transaction-admin.ts";
+import { finishedOffsetsOf } from "./finished-set.ts";
 import { readProgress } from "./group-progress.ts";
-import { deletedRecordNotes, healthNotes, offlineNotes, pendingEndNotes } from "./lag-notes.ts";
+import { deletedRecordNotes, healthNotes, offlineNotes, pendingEndNotes, repairNotes } from "./lag-notes.ts";
 import { describeGroup } from "./queries.ts";
 import { writeProblemNotes } from "./rebalance-notes.ts";
 
@@ -25,7 +26,8 @@ export interface PartitionLag extends PartitionRange {
   readonly committed: Offset | undefined;
   /**
    * The number of retained offsets at or after `committed`, or all of them without a commit. Never
-   * negative. Trailing markers do not count, nor do records that have finished ahead of the commit.
+   * negative. Trailing markers do not count, nor do records that have finished ahead of the commit or that
+   * a repair skips.
    * With compaction or transactions it is an upper bound on the number of records.
    * With `pendingEnd`, it includes the records that cannot be read yet.
    */
@@ -100,11 +102,10 @@ export async function groupLag(
   const led = partitionsOf(topics).filter((item) => !isOffline.has(keyOf(item)));
   const ranges = await rangesOf(context, led, signal, { allowPendingEnd: true });
   const partitions = ranges.map((range) => {
-    const { offset: committed, metadata = "" } = commits.get(keyOf(range)) ?? {};
+    const commit = commits.get(keyOf(range));
     const end = range.pendingEnd?.logEnd ?? range.recordsEnd ?? range.end;
-    const finished = finishedOffsets(committed ?? 0, metadata, range.start, end);
-    const lag = Math.max(0, end - Math.max(range.start, committed ?? 0)) - finished.length;
-    return { ...range, committed, lag, memberId: owners.get(keyOf(range))?.memberId };
+    const lag = finishedOffsetsOf(commit ?? { offset: 0, metadata: "" }).countAbsent(range.start, end);
+    return { ...range, committed: commit?.offset, lag, memberId: owners.get(keyOf(range))?.memberId };
   });
   const behind = partitions.filter(({ lag }) => lag > 0);
   const [held, warnings] =
@@ -119,6 +120,7 @@ export async function groupLag(
     ...offlineNotes(offline),
     ...pendingEndNotes(partitions),
     ...heldPartitionNotes(held),
+    ...repairNotes(groupId, offsets),
     ...warnings,
     ...deletedRecordNotes(partitions),
   ];

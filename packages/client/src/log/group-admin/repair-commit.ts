@@ -9,9 +9,9 @@ import { fetchOffsets, type GroupOffset } from "./queries.ts";
 
 /** If this process dies, the members get the topic back after this long. */
 const leaseMs = 3_000;
-const pollMs = 20;
+const pollMsMin = 20;
 /** How long the other partitions wait for one whose handler does not return. */
-const releaseMsMax = 10_000;
+const releaseMsMax = 60_000;
 const attemptsMax = 5;
 
 export interface RepairCommit {
@@ -38,14 +38,15 @@ export async function commitRepair(context: ClientContext, groupId: string, requ
     call((groups, limit) => groups.withholdTopic({ groupId, topicId, durationMs }, limit), within);
 
   async function untilReleased(): Promise<void> {
-    const endMs = clock.monotonicMs() + releaseMsMax;
+    const startMs = clock.monotonicMs();
     for (let busy = await withhold(leaseMs); busy.length > 0; busy = await withhold(leaseMs)) {
-      if (clock.monotonicMs() >= endMs) {
+      const waitedMs = clock.monotonicMs() - startMs;
+      if (waitedMs >= releaseMsMax) {
         const problem = `a member of group ${groupId} has not given up ${topic}-${busy[0]} in ${releaseMsMax / 1_000} s`;
-        const advice = `\`varve group desc ${groupId}\` shows what it waits for. Try again, or stop that member`;
+        const advice = `\`varve group desc ${groupId}\` shows what it waits for. If its handlers take that long, stop the group, repeat this, and start it again`;
         throw new ClusterError("REQUEST_TIMED_OUT", `nothing was changed, since ${problem}. ${advice}`);
       }
-      await sleep(clock, pollMs, signal);
+      await sleep(clock, Math.max(pollMsMin, waitedMs / 100), signal);
     }
   }
 

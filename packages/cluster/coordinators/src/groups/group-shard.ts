@@ -189,10 +189,10 @@ export class GroupShard {
   }
 
   withholdTopic(request: WithholdTopicRequest): Promise<readonly number[]> {
-    const { groupId, topicId, durationMs } = request;
+    const { groupId, topicId } = request;
     return this.#store.read((groups) => {
       const group = existingGroup(groups, groupId);
-      if (durationMs > 0) requireRepairable(group, this.#context(), this.#membership.memberWithoutRepairs(groupId));
+      requireRepairable(group, this.#context(), this.#membership.memberWithoutRepairs(groupId));
       this.#membership.withheld.set(request);
       return busyPartitions(group, topicId);
     });

@@ -1,0 +1,48 @@
+// A running consumer group as target. It gets no copies: `repair.ts` has it read the source's records again.
+
+import { ClusterError } from "@varve/client";
+import { sinkOffsetMetadata } from "@varve/client/tooling";
+import type { Context } from "../context.ts";
+import { ReplayError } from "../error.ts";
+import type { GroupTarget, ReplaySpec } from "../spec.ts";
+import type { Target } from "../targets/target.ts";
+
+export function groupTarget({ varve, signal }: Context, { group, newKeys }: GroupTarget, spec: ReplaySpec): Target {
+  const { topic } = spec;
+  if (spec.rate !== undefined || spec.speed !== undefined)
+    throw new ReplayError("invalid", "a repair has no rate or speed: the group handles its records at its own pace");
+  const reject = (problem: string) => new ReplayError("invalid", `group ${group} ${problem}`);
+  return {
+    label: `group ${group}`,
+    identity: `group ${group}${newKeys ? " with new keys" : ""}`,
+    async plan({ topicId }, saved) {
+      if (saved !== undefined) return { guarantee: "at least once", notes: [] };
+      const { members, pipeline } = await varve.admin.groups.describe(group, { signal }).catch((cause: unknown) => {
+        if (!(cause instanceof ClusterError && cause.code === "GROUP_ID_NOT_FOUND")) throw cause;
+        throw new ReplayError("not-found", `there is no group ${group}`, { cause });
+      });
+      if (pipeline !== undefined)
+        throw reject(
+          `is a pipeline with state, which would count the records twice; use \`varve group rebuild ${group}\``,
+        );
+      const offsets = await varve.admin.groups.offsets(group, { topics: [topic], signal });
+      if (offsets.length === 0)
+        throw new ReplayError("not-found", `group ${group} has no committed offsets for ${topic}`);
+      if (offsets.some(({ metadata }) => metadata === sinkOffsetMetadata))
+        throw reject(
+          "is a sink, whose positions are in its database; move it back with `rewindSink` of @varve/postgres",
+        );
+      await varve.admin.groups.checkRepair(group, topicId, { signal });
+      const notes = [
+        newKeys
+          ? "The selected records get new idempotency keys. The later ones keep theirs."
+          : "The records keep their idempotency keys, so a handler that deduplicates skips them; newKeys (--new-keys) changes that.",
+        members.length === 0
+          ? "The group has no members now. It handles the repair once it is started."
+          : "Deploy the fix first. In each partition, new records wait until its part of the repair is done.",
+      ];
+      return { guarantee: "at least once", notes };
+    },
+    open: () => Promise.reject(new TypeError("a repair writes no records")),
+  };
+}
