@@ -72,7 +72,8 @@ export async function planReplay<T extends TopicRef>(
   const { plan: prepared, range, saved } = await prepare(replay);
   // With the eras, a run detects that a failover or a restore has replaced records since the plan.
   const plan = { ...prepared, resolved: resolvedOf(range.eras === undefined ? await withEras(replay, range) : range) };
-  if ("group" in replay.spec.to) return withRepeats(replay, plan, await Repair.prepare(replay, range, saved?.step.state));
+  if ("group" in replay.spec.to)
+    return withRepeats(replay, plan, await Repair.prepare(replay, range, saved?.step.state));
   if (!options.countMatches) return plan;
   const { matches, warnings } = await countMatches(replay, range);
   return withWarnings({ ...plan, matches }, warnings);

@@ -84,9 +84,7 @@ export async function runReplay<T extends TopicRef>(
   const rejected = [...(saved?.rejected ?? [])];
   const warnings = [...(plan.warnings ?? [])];
   if (plan.status !== "finished" && repair !== undefined) {
-    const result = await repair.run(directory, options.onProgress);
-    Object.assign(counts, result.counts);
-    warnings.push(...result.warnings);
+    Object.assign(counts, await repair.run(directory, options.onProgress));
   } else if (plan.status !== "finished") {
     const frozen = range.eras === undefined ? await withEras(replay, range) : range;
     const sink = await target.open(range, saved?.step);

@@ -16,9 +16,9 @@ function start(stage: Stage, options: Partial<GroupOptions> = {}, work?: (record
     seen.push(record);
   });
   const stop = () => {
- run.close();
- return run;
-};
+    run.close();
+    return run;
+  };
   return { seen, stop, take: () => seen.splice(0).map(numberOf), [Symbol.asyncDispose]: stop };
 }
 
@@ -183,9 +183,9 @@ describe("a slow repair", () => {
   test("can be cancelled, and then completes only the keys that it has begun", () =>
     onStage(async (stage) => {
       await using billing = await interrupted(stage);
-      const following = stage.replay(repair);
+      const following = expect(stage.replay(repair)).rejects.toThrow("it was cancelled");
       const { dropped, remaining } = await cancelRepair(stage.varve, { topic: "orders", group: "billing" });
-      expect((await following).warnings).toEqual([expect.stringContaining("was cancelled")]);
+      await following;
       await caughtUp(stage);
       const begun = Array.from({ length: remaining }, (_, n) => n);
       expect(dropped).toBe(20 - 2 * remaining);

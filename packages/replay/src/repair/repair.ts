@@ -61,28 +61,32 @@ export class Repair {
     return this.#state.counts;
   }
 
-  /** Resolves when the group has finished the repair's records. An abort ends only the wait for that. */
+  /**
+   * Resolves when the group has finished the repair's records. An abort ends only the wait for that.
+   * @throws {ReplayError} "stale" if something else has ended the repair.
+   */
   async run(
     directory: Directory | undefined,
     onProgress: ((progress: ReplayProgress) => void) | undefined,
-  ): Promise<{ readonly counts: ReplayCounts; readonly warnings: readonly string[] }> {
+  ): Promise<ReplayCounts> {
     const { varve, signal } = this.#replay;
     const { group, newKeys = false } = this.#target;
     const { topic, topicId } = this.#range;
     if (this.#state.seekMs === undefined) {
-      await this.#save(directory, 0);
+      await this.#save(directory, false);
       const decide = async (offsets: readonly GroupOffset[]) =>
         (await this.#find(offsets)) ? this.#scan.commits(offsets, this.#state.id, newKeys) : [];
       if (this.#total > 0) await varve.admin.groups.commitRepair(group, { topic, topicId, decide, signal });
       this.#state = { ...this.#state, seekMs: await this.#lastSeekMs() };
-      await this.#save(directory, 0);
+      await this.#save(directory, false);
     }
-    const lastSeen = await this.#follow(onProgress);
-    const isCutShort = this.#total > 0 && (await this.#lastSeekMs()) > this.#state.seekMs!;
-    const warnings = isCutShort
-      ? [`The repair was cancelled, or group ${group} was moved, so the group may not have got all of its records.`]
-      : [];
-    return { counts: await this.#save(directory, isCutShort ? lastSeen : this.#total, warnings), warnings };
+    await this.#follow(onProgress);
+    if (this.#total > 0 && (await this.#lastSeekMs()) !== this.#state.seekMs)
+      throw new ReplayError(
+        "stale",
+        `the repair may be incomplete: it was cancelled, or group ${group} was moved or restored since`,
+      );
+    return this.#save(directory, true);
   }
 
   get #total(): number {
@@ -109,8 +113,8 @@ export class Repair {
     return true;
   }
 
-  /** Polls until no record of the repair is left. @returns how many were finished at the poll before that. */
-  async #follow(onProgress: ((progress: ReplayProgress) => void) | undefined): Promise<number> {
+  /** Polls until no record of the repair is left. */
+  async #follow(onProgress: ((progress: ReplayProgress) => void) | undefined): Promise<void> {
     const { varve, signal, onWait } = this.#replay;
     const { clock } = varve.raw.ports;
     const { group } = this.#target;
@@ -119,7 +123,7 @@ export class Repair {
     let [written, movedMs, before] = [0, startMs, Number.NaN];
     for (;;) {
       const remaining = Math.min(total, remainingRepeats(await this.#offsets(), this.#state.id));
-      if (remaining === 0) return written;
+      if (remaining === 0) return;
       const nowMs = clock.monotonicMs();
       if (Number.isNaN(before)) before = total - remaining;
       if (total - remaining !== written) movedMs = nowMs;
@@ -142,12 +146,11 @@ export class Repair {
     return entries.findLast(({ cause }) => cause === "seek")?.timeMs ?? 0;
   }
 
-  /** @param warnings given once the repair has ended. */
-  async #save(directory: Directory | undefined, written: number, warnings?: readonly string[]): Promise<ReplayCounts> {
+  async #save(directory: Directory | undefined, isFinished: boolean): Promise<ReplayCounts> {
     const { varve, specId, spec, target } = this.#replay;
     const range = this.#range;
     const isRead = this.#state.seekMs !== undefined;
-    const counts = countsOf(written);
+    const counts = countsOf(isFinished ? this.#total : 0);
     if (directory === undefined) return counts;
     await saveCheckpoint(varve, directory, {
       specId,
@@ -157,8 +160,7 @@ export class Repair {
       range,
       remaining: range.partitions.map((one) => (isRead ? { ...one, from: one.until } : one)),
       counts,
-      isFinished: warnings !== undefined,
-      warnings,
+      isFinished,
       step: { state: this.#state, chunks: [] },
     });
     return counts;

@@ -23,6 +23,7 @@ const groups: Script = async (context) => {
   const { cli, name } = context;
   await fillTopic(context);
   await cli(`consume ${name} --group ${name}`, { prints: allRecords });
+  await cli(`replay cancel ${name} --to-group ${name}`, { orFails: /is running no repair/, prints: /^$/ });
   await cli(`group seek ${name} --shift -1 --yes`);
   for (const command of ["describe", "lag", "why"]) await cli(`group ${command} ${name}`);
   await cli("group list", { prints: new RegExp(name) });

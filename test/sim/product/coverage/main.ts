@@ -6,7 +6,16 @@ import { runSeed } from "../../run-seed.ts";
 import { clientRows, nodeRows, outdatedReasons, uncalledRows } from "./rows.ts";
 
 /** These call what a client can. Add the workload or event that calls a new operation. */
-const clientFeatures = ["all-commands", "access-control", "monitoring", "pipeline", "work", "raw-jobs", "job-refs"];
+const clientFeatures = [
+  "all-commands",
+  "access-control",
+  "monitoring",
+  "pipeline",
+  "work",
+  "raw-jobs",
+  "job-refs",
+  "repair",
+];
 /** Whether a node calls a peer or itself depends on where the leaders are, so these take turns for several seeds. */
 const nodeFeatures = [
   ["three-nodes", "return", "groups", "purges", "mqtt-session", "bound-queue", "schedules"],

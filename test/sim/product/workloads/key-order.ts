@@ -7,13 +7,12 @@ import { MemoryFiles } from "../../../../packages/replay/test/memory-files.ts";
 import { KeyHistory, type KeyReader } from "../key-history.ts";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
 import { serveInstances } from "./instances.ts";
+import { asMembers } from "./members.ts";
 import { closeAtShutdown, createTopics, groupOptions, queuePolicy, removeAll } from "./resources.ts";
 
 const followerKinds = ["group", "run", "queue", "pipeline", "table"] as const;
 /** A partition's records are handled at this age, so that a key's later partition can be ahead of its former one. */
 const lagsMs = [2_500, 1_200, 0, 0, 1_200, 0, 0];
-/** The longest time for which a group's second member stays, or stays away. */
-const stayMsMax = 5_000;
 
 export const keyOrder: Workload = {
   name: "key-order",
@@ -149,19 +148,4 @@ function runOf(context: RunContext): WorkloadRun {
     },
     remove: (client) => removeAll(client, name),
   };
-}
-
-/** Runs two members of a group, of which one comes and goes a few times. */
-async function asMembers(client: Client, run: (member: Client) => Promise<void>): Promise<void> {
-  const { random, ports, signal } = client;
-  const wait = () => sleep(ports.clock, random.below(stayMsMax), signal).catch(() => {});
-  async function comeAndGo(): Promise<void> {
-    for (let visits = random.below(4); visits > 0 && !signal.aborted; visits -= 1) {
-      const leaving = new AbortController();
-      await Promise.all([run({ ...client, signal: leaving.signal }), wait().then(() => leaving.abort())]);
-      await wait();
-    }
-    if (!signal.aborted) await run(client);
-  }
-  await Promise.all([run(client), comeAndGo()]);
 }

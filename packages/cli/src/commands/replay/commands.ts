@@ -1,7 +1,7 @@
 // The `varve replay` branch of the command tree.
 
 import { type Command, command } from "../../definition/command.ts";
-import { connectionFlags, formatFlags, isolationFlags } from "../../definition/flag-tables.ts";
+import { connectionFlags, formatFlags, isolationFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { checkpointFlags, deliveryFlags, groupFlags, reportFlags, runFlags, stateFlags } from "./flags.ts";
 import { diffFlags, selectionFlags } from "./selection-flags.ts";
 
@@ -32,7 +32,7 @@ export const replayCommands: readonly Command[] = [
     path: "replay cancel",
     about: "Stop a group's repair; the keys that it has begun are still completed",
     arguments: [source],
-    flags: { ...formatFlags, ...connectionFlags, timeout: selectionFlags.timeout, ...groupFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...groupFlags },
     shared: ["format", "bootstrap", "timeout"],
     example: "replay cancel orders --to-group billing",
     load: () => import("./replay-cancel.ts"),

@@ -103,4 +103,8 @@ export const reportFlags = {
   },
 } as const;
 
-export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof stateFlags & typeof groupFlags & typeof deliveryFlags;
+export type PlanFlags = SelectionFlags &
+  typeof checkpointFlags &
+  typeof stateFlags &
+  typeof groupFlags &
+  typeof deliveryFlags;

@@ -3,18 +3,15 @@
 import { cancelRepair } from "@varve/replay";
 import { withCluster } from "../../connecting/connection.ts";
 import { type Invocation, UsageError } from "../../definition/command.ts";
-import type { connectionFlags, formatFlags } from "../../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { counted, grouped } from "../../terminal/table.ts";
 import { rethrow } from "./errors.ts";
 import type { groupFlags } from "./flags.ts";
-import type { selectionFlags } from "./selection-flags.ts";
 
-type Flags = typeof formatFlags & typeof connectionFlags & typeof groupFlags & Pick<typeof selectionFlags, "timeout">;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof groupFlags & typeof timeoutFlags;
 
-export async function run(
-  invocation: Invocation<Flags>,
-): Promise<number> {
+export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, signal, args } = invocation;
   const group = flags["to-group"];
   if (!group) throw new UsageError(["give --to-group; Ctrl-C stops a replay to any other target"]);
