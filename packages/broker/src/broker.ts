@@ -69,7 +69,7 @@ import { FilePublisher } from "./settings/file-publisher.ts";
 import { reserveBlockCache } from "./tiering/block-cache.ts";
 import { restoreApi } from "./tiering/restore-api.ts";
 import { Tiering } from "./tiering/tiering.ts";
-import { TimestampIndex } from "./time-index/timestamp-index.ts";
+import { TimestampIndex } from "./timestamp-index.ts";
 import { createTransactions, type Transactions } from "./transactions/transactions.ts";
 import { brokerView } from "./view/broker-view.ts";
 import { monitorWaits } from "./waits/wait-monitor.ts";

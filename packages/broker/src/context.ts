@@ -20,7 +20,7 @@ import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import type { Partitions } from "./partitions.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Tiering } from "./tiering/tiering.ts";
-import type { TimestampIndex } from "./time-index/timestamp-index.ts";
+import type { TimestampIndex } from "./timestamp-index.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
 import type { ClientRedirects } from "./view/client-redirects.ts";
 import type { ViewMonitor } from "./view/view-monitor.ts";

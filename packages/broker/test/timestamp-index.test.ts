@@ -2,7 +2,7 @@
 
 import type { PartitionId, TopicId } from "@varve/model";
 import { expect, test } from "vitest";
-import { TimestampIndex } from "../src/time-index/timestamp-index.ts";
+import { TimestampIndex } from "../src/timestamp-index.ts";
 
 const idOf = (partition: number): PartitionId => ({ topicId: "orders" as TopicId, partition });
 const blockAt = (at: number) => ({ from: 10 * at, until: 10 * at + 10, minMs: at, maxMs: at + 1 });

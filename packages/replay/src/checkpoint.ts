@@ -53,6 +53,8 @@ interface Header extends Omit<Checkpoint, "step"> {
   readonly version: number;
   /** The name of the source topic, if the step omits records. `range.topic` is then `releaseBarrier`. */
   readonly reducedFrom?: string;
+  /** The same if the range has a `timeRange`, which an older release would ignore. */
+  readonly timedFrom?: string;
   readonly target: unknown;
   readonly chunks: readonly { readonly length: number; readonly crc: number }[];
 }
@@ -94,9 +96,9 @@ export async function stageCheckpoint(
     length: chunk.length,
     crc: step.checksums?.[at] ?? varve.raw.ports.compression.crc32c(chunk),
   }));
-  const barrier = step.needsSource && {
+  const barrier = (step.needsSource || rest.range.timeRange) && {
     range: { ...rest.range, topic: releaseBarrier },
-    reducedFrom: rest.range.topic,
+    [step.needsSource ? "reducedFrom" : "timedFrom"]: rest.range.topic,
   };
   const header = JSON.stringify({
     version: formatVersion,
@@ -171,7 +173,7 @@ async function readCheckpoint(
   let position = bytes.indexOf(newline, bytes.indexOf(newline) + 1) + 1;
   const [hash, header = ""] = new TextDecoder().decode(bytes.subarray(0, position)).split("\n");
   if (hash !== String(new Hash().text(header).value)) throw unusable("is corrupt");
-  const { version, reducedFrom, target, chunks: entries, ...rest } = JSON.parse(header) as Header;
+  const { version, reducedFrom, timedFrom, target, chunks: entries, ...rest } = JSON.parse(header) as Header;
   if (version !== formatVersion) throw unusable("was written by a newer version of Varve");
   const chunks = entries.map(({ length, crc }) => {
     const chunk = bytes.subarray(position, position + length);
@@ -180,6 +182,7 @@ async function readCheckpoint(
     return chunk;
   });
   const step = { state: target, chunks };
-  if (reducedFrom === undefined) return { ...rest, step };
+  if (reducedFrom === undefined)
+    return { ...rest, range: { ...rest.range, topic: timedFrom ?? rest.range.topic }, step };
   return { ...rest, range: { ...rest.range, topic: reducedFrom }, step: { ...step, needsSource: true } };
 }

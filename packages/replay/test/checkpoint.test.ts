@@ -17,7 +17,7 @@ function openState() {
   onTestFinished(() => rmSync(path, { recursive: true }));
   const directory = nodePorts.makeDirectory(path);
   async function stage(state, bytes = largeBytes) {
-    const checkpoint = { step: { state, chunks: [new Uint8Array(bytes).fill(state)] } };
+    const checkpoint = { range: { topic: "orders" }, step: { state, chunks: [new Uint8Array(bytes).fill(state)] } };
     await stageCheckpoint(varve, directory, checkpoint);
     return checkpoint;
   }

@@ -19,8 +19,8 @@ import type { BrokerContext } from "../context.ts";
 import { unknownEndFailure } from "../local-logs/unknown-end.ts";
 import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
-import { newScanBudget, type ScanBudget, scanTimes } from "../time-index/time-scan.ts";
 import { readableEnd } from "./readable-end.ts";
+import { newScanBudget, type ScanBudget, scanTimes } from "./time-scan.ts";
 
 /** A partition that this broker leads, and its end offset when an offset lookup began. */
 interface SearchScope {

@@ -7,7 +7,7 @@ import { attributesOf, batchSize, isControl, RecordReader } from "@varve/record"
 import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "../local-logs/unreadable.ts";
-import type { Block } from "./timestamp-index.ts";
+import type { Block } from "../timestamp-index.ts";
 
 /** What the scans of one request may still read. The client continues them in its next request. */
 export interface ScanBudget {
