@@ -183,6 +183,7 @@ describe("group", () => {
     expect((await cli("group rebuild count --yes")).code).toBe(0);
     expect((await cli("group seek count --undo --yes")).err).toContain("cannot be undone");
     expect(await count()).toBe(2);
+    await client.admin.groups.delete("count");
   });
 
   test("the JSON of a seek to another group has the same fields as that of any seek", async () => {
