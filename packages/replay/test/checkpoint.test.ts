@@ -75,6 +75,7 @@ test.each(["kill", "power failure", "power failure that keeps unsynced writes"])
   "large steps survive a %s at every disk operation",
   async (fault) => {
     const steps = [0, 1_048_700, 1_048_600, 1_048_800, 0].map((bytes, state) => ({
+      range: { topic: "orders" },
       step: { state, chunks: [new Uint8Array(bytes).fill(state)] },
     }));
     let interruptedSwaps = 0;
