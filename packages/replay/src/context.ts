@@ -34,6 +34,8 @@ export interface ReplayOptions {
   readonly signal?: AbortSignal | undefined;
   /** Replaces the file system and HTTP client that a replay uses, for a simulation. */
   readonly ports?: ReplayPorts | undefined;
+  /** Lowers the number of keys and runs of offsets that a repair may hold in memory, for a server. */
+  readonly repairSizeMax?: number | undefined;
   /** Replaces `compileFilter`, for a server that limits the cost of its callers' filters. */
   readonly compileFilter?: ((expression: string) => Promise<RecordFilter>) | undefined;
 }

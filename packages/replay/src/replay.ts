@@ -17,7 +17,7 @@ import { outputTarget } from "./targets/json-lines.ts";
 import type { Target } from "./targets/target.ts";
 import { topicTarget } from "./targets/topic.ts";
 
-export interface Replay extends StateLookup, StateLocation {
+export interface Replay extends StateLookup, StateLocation, Pick<ReplayOptions, "repairSizeMax"> {
   readonly filter: SelectionFilter | undefined;
 }
 
@@ -38,7 +38,16 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   if (spec.isolation !== undefined && spec.isolation !== "read-committed") identity.push(spec.isolation);
   if (spec.handledBy !== undefined) identity.push({ group: spec.handledBy });
   const idOf = (parts: readonly unknown[]) => new Hash().text(JSON.stringify(parts)).value.toString(16);
-  const replay = { ...context, spec, ports, source, filter, target, specId: idOf(identity) };
+  const replay = {
+    ...context,
+    repairSizeMax: options.repairSizeMax,
+    spec,
+    ports,
+    source,
+    filter,
+    target,
+    specId: idOf(identity),
+  };
   return { ...replay, ...(await locateState(replay, idOf([clusterId, ...identity]))) };
 }
 

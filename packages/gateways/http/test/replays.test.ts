@@ -181,3 +181,22 @@ test("a restart ends and forgets a replay, and keeps what it wrote", async () =>
     .toMatchObject({ status: 404, advice: expect.stringContaining("restart") });
   expect((await call("GET /v1/topics/partial/records")).json.records).toHaveLength(1);
 });
+
+test("a group as target is repaired, and a cancel reaches the group", async () => {
+  const read = () => Array.fromAsync(varve.consume("orders", { group: "billing", from: "earliest", until: "end" }));
+  await read();
+  const spec = { topic: "orders", to: { group: "billing" }, filter: "value.id < 3" };
+  const { json: plan } = await call("POST /v1/replays/plan", spec);
+  expect(plan.repeats).toEqual({ selected: 3, later: 0 });
+  const start = async (body) => {
+    const { json } = await call("POST /v1/replays", body);
+    await expect.poll(async () => (await varve.admin.groups.lag("billing")).lag, patiently).toBe(3);
+    return json.id;
+  };
+  expect((await call(`POST /v1/replays/${await start(spec)}/cancel`)).json.state).toBe("cancelled");
+  expect(await read()).toEqual([]);
+  const id = await start({ ...spec, plan });
+  expect((await read()).map((record) => record.json().id).sort()).toEqual([0, 1, 2]);
+  await expect.poll(() => runOf(call, id), patiently).toMatchObject({ state: "finished" });
+  expect((await call("POST /v1/replays", { ...spec, to: { group: "billing", topic: "copy" } })).status).toBe(400);
+});

@@ -37,9 +37,18 @@ export type ReplayRange = Static<typeof replayRangeSchema>;
 export const replayRangeSchema = object({ topic: topicName }, rangeOptions);
 
 const positive = (description: string) => number(description, { minimum: 0.001, maximum: 1e9 });
-const target = object({
-  topic: { ...topicName, description: "Created like the source if it is missing.", examples: ["orders-copy"] },
-});
+const target = {
+  ...object(
+    {},
+    {
+      topic: { ...topicName, description: "Created like the source if it is missing.", examples: ["orders-copy"] },
+      group: { ...groupId, description: "Handles the records again, with the later records of their keys." },
+      newKeys: boolean("With a group: gives the selected records new idempotency keys."),
+    },
+  ),
+  description: "Either a topic or a group.",
+  examples: [{ topic: "orders-copy" }],
+};
 
 const requestOptions = {
   ...rangeOptions,
@@ -71,6 +80,10 @@ export const replayPlanSchema = object(
     fromMs: integer("The time that `from` stands for, if it is a time."),
     untilMs: integer("The time that `until` stands for, if it is a time."),
     matches: integer("With `countMatches`: the records that a run writes."),
+    repeats: object({
+      selected: integer("With a group: the selected records that it has finished."),
+      later: integer("The later records of their keys, which it gets again too."),
+    }),
   },
 );
 

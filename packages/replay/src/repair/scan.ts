@@ -3,14 +3,14 @@
 import type { ConsumerRecord, GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, OffsetSet, type RepairCommit } from "@varve/client/tooling";
 import type { Growth } from "@varve/model";
-import type { Context } from "../context.ts";
+import type { Context, ReplayOptions } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { Hash } from "../hash.ts";
 import { type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
 
-/** Bounds the memory for the keys, and with them that for the offsets that begin each key's records. */
-const keysMax = 2_000_000;
+/** The most keys and runs of offsets together, which take about 100 bytes each. */
+const defaultSizeMax = 2_000_000;
 
 /** The records that a group has finished, and gets again. */
 export interface RepairCounts {
@@ -19,6 +19,7 @@ export interface RepairCounts {
   readonly later: number;
 }
 
+type ScanContext = Context & Pick<ReplayOptions, "repairSizeMax">;
 type IsSelected = (record: ConsumerRecord, readMs: number) => boolean | Promise<boolean>;
 
 /** What the scan has found in one partition. */
@@ -36,14 +37,14 @@ class Found {
 }
 
 export class RepairScan {
-  readonly #context: Context;
+  readonly #context: ScanContext;
   readonly #range: TopicRange;
   readonly #isSelected: IsSelected;
   readonly #found = new Map<number, Found>();
   readonly #keys = new Set<number>();
 
   /** @param isSelected is called for the records in `range`. */
-  constructor(context: Context, range: TopicRange, isSelected: IsSelected) {
+  constructor(context: ScanContext, range: TopicRange, isSelected: IsSelected) {
     this.#context = context;
     this.#range = range;
     this.#isSelected = isSelected;
@@ -76,7 +77,19 @@ export class RepairScan {
       }
       found.leaderEpoch = Math.max(found.leaderEpoch, records.leaderEpoch ?? 0);
       found.next = nextOffset;
+      this.#checkSize();
     }
+  }
+
+  #checkSize(): void {
+    let size = this.#keys.size;
+    for (const { all, selected, firsts } of this.#found.values())
+      size += all.ranges.length + selected.ranges.length + firsts.ranges.length;
+    if (size > (this.#context.repairSizeMax ?? defaultSizeMax))
+      throw new ReplayError(
+        "invalid",
+        "the repair has too many keys or scattered records; repair a shorter range at a time",
+      );
   }
 
   /** Counts what a repair from these offsets would repeat. The scan must have advanced to them. */
@@ -118,8 +131,7 @@ export class RepairScan {
     if (isSelected) found.selected.add(offset, offset + 1);
     if (isFollowing) return;
     found.firsts.add(offset, offset + 1);
-    if (hash !== undefined && this.#keys.add(hash).size > keysMax)
-      throw new ReplayError("invalid", `a repair covers at most ${keysMax} keys; repair a shorter range at a time`);
+    if (hash !== undefined) this.#keys.add(hash);
   }
 }
 

@@ -23,7 +23,7 @@ export function planSummary(plan: ReplayPlan): string {
     ...(repeats === undefined
       ? []
       : [
-          `Repeats     ${counted(repeats.selected, "selected record")}, and ${grouped(repeats.later)} later ones of their keys`,
+          `Repeats     ${counted(repeats.selected, "selected record")}, and ${counted(repeats.later, "later record")} of their keys`,
         ]),
     `Delivery    ${guarantee}`,
     ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),

@@ -198,6 +198,27 @@ test("a replay runs the plan on screen, with its count of matches", async () => 
   expect(await screen.figure("Written")).toBe("4");
 });
 
+test("a running group is repaired", async () => {
+  await varve.admin.createTopic({ name: "invoices", partitions: 1 });
+  await varve.send(
+    "invoices",
+    ["a", "b", "a"].map((key) => ({ key, value: "{}" })),
+  );
+  const offsets = [];
+  const options = { group: "invoicing", from: "earliest" } as const;
+  const run = varve.run("invoices", options, ({ offset }) => void offsets.push(offset));
+  await expect.poll(async () => (await varve.admin.groups.offsets("invoicing"))[0]?.offset, patience).toBe(3);
+  const screen = await open("/replay?source=invoices&group=invoicing&filter=offset == 0");
+  await screen.click("Plan");
+  await screen.sees("Plan: 1 selected record and 1 later record to group invoicing");
+  await screen.screenshot("replay-repair");
+  await screen.click("Run replay");
+  await screen.sees("finished");
+  expect(offsets).toEqual([0, 1, 2, 0, 2]);
+  run.close();
+  await run;
+});
+
 test("a slow replay shows its progress and is stopped", async () => {
   const screen = await open("/replay?source=orders&target=orders.slow&rate=5");
   await screen.click("Plan");

@@ -3,7 +3,7 @@
 
 import { compileBoundedFilter } from "@varve/gateway";
 import { ClusterError, uuidToText } from "@varve/model";
-import { type ReplayPlan, type ReplayProgress, type ReplaySpec, runReplay } from "@varve/replay";
+import { type ReplayOptions, type ReplayPlan, type ReplayProgress, type ReplaySpec, runReplay } from "@varve/replay";
 import type { Problem, ReplayRequest } from "@varve/rest-api";
 import { formatAddress, plaintextConnection } from "@varve/runtime";
 import type { Principal } from "@varve/security";
@@ -31,6 +31,9 @@ export interface Run {
   warnings?: readonly string[] | undefined;
   error?: Problem;
 }
+
+/** Bounds what one caller's replay costs this node. */
+export const replayLimits: ReplayOptions = { compileFilter: compileBoundedFilter, repairSizeMax: 200_000 };
 
 const cancellation = new ClusterError("INVALID_REQUEST", "the replay was cancelled");
 
@@ -155,7 +158,7 @@ export class ReplayRuns {
     using lease = await gateway.acquire(owner);
     const { filterWarning, warnings } = await runReplay(lease.varve, spec, {
       signal: stop.signal,
-      compileFilter: compileBoundedFilter,
+      ...replayLimits,
       onPlan: (plan) => {
         this.#rejectRepeat(plan, spec.plan !== undefined);
         run.plan = plan;

@@ -33,7 +33,8 @@ export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): S
 const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number, code: ErrorCode, advice: string] } = {
   "not-found": [404, "GROUP_ID_NOT_FOUND", "GET /v1/groups lists the groups with their topics."],
   expired: [409, "OFFSET_OUT_OF_RANGE", "Set skipExpired to continue with the records that are left."],
-  stale: [409, "INCONSISTENT_TOPIC_ID", "Start again with the new topic."],
+  locked: [409, "DUPLICATE_RESOURCE", "Nothing was changed."],
+  stale: [409, "INCONSISTENT_TOPIC_ID", "Start the replay again."],
   "outdated-plan": [409, "INCONSISTENT_TOPIC_ID", "Make a new plan. Nothing was changed."],
   rejected: [400, "INVALID_RECORD", "Change the target's settings, or leave the record out with a filter."],
 };

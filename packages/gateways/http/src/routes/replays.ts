@@ -1,7 +1,6 @@
-// /v1/replays: plan, start, follow and cancel replays. The only target is a topic.
+// /v1/replays: plan, start, follow and cancel replays. The target is a topic or a group.
 
-import { compileBoundedFilter } from "@varve/gateway";
-import { type Bound, planReplay, type ReplaySpec } from "@varve/replay";
+import { type Bound, cancelRepair, planReplay, ReplayError, type ReplaySpec } from "@varve/replay";
 import {
   array,
   object,
@@ -19,7 +18,7 @@ import { requirePermission } from "../admin/permissions.ts";
 import type { App, AppContext } from "../context.ts";
 import { HttpError } from "../problem.ts";
 import { describePlan, parsePlan } from "../replays/plans.ts";
-import { ReplayRuns, type Run } from "../replays/runs.ts";
+import { ReplayRuns, type Run, replayLimits } from "../replays/runs.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 
 const tags = ["replay"];
@@ -30,17 +29,15 @@ export function replayRoutes(app: App, context: AppContext): void {
   const runs = new ReplayRuns(context);
   const counts = new LongRequests("count", "Count a shorter range, or use `varve replay plan --count`.");
 
-  function toSpec(caller: Caller, { to: { topic }, rate, speed, ...selection }: ReplayRequest): ReplaySpec {
-    // A run would create the target before a broker denies these.
-    for (const operation of ["write", "describe-configs"] as const)
-      requirePermission(caller, operation, { type: "topic", name: topic });
+  function toSpec(caller: Caller, { to, rate, speed, ...selection }: ReplayRequest): ReplaySpec {
+    const target = toTarget(caller, to);
     const parsed = toSelection(caller, selection, ports.clock.wallMs());
     // A relative time stays relative, so that the same request names the same replay later.
     const [from, until] = (["from", "until"] as const).map((name) => {
       const given = selection[name];
       return typeof given === "string" && /^(-|now$)/.test(given) ? (given as Bound) : parsed[name];
     });
-    return { ...parsed, from, until, to: { topic }, rate, speed };
+    return { ...parsed, from, until, to: target, rate, speed };
   }
 
   function find({ principal }: Caller, id: string): Run {
@@ -82,10 +79,11 @@ export function replayRoutes(app: App, context: AppContext): void {
     },
     async ({ caller, body: { countMatches, ...request } }) => {
       const [spec, varve] = [toSpec(caller, request), await caller.client()];
-      const plan = (signal: AbortSignal) =>
-        planReplay(varve, spec, { compileFilter: compileBoundedFilter, countMatches, signal });
+      const plan = (signal: AbortSignal) => planReplay(varve, spec, { ...replayLimits, countMatches, signal });
       return describePlan(
-        await (countMatches ? counts.run(caller, plan) : plan(caller.signal)).catch(rethrowAsProblem),
+        await (countMatches || "group" in spec.to ? counts.run(caller, plan) : plan(caller.signal)).catch(
+          rethrowAsProblem,
+        ),
       );
     },
   );
@@ -95,7 +93,7 @@ export function replayRoutes(app: App, context: AppContext): void {
     {
       schema: {
         operationId: "startReplay",
-        summary: "Start copying a range into a topic; a restart of this node ends the replay",
+        summary: "Start copying a range into a topic, or repairing a group; a restart of this node ends a copy",
         tags,
         body: replayStartSchema,
         response: responses({ 202: replayRunSchema }),
@@ -150,8 +148,28 @@ export function replayRoutes(app: App, context: AppContext): void {
     },
     async ({ caller, params: { id } }) => {
       const run = find(caller, id);
+      const { topic, to } = run.request;
+      const group = run.state === "running" ? to.group : undefined;
       await runs.cancel(run);
+      if (group !== undefined)
+        await cancelRepair(await caller.client(), { topic, group }, { signal: caller.signal }).catch(
+          (error: unknown) => {
+            if (!(error instanceof ReplayError && error.kind === "not-found")) rethrowAsProblem(error);
+          },
+        );
       return describe(run);
     },
   );
+}
+
+function toTarget(caller: Caller, { topic, group, newKeys }: ReplayRequest["to"]): ReplaySpec["to"] {
+  if (group !== undefined && topic === undefined) return { group, newKeys };
+  if (topic === undefined || group !== undefined || newKeys)
+    throw new HttpError(400, "INVALID_REQUEST", "to needs either a topic or a group", {
+      advice: "newKeys needs a group.",
+    });
+  // A run would create the target before a broker denies these.
+  for (const operation of ["write", "describe-configs"] as const)
+    requirePermission(caller, operation, { type: "topic", name: topic });
+  return { topic };
 }

@@ -22,11 +22,23 @@ export function selectionFlags({
   };
 }
 
+export function targetName({ to }: ReplayRequest): string {
+  return to.topic ?? `group ${to.group}`;
+}
+
 /** Builds the CLI command for a replay. Without `--yes`, the command only prints the plan. */
 export function replayCommand(spec: ReplayRequest, yes: boolean): Command {
   return {
     path: "replay run",
     args: [spec.topic],
-    flags: { ...selectionFlags(spec), "to-topic": spec.to.topic, rate: spec.rate, speed: spec.speed, yes },
+    flags: {
+      ...selectionFlags(spec),
+      "to-topic": spec.to.topic,
+      "to-group": spec.to.group,
+      "new-keys": spec.to.newKeys,
+      rate: spec.rate,
+      speed: spec.speed,
+      yes,
+    },
   };
 }

@@ -1,4 +1,4 @@
-// Plans a replay into a topic, and starts it once the user has seen the plan.
+// Plans a replay into a topic or a group, and starts it once the user has seen the plan.
 
 import type { ReplayPlan, ReplayRequest, ReplayRun } from "@varve/rest-api";
 import { useState } from "preact/hooks";
@@ -7,17 +7,19 @@ import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { navigate } from "../shell/router.ts";
 import { plural } from "../text/format.ts";
-import { optionalNumber, TextField } from "../ui/controls.tsx";
+import { optionalNumber, Segmented, TextField } from "../ui/controls.tsx";
 import { Card } from "../ui/page.tsx";
 import { Notes, ProblemNotice } from "../ui/states.tsx";
-import { replayCommand } from "./commands.ts";
+import { replayCommand, targetName } from "./commands.ts";
 import { PlanScope, PlanTable } from "./plan-table.tsx";
 import { SelectionForm, useSelection } from "./selection-form.tsx";
 
 export function NewReplay() {
   const form = useSelection();
   const { fields, bind, selection } = form;
-  const spec: ReplayRequest = { ...selection, to: { topic: fields.target }, rate: optionalNumber(fields.rate) };
+  const newKeys = (fields.group !== "" && fields.keys === "Renew") || undefined;
+  const to = { topic: fields.target || undefined, group: fields.group || undefined, newKeys };
+  const spec: ReplayRequest = { ...selection, to, rate: to.group ? undefined : optionalNumber(fields.rate) };
   const [planned, setPlanned] = useState<{ fields: object; plan: ReplayPlan }>();
   const plan = planned?.fields === fields ? planned.plan : undefined;
   const makePlan = async (countMatches: boolean) =>
@@ -27,12 +29,22 @@ export function NewReplay() {
       <SelectionForm
         form={form}
         targetHint="Created like the source if it is missing."
+        targets={
+          <TextField label="Or target group" hint="Handles the records again while it runs." {...bind("group")} />
+        }
         submitLabel="Plan"
         action={useAction()}
         command={() => replayCommand(spec, plan !== undefined)}
         onSubmit={() => makePlan(false)}
       >
-        <TextField label="Records per second" type="number" placeholder="No limit" {...bind("rate")} />
+        {fields.group === "" ? (
+          <TextField label="Records per second" type="number" placeholder="No limit" {...bind("rate")} />
+        ) : (
+          <div class="field">
+            <span>Idempotency keys</span>
+            <Segmented label="Idempotency keys" options={["Keep", "Renew"]} {...bind("keys")} />
+          </div>
+        )}
       </SelectionForm>
       {plan && <Plan spec={spec} plan={plan} onCount={() => makePlan(true)} />}
     </>
@@ -47,10 +59,13 @@ function Plan({ spec, plan, onCount }: { spec: ReplayRequest; plan: ReplayPlan; 
   const notes = plan.notes.map((note) =>
     note.replace(/^\S+/, (word) => (word === spec.topic || word === spec.to.topic ? `\`${word}\`` : word)),
   );
+  const { repeats } = plan;
+  const repeated =
+    repeats && `${plural(repeats.selected, "selected record")} and ${plural(repeats.later, "later record")}`;
   const size = plan.matches === undefined ? `up to ${plural(plan.total, "record")}` : plural(plan.matches, "record");
   const buttons = (
     <>
-      {plan.matches === undefined && (
+      {(plan.matches ?? repeats) === undefined && (
         <button type="button" aria-busy={action.isBusy} onClick={() => action.run(onCount)}>
           Count matches
         </button>
@@ -71,7 +86,7 @@ function Plan({ spec, plan, onCount }: { spec: ReplayRequest; plan: ReplayPlan; 
       <Notes notes={notes} />
       <ProblemNotice problem={action.problem} />
       <PlanScope plan={plan} />
-      <Card title={`Plan: ${size} to ${spec.to.topic}`} actions={buttons}>
+      <Card title={`Plan: ${repeated ?? size} to ${targetName(spec)}`} actions={buttons}>
         <PlanTable plan={plan} />
       </Card>
     </>

@@ -7,6 +7,7 @@ import { Card, PageHeader, Tabs } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 import { Time } from "../ui/time.tsx";
+import { targetName } from "./commands.ts";
 import { Compare } from "./compare.tsx";
 import { NewReplay } from "./new-replay.tsx";
 import { RunProgress, RunState } from "./run-screen.tsx";
@@ -27,7 +28,7 @@ export function ReplayScreen({ tab }: { tab: string | undefined }) {
 const columns = [
   column<ReplayRun>("Replay", ({ id, spec }) => (
     <a href={url`#/replay/runs/${id}`}>
-      {spec.topic} → {spec.to.topic}
+      {spec.topic} → {targetName(spec)}
     </a>
   )),
   column<ReplayRun>("State", (run) => <RunState run={run} />),

@@ -10,7 +10,7 @@ import { count, duration } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
 import { Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
-import { replayCommand } from "./commands.ts";
+import { replayCommand, targetName } from "./commands.ts";
 import { PlanScope, PlanTable } from "./plan-table.tsx";
 
 const progressMs = 500;
@@ -33,7 +33,7 @@ export function RunScreen({ id }: { id: string }) {
   return (
     <>
       <PageHeader
-        title={run ? `${run.spec.topic} → ${run.spec.to.topic}` : "Run"}
+        title={run ? `${run.spec.topic} → ${targetName(run.spec)}` : "Run"}
         parent="Replay"
         badge={run && <RunState run={run} />}
       >
@@ -47,7 +47,7 @@ export function RunScreen({ id }: { id: string }) {
             Stop replay
           </button>
         )}
-        {run && hasEnded && (
+        {run?.spec.to.topic && hasEnded && (
           <a class="button primary" href={diffLink(run)}>
             Diff with source
           </a>

@@ -13,13 +13,24 @@ import { withZone } from "../ui/time.tsx";
 
 /** Holds the fields that select the records of a replay, prefilled from the URL's parameters. */
 export function useSelection() {
-  const { source = "", target = "", from = "", until = "", filter = "", rate = "" } = useRoute().query;
-  const [fields, bind] = useFields({ source, target, from, until, filter, rate });
+  const {
+    source = "",
+    target = "",
+    from = "",
+    until = "",
+    filter = "",
+    rate = "",
+    group = "",
+    handledBy = "",
+    keys = "Keep",
+  } = useRoute().query;
+  const [fields, bind] = useFields({ source, target, from, until, filter, rate, group, handledBy, keys });
   const given = (text: string) => text.trim() || undefined;
   const selection: ReplayRange = {
     topic: fields.source,
     from: given(withZone(fields.from)),
     until: given(withZone(fields.until)),
+    handledBy: given(fields.handledBy),
     filter: given(fields.filter),
   };
   return { fields, bind, selection };
@@ -30,6 +41,8 @@ interface SelectionFormProps {
   readonly targetHint: string;
   readonly submitLabel: string;
   readonly action: Action;
+  /** The fields of other targets than a topic. */
+  readonly targets?: ComponentChildren;
   /** Additional fields to show in the form. */
   readonly children?: ComponentChildren;
   command(): Command;
@@ -41,6 +54,7 @@ export function SelectionForm({
   targetHint,
   submitLabel,
   action,
+  targets,
   children,
   command,
   onSubmit,
@@ -53,11 +67,19 @@ export function SelectionForm({
     <Form class="card padded stack" onSubmit={submit}>
       <div class="fields">
         <TextField label="Source topic" required {...bind("source")} />
-        <TextField label="Target topic" required hint={targetHint} {...bind("target")} />
+        <TextField label="Target topic" required={!targets} hint={targetHint} {...bind("target")} />
+        {targets}
       </div>
       <div class="fields">
         <TextField label="From" placeholder="start" hint={positionHint()} {...bind("from")} />
         <TextField label="Until" placeholder="end" {...bind("until")} />
+        {targets && (
+          <TextField
+            label="Handled by"
+            hint="The times then mean when this group handled the records."
+            {...bind("handledBy")}
+          />
+        )}
       </div>
       <div class="fields">
         <TextField label="Filter (CEL)" placeholder={filterExample} {...bind("filter")} />
