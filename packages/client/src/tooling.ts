@@ -10,6 +10,7 @@ export {
   retryBounds,
   runBounds,
 } from "./base/options/options.ts";
+export { finishedOffsetsOf, remainingRepeats } from "./base/records/finished-set.ts";
 export { OffsetSet } from "./base/records/offset-set.ts";
 export { forEachDecoded } from "./facade/decode-batch.ts";
 export { requestBounds } from "./jobs/request-reply/request-protocol.ts";
@@ -17,7 +18,6 @@ export { workBounds } from "./jobs/settings/work-options.ts";
 export { healthProblems, healthWarnings } from "./log/admin/health-problems.ts";
 export { isSplitFrom } from "./log/admin/mirror-admin.ts";
 export { assignmentText } from "./log/group-admin/assignment-text.ts";
-export { finishedOffsetsOf, remainingRepeats } from "./log/group-admin/finished-set.ts";
 export { rebalanceNotes } from "./log/group-admin/rebalance-notes.ts";
 export type { RepairCommit } from "./log/group-admin/repair-commit.ts";
 export { decodedJson, decodedSize } from "./log/schemas/record-decoder.ts";

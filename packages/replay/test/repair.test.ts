@@ -230,3 +230,41 @@ test("a group that cannot be repaired is rejected with what to do instead", () =
     await expect(stage.replay(repair)).rejects.toThrow("rewindSink");
     await expect(stage.replay({ ...repair, rate: 5 })).rejects.toThrow("no rate");
   }));
+
+test("a pipeline keeps to the repair's records when a transaction is aborted", () =>
+  onStage(async (stage) => {
+    const { varve } = stage;
+    await stage.create("orders", mixed, { partitions: 1 });
+    await varve.admin.createTopic({ name: "out" });
+    let failures = 0;
+    const options = { id: "billing", topics: "orders", from: "earliest", onError() {} } as const;
+    const pipeline = varve.pipeline(options, (record, tx) => {
+      void tx.send("out", { value: record.value });
+      if (numberOf(record) === 3 && failures-- > 0) throw new Error("once");
+    });
+    await caughtUp(stage);
+    failures = 1;
+    await stage.replay(repair);
+    pipeline.close();
+    await pipeline;
+    expect(failures).toBeLessThan(0);
+    expect((await recordsOf(varve, "out")).map(numberOf)).toEqual([0, 1, 2, 3, 4, 5, 1, 3, 4]);
+  }));
+
+test("after a member's own seek, the next member skips nothing", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", [order("a", 0, true), order("b", 1), order("b", 2), order("c", 3, true)], {
+      partitions: 1,
+    });
+    const consume = () => stage.varve.consume("orders", { group: "billing", from: "earliest", until: "end" });
+    await Array.fromAsync(consume());
+    const running = stage.replay(repair);
+    await sleep(stage, 1_000);
+    const seeking = consume();
+    for await (const { offset } of seeking) {
+      if (offset === 0) await seeking.seek(0, 1);
+      else seeking.close();
+    }
+    expect((await Array.fromAsync(consume())).map(numberOf)).toEqual([2, 3]);
+    await running;
+  }));

@@ -142,6 +142,11 @@ export interface OffsetCommit {
    * have members, but none may hold the partition.
    */
   readonly repair?: PartitionRepair | undefined;
+  /**
+   * The repair that the committing member applies. Any other commit ends a running repair, since its sender may have
+   * repeated a key's old record, whose newer one the next member would skip.
+   */
+  readonly repairId?: string | undefined;
 }
 
 export interface CommitOffsetsRequest {
@@ -376,6 +381,7 @@ export interface GroupApi {
   skipRecord(record: RecordToSkip, signal: AbortSignal): Promise<void>;
   /**
    * Revokes a topic's partitions from the group's members for a while. A change of coordinator ends that early.
+   * While another of the group's topics is withheld, it changes nothing.
    * @returns the partitions that a member or an open transaction still holds.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND; UNSUPPORTED_VERSION if a node or a member cannot apply a repair.
    */

@@ -9,7 +9,7 @@ export const withholdMsMax = 10_000;
 
 /**
  * One partition's part of a repair: a seek back whose commit marks the other records as finished. Only the SDK reads
- * its sets of offsets. It ends when the group commits `until`, and with any other seek.
+ * its sets of offsets. It ends when the group commits `until`, and with a commit that does not name it.
  */
 export interface PartitionRepair {
   readonly id: string;
@@ -29,6 +29,6 @@ export interface PartitionRepair {
 export interface WithholdTopicRequest {
   readonly groupId: string;
   readonly topicId: TopicId;
-  /** Replaces the duration of an earlier request. With 0, the members get the partitions back at once. */
-  readonly durationMs: number;
+  /** Replaces that of an earlier request. With 0, the members get the partitions back. Undefined only checks the group. */
+  readonly durationMs: number | undefined;
 }

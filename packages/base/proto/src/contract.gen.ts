@@ -8320,7 +8320,12 @@ export interface OffsetCommitInput {
    * Only in an administrative commit, and then on all of its offsets.
    */
   repair?: PartitionRepairInput | null | undefined;
+  /**
+   * The repair that the member applies. A commit that does not name a running repair ends it.
+   */
+  repairId?: string | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _repairId?: "repairId" | undefined;
 }
 
 export interface OffsetCommit {
@@ -8339,7 +8344,12 @@ export interface OffsetCommit {
    * Only in an administrative commit, and then on all of its offsets.
    */
   repair: PartitionRepair | null;
+  /**
+   * The repair that the member applies. A commit that does not name a running repair ends it.
+   */
+  repairId?: string | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _repairId?: "repairId" | undefined;
 }
 
 export interface OffsetCommitResultInput {
@@ -8714,18 +8724,20 @@ export interface WithholdTopicRequestInput {
   groupId?: string | undefined;
   topicId?: Uint8Array | undefined;
   /**
-   * At most 10,000. With 0, the members get the partitions back at once.
+   * At most 10,000. With 0, the members get the partitions back at once. If absent, only checks the group.
    */
   durationMs?: number | undefined;
+  _durationMs?: "durationMs" | undefined;
 }
 
 export interface WithholdTopicRequest {
   groupId: string;
   topicId: Uint8Array;
   /**
-   * At most 10,000. With 0, the members get the partitions back at once.
+   * At most 10,000. With 0, the members get the partitions back at once. If absent, only checks the group.
    */
-  durationMs: number;
+  durationMs?: number | undefined;
+  _durationMs?: "durationMs" | undefined;
 }
 
 export interface WithholdTopicResponseInput {

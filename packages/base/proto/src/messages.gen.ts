@@ -28010,10 +28010,16 @@ OffsetCommit.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 OffsetCommit.prototype.leaderEpoch = null;
 OffsetCommit.prototype.metadata = "";
 OffsetCommit.prototype.repair = null;
+OffsetCommit.prototype.repairId = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(OffsetCommit.prototype, "_leaderEpoch", {
 get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(OffsetCommit.prototype, "_repairId", {
+get: $util.oneOfGetter($oneOfFields = ["repairId"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 OffsetCommit.encode = function encode(m, w, q) {
@@ -28035,6 +28041,8 @@ if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
 w.uint32(42).string(m.metadata);
 if (m.repair != null && Object.hasOwnProperty.call(m, "repair"))
 $root.varve.v1.PartitionRepair.encode(m.repair, w.uint32(162).fork(), q + 1).ldelim();
+if (m.repairId != null && Object.hasOwnProperty.call(m, "repairId"))
+w.uint32(170).string(m.repairId);
 return w;
 };
 OffsetCommit.decode = function decode(r, l, e, n) {
@@ -28072,6 +28080,10 @@ break;
 }
 case 20: {
 m.repair = $root.varve.v1.PartitionRepair.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 21: {
+m.repairId = r.string();
 break;
 }
 default:
@@ -28130,6 +28142,11 @@ d.metadata = m.metadata;
 }
 if (m.repair != null && Object.hasOwnProperty.call(m, "repair")) {
 d.repair = $root.varve.v1.PartitionRepair.toObject(m.repair, o, q + 1);
+}
+if (m.repairId != null && Object.hasOwnProperty.call(m, "repairId")) {
+d.repairId = m.repairId;
+if (o.oneofs)
+d._repairId = "repairId";
 }
 return d;
 };
@@ -31712,7 +31729,13 @@ this[ks[i]] = p[ks[i]];
 }
 WithholdTopicRequest.prototype.groupId = "";
 WithholdTopicRequest.prototype.topicId = $util.newBuffer([]);
-WithholdTopicRequest.prototype.durationMs = 0;
+WithholdTopicRequest.prototype.durationMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(WithholdTopicRequest.prototype, "_durationMs", {
+get: $util.oneOfGetter($oneOfFields = ["durationMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 WithholdTopicRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -31777,7 +31800,6 @@ d.topicId = [];
 if (o.bytes !== Array)
 d.topicId = $util.newBuffer(d.topicId);
 }
-d.durationMs = 0;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -31787,6 +31809,8 @@ d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.len
 }
 if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs")) {
 d.durationMs = m.durationMs;
+if (o.oneofs)
+d._durationMs = "durationMs";
 }
 return d;
 };

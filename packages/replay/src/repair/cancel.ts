@@ -31,7 +31,7 @@ export async function cancelRepair(
     throw new ReplayError("not-found", `group ${group} is running no repair of ${topic}`);
   let result: CancelledRepair = { dropped: 0, remaining: 0 };
   const decide = async (offsets: readonly GroupOffset[]) => {
-    const commits = await withoutUnbegun(context, { topic, topicId, partitionCount: partitions.length }, offsets);
+    const commits = await dropUnstartedKeys(context, { topic, topicId, partitionCount: partitions.length }, offsets);
     const remaining = remainingRepeats(commits);
     result = { dropped: remainingRepeats(offsets) - remaining, remaining };
     return commits;
@@ -41,7 +41,7 @@ export async function cancelRepair(
 }
 
 /** Builds the commits that mark as finished the records of each key whose first record the group has not reached. */
-async function withoutUnbegun(
+async function dropUnstartedKeys(
   context: Context,
   topic: Omit<TopicRange, "partitions">,
   offsets: readonly GroupOffset[],

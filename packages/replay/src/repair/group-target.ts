@@ -17,14 +17,10 @@ export function groupTarget({ varve, signal }: Context, { group, newKeys }: Grou
     identity: `group ${group}${newKeys ? " with new keys" : ""}`,
     async plan({ topicId }, saved) {
       if (saved !== undefined) return { guarantee: "at least once", notes: [] };
-      const { members, pipeline } = await varve.admin.groups.describe(group, { signal }).catch((cause: unknown) => {
+      const { members } = await varve.admin.groups.describe(group, { signal }).catch((cause: unknown) => {
         if (!(cause instanceof ClusterError && cause.code === "GROUP_ID_NOT_FOUND")) throw cause;
         throw new ReplayError("not-found", `there is no group ${group}`, { cause });
       });
-      if (pipeline !== undefined)
-        throw reject(
-          `is a pipeline with state, which would count the records twice; use \`varve group rebuild ${group}\``,
-        );
       const offsets = await varve.admin.groups.offsets(group, { topics: [topic], signal });
       if (offsets.length === 0)
         throw new ReplayError("not-found", `group ${group} has no committed offsets for ${topic}`);

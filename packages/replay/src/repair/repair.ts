@@ -81,7 +81,7 @@ export class Repair {
       await this.#save(directory, false);
     }
     await this.#follow(onProgress);
-    if (this.#total > 0 && (await this.#lastSeekMs()) !== this.#state.seekMs)
+    if (this.#total > 0 && ((await this.#lastSeekMs()) !== this.#state.seekMs || (await this.#offsets()).length === 0))
       throw new ReplayError(
         "stale",
         `the repair may be incomplete: it was cancelled, or group ${group} was moved or restored since`,
@@ -143,7 +143,10 @@ export class Repair {
   async #lastSeekMs(): Promise<number> {
     const { varve, signal } = this.#replay;
     const entries = await varve.admin.groups.history(this.#target.group, { signal });
-    return entries.findLast(({ cause }) => cause === "seek")?.timeMs ?? 0;
+    // A cancel may move no offset, and then names no topic.
+    const mayConcern = ({ cause, offsets }: (typeof entries)[number]) =>
+      cause === "seek" && (offsets.length === 0 || offsets.some(({ topic }) => topic === this.#range.topic));
+    return entries.findLast(mayConcern)?.timeMs ?? 0;
   }
 
   async #save(directory: Directory | undefined, isFinished: boolean): Promise<ReplayCounts> {

@@ -118,7 +118,9 @@ export class RepairScan {
       // A record that the group has yet to finish is no repeat, and keeps its key.
       const renewed = hasNewKeys ? found.selected.without(found.selected.without(before)) : "";
       const sets = { firsts: String(found.firsts), renewed: String(renewed) };
-      return commitOf(offset, finished, { id, until: before.end, leaderEpoch: found.leaderEpoch, ...sets });
+      // A record of a later epoch than the group has read may have replaced one that it has finished.
+      const leaderEpoch = Math.min(found.leaderEpoch, offset.leaderEpoch ?? found.leaderEpoch);
+      return commitOf(offset, finished, { id, until: before.end, leaderEpoch, ...sets });
     });
   }
 

@@ -194,7 +194,6 @@ export class PartitionReader implements BatchSource {
 
   async seek(position: PartitionPosition, place: Place): Promise<void> {
     this.#gate.reset();
-    position.repair = undefined;
     this.#queue.drop(position);
     this.#wake();
     if (typeof place === "object" && "offset" in place) {

@@ -98,7 +98,9 @@ export class PositionRecovery {
   #resetOrStop(position: PartitionPosition, { message }: Failure, { highWatermark, logStart }: LogRange): void {
     // A group that was idle for longer than the retention time must be able to start again.
     const hasExpired = this.#group !== undefined && logStart !== undefined && logStart > position.fetchFrom;
-    const { onOutOfRange = hasExpired ? "earliest" : "throw" } = this.#options;
+    // The option is about unread records, and these were finished before a repair went back to them.
+    const isRepeat = hasExpired && logStart <= (position.repair?.until ?? -1);
+    const { onOutOfRange = hasExpired ? "earliest" : "throw" } = isRepeat ? {} : this.#options;
     if (onOutOfRange === "throw") {
       const advice = this.#group === undefined ? "" : "; move the group with `varve group seek`, or set onOutOfRange";
       this.#owner.stop(position, new ClusterError("OFFSET_OUT_OF_RANGE", message + advice));

@@ -35,7 +35,7 @@ export class PartitionPosition {
   isHeld = false;
   /** Whether reading starts at "latest", so that no record from before a growth is expected. */
   startsAtEnd = false;
-  /** The group's repair that was running when reading started. A seek ends it. */
+  /** The group's repair that was running when reading started. The application's own seek ends it. */
   repair: RepairFilter | undefined;
   /** The fetch in flight. Responses to any other are ignored. */
   fetching: FetchEntry | undefined;

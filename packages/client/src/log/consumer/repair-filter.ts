@@ -5,6 +5,7 @@ import { type RecordHeader, repairHeader } from "@varve/record";
 import { OffsetSet } from "../../base/records/offset-set.ts";
 
 export class RepairFilter {
+  readonly id: string;
   readonly until: number;
   readonly #leaderEpoch: number;
   readonly #finished: OffsetSet;
@@ -12,6 +13,7 @@ export class RepairFilter {
   readonly #header: RecordHeader;
 
   constructor({ id, until, leaderEpoch, finished, renewed }: PartitionRepair) {
+    this.id = id;
     this.until = until;
     this.#leaderEpoch = leaderEpoch;
     this.#finished = OffsetSet.parse(finished);

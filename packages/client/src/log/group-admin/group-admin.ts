@@ -162,7 +162,7 @@ export class GroupAdmin {
   /** Throws the error that `commitRepair` would for this group's members, and changes nothing. @internal */
   async checkRepair(groupId: string, topicId: TopicId, options: CallOptions = {}): Promise<void> {
     const check: CoordinatorCall<unknown> = (groups, signal) =>
-      groups.withholdTopic({ groupId, topicId, durationMs: 0 }, signal);
+      groups.withholdTopic({ groupId, topicId, durationMs: undefined }, signal);
     await this.#context.coordinators.call(groupId, `repairing group ${groupId}`, check, options);
   }
 

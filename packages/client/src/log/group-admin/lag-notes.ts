@@ -2,11 +2,11 @@
 
 import { ClusterError, type NodeId, offlinePartitionNote, pendingEndFailure } from "@varve/model";
 import { anySignal } from "@varve/runtime";
+import { remainingRepeats } from "../../base/records/finished-set.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
-import { remainingRepeats } from "./finished-set.ts";
 import type { GroupOffset } from "./queries.ts";
 
 const lookupMsMax = 2_000;

@@ -3,6 +3,7 @@
 import type { GroupState } from "@varve/api";
 import type { NodeId, Offset } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
+import { finishedOffsetsOf } from "../../base/records/finished-set.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import {
   byPartition,
@@ -15,7 +16,6 @@ import {
 } from "../../connection/routing/partition-ranges.ts";
 import { type HeldPartition, heldPartitionNotes } from "../transaction-admin/held-partitions.ts";
 import { TransactionAdmin } from "../transaction-admin/transaction-admin.ts";
-import { finishedOffsetsOf } from "./finished-set.ts";
 import { readProgress } from "./group-progress.ts";
 import { deletedRecordNotes, healthNotes, offlineNotes, pendingEndNotes, repairNotes } from "./lag-notes.ts";
 import { describeGroup } from "./queries.ts";

@@ -24,7 +24,7 @@ export interface RepairCommit {
 export interface RepairRequest {
   readonly topic: string;
   readonly topicId: TopicId;
-  /** Computes the commits from the group's offsets in the topic. It is called again if the group has gone on meanwhile. */
+  /** Computes the commits from the group's offsets in the topic. It is called again if they have moved meanwhile. */
   readonly decide: (offsets: readonly GroupOffset[]) => Promise<readonly RepairCommit[]>;
   readonly signal?: AbortSignal | undefined;
 }

@@ -100,7 +100,7 @@ export class Committer {
       groupId,
       member,
       sequence: this.nextSequence(),
-      offsets: entries.map(([{ id }, checkpoint]) => ({ id, ...checkpoint })),
+      offsets: entries.map(([{ id, position }, checkpoint]) => ({ id, ...checkpoint, repairId: position?.repair?.id })),
     };
     const outcomes = await this.#session.call("committing offsets", (groups, signal) =>
       groups.commitOffsets(request, signal),

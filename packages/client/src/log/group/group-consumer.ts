@@ -159,6 +159,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   ): Promise<void> {
     const target = resolveSeek(this.#member.context, place);
     const owned = findPartition(this.#member.partitions, partition);
+    if (owned.position !== undefined) owned.position.repair = undefined;
     await abandonable(this.#member.ownership!.seek(owned, target), options.signal);
   }
 

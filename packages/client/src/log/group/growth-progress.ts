@@ -2,6 +2,7 @@
 // partitions, and by the committed offsets in the others.
 
 import { ClusterError } from "@varve/model";
+import { finishedOffsetsOf } from "../../base/records/finished-set.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import type { OwnWaits } from "../../connection/waits/wait-reporter.ts";
 import type { ReadProgress, TopicPlace } from "../consumer/growth-gate.ts";
@@ -80,6 +81,11 @@ export class GrowthProgress implements ReadProgress {
       (groups, within) => groups.fetchOffsets(options.group, undefined, within),
       { signal },
     );
-    return offsets.map(({ topicName, id, offset }) => ({ topic: topicName, partition: id.partition, offset }));
+    return offsets.map((commit) => ({
+      topic: commit.topicName,
+      partition: commit.id.partition,
+      // An application that commits by hand does not commit the records that a repair skips.
+      offset: commit.repair === undefined ? commit.offset : finishedOffsetsOf(commit).floor,
+    }));
   }
 }

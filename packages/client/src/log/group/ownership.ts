@@ -207,7 +207,8 @@ export class Ownership {
     const { reader } = this.#host;
     const { id, topic, next, leaderEpoch, pendingSeek } = partition;
     partition.position = reader.add({ ...id, topic, offset: next!, leaderEpoch, end });
-    partition.position.repair = partition.repair && new RepairFilter(partition.repair);
+    if (partition.repair !== undefined && pendingSeek === undefined)
+      partition.position.repair = new RepairFilter(partition.repair);
     // An idle or stuck sink commits nothing else that would mark its group.
     if (this.#host.options.positionsIn !== undefined && partition.startMetadata !== sinkOffsetMetadata)
       partition.store({ offset: next!, leaderEpoch, metadata: sinkOffsetMetadata });

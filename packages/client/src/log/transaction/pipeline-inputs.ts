@@ -77,7 +77,7 @@ export class PipelineInputs {
     const entries = [...this.#progress];
     for (let at = 0; at < entries.length; at += offsetsPerRequest) {
       const some = entries.slice(at, at + offsetsPerRequest);
-      const offsets = some.map(([{ id }, progress]) => ({ id, ...progress }));
+      const offsets = some.map(([{ id, position }, progress]) => ({ id, ...progress, repairId: position?.repair?.id }));
       const request = { groupId, member: session.identity, sequence: committer.nextSequence(), offsets };
       const commit: BrokerCall<readonly Outcome<void>[]> = ({ transactions }, within) =>
         transactions.commitOffsetsInTransaction(sender, request, within);

@@ -26,7 +26,7 @@ export class WithheldTopics {
     const { groupId, topicId, durationMs } = request;
     const before = this.topicOf(groupId);
     // Two callers must not take turns at withholding their topics, or neither would see its own released.
-    if (before !== undefined && before !== topicId) return;
+    if (durationMs === undefined || (before !== undefined && before !== topicId)) return;
     this.#byGroup.get(groupId)?.timer.cancel();
     this.#byGroup.delete(groupId);
     if (durationMs > 0) {

@@ -3984,6 +3984,7 @@ export type OffsetCommit = {
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
   readonly repair: PartitionRepair | undefined;
+  readonly repairId: string | undefined;
 };
 export type OffsetCommitInput = {
   readonly id: PartitionId;
@@ -3991,6 +3992,7 @@ export type OffsetCommitInput = {
   readonly leaderEpoch?: number | undefined;
   readonly metadata?: string | undefined;
   readonly repair?: PartitionRepairInput | undefined;
+  readonly repairId?: string | undefined;
 };
 export function toOffsetCommit(message: contract.OffsetCommit, bounds: Bounds): OffsetCommit {
 return {
@@ -3999,6 +4001,7 @@ return {
   leaderEpoch: message.leaderEpoch != null ? atLeast(0, message.leaderEpoch, "leader_epoch") : undefined,
   metadata: message.metadata,
   repair: message.repair != null ? toPartitionRepair(message.repair, bounds) : undefined,
+  repairId: message.repairId != null ? message.repairId : undefined,
 };
 }
 export function fromOffsetCommit(value: OffsetCommitInput): contract.OffsetCommitInput {
@@ -4008,6 +4011,7 @@ return {
   leaderEpoch: value.leaderEpoch,
   metadata: value.metadata,
   repair: value.repair === undefined ? undefined : fromPartitionRepair(value.repair),
+  repairId: value.repairId,
 };
 }
 
@@ -5053,7 +5057,7 @@ return {
 export type WithholdTopicRequest = {
   readonly groupId: string;
   readonly topicId: TopicId;
-  readonly durationMs: number;
+  readonly durationMs: number | undefined;
 };
 export type WithholdTopicRequestInput = {
   readonly groupId?: string | undefined;
@@ -5064,7 +5068,7 @@ export function toWithholdTopicRequest(message: contract.WithholdTopicRequest, _
 return {
   groupId: message.groupId,
   topicId: toTopicId(message.topicId, "topic_id"),
-  durationMs: message.durationMs,
+  durationMs: message.durationMs != null ? message.durationMs : undefined,
 };
 }
 export function fromWithholdTopicRequest(value: WithholdTopicRequestInput): contract.WithholdTopicRequestInput {

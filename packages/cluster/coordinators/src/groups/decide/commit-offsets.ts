@@ -4,7 +4,7 @@ import type { CommitOffsetsRequest, OffsetCommit, Outcome } from "@varve/api";
 import { ClusterError, commitOffsetsMax, type Failure, offsetMetadataBytesMax, partitionKey } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { OffsetRecord, StoredOffset } from "../records/record.ts";
-import { type Group, type Groups, groupOfMember, groupOrNew, requireNoMembers } from "../state.ts";
+import { type Group, type Groups, groupOfMember, groupOrNew, offsetKey, requireNoMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 import { outsideCommitter } from "./group-client.ts";
 import { redriveEndsOf } from "./redrive-ends.ts";
@@ -35,6 +35,10 @@ export function commitOffsets(
     const { id, offset, leaderEpoch, metadata } = commit;
     const topicName = context.topics.get(id.topicId)!.name;
     const previous = group.offsets.get(topicName, id.partition);
+    const isRepairing =
+      member !== undefined &&
+      commit.repairId !== undefined &&
+      group.repairs.get(offsetKey(topicName, id.partition))?.id === commit.repairId;
     const value = {
       topicId: id.topicId,
       offset,
@@ -43,6 +47,7 @@ export function commitOffsets(
       commitTimeMs: context.nowMs,
       committer,
       redriveEnds,
+      ...(isRepairing && { repairId: commit.repairId }),
     };
     if (!isOvertaken(value, previous))
       records.push({ kind: "offset", groupId, topicName, partition: id.partition, value, move });

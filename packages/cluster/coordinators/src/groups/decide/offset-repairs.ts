@@ -1,12 +1,13 @@
 // Starts and ends repairs, which give a running group some of its finished records again.
 
 import { type CommitOffsetsRequest, type Outcome, repairTextMax, staticLeaveEpoch } from "@varve/api";
-import { ClusterError, featureLevels, partitionKey, type TopicId } from "@varve/model";
+import { ClusterError, featureLevels, type TopicId } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
-import type { GroupRecord, OffsetRecord } from "../records/record.ts";
+import type { GroupRecord } from "../records/record.ts";
 import { existingGroup, type Group, type Groups, isClassic, offsetKey } from "../state.ts";
 import { checkCommit, checkCommitSize } from "./commit-offsets.ts";
 import type { DecisionContext } from "./context.ts";
+import { isIndispensable } from "./delete.ts";
 import { isSdkGroup, outsideCommitter } from "./group-client.ts";
 import { requireMemoryToGrow } from "./growth.ts";
 import { withOutputs } from "./output-starts.ts";
@@ -17,10 +18,15 @@ const idLengthMax = 64;
 /**
  * Checks that the cluster and the group's members can apply a repair.
  * @param oldMemberId a member that is known not to.
- * @throws {ClusterError} UNSUPPORTED_VERSION
+ * @throws {ClusterError} UNSUPPORTED_VERSION; INVALID_REQUEST for a pipeline with state.
  */
 export function requireRepairable(group: Group, { topics }: DecisionContext, oldMemberId?: string): void {
   const name = `group ${JSON.stringify(group.groupId)}`;
+  if (isIndispensable(group, topics))
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `${name} is a pipeline with state, which would count the records twice; use \`varve group rebuild\``,
+    );
   const seek = "stop the group, and move it back with `varve group seek`";
   let problem: string | undefined;
   if (!topics.hasLevel(featureLevels.repairs))
@@ -43,7 +49,7 @@ export function busyPartitions({ current, pending }: Group, topicId: TopicId): n
 
 /**
  * Commits offsets with their repairs, all or none.
- * @throws {ClusterError} REBALANCE_IN_PROGRESS if the group may have gone on since the caller read its offsets.
+ * @throws {ClusterError} REBALANCE_IN_PROGRESS if the group's offsets may have moved since the caller read its offsets.
  */
 export function commitRepairs(
   groups: Groups,
@@ -65,7 +71,10 @@ export function commitRepairs(
     textLength += repair.finished.length + repair.firsts.length + repair.renewed.length;
     const place = { groupId, topicName: context.topics.get(topicId)!.name, partition: id.partition };
     if (isBusy || group.offsets.get(place.topicName, id.partition)?.offset !== repair.position)
-      throw new ClusterError("REBALANCE_IN_PROGRESS", `the group has gone on in ${partitionKey(id)}`);
+      throw new ClusterError(
+        "REBALANCE_IN_PROGRESS",
+        `the group's offset in ${place.topicName}-${id.partition} may have moved`,
+      );
     const value = { topicId, offset, leaderEpoch, metadata, commitTimeMs: context.nowMs, committer: outsideCommitter };
     const moved = withOutputs(group, { kind: "offset", ...place, value, move: "seek" });
     return offset < repair.until ? [moved, { kind: "repair", ...place, value: repair }] : [moved];
@@ -86,21 +95,10 @@ export function commitRepairs(
 export function withEndedRepairs(groups: Groups, records: readonly GroupRecord[]): readonly GroupRecord[] {
   if (!records.some(({ groupId }) => groups.get(groupId)?.repairs.size)) return records;
   return records.flatMap((record): GroupRecord[] => {
-    const group = groups.get(record.groupId);
-    if (record.kind !== "offset" || group === undefined || continuesRepair(group, record)) return [record];
-    const { groupId, topicName, partition } = record;
-    return [{ kind: "repair", groupId, topicName, partition, value: undefined }, record];
+    if (record.kind !== "offset") return [record];
+    const { groupId, topicName, partition, value } = record;
+    const repair = groups.get(groupId)?.repairs.get(offsetKey(topicName, partition));
+    const continues = repair === undefined || (value?.repairId === repair.id && value.offset < repair.until);
+    return continues ? [record] : [{ kind: "repair", groupId, topicName, partition, value: undefined }, record];
   });
-}
-
-/** Whether a change of an offset leaves its partition's repair as it is: there is none, or a member advances in it. */
-function continuesRepair(
-  { repairs, offsets }: Group,
-  { topicName, partition, value }: Omit<OffsetRecord, "value"> & { readonly value: OffsetRecord["value"] | undefined },
-): boolean {
-  const repair = repairs.get(offsetKey(topicName, partition));
-  if (repair === undefined) return true;
-  const stored = offsets.get(topicName, partition);
-  if (!value?.committer?.memberId || value.topicId !== stored?.id.topicId) return false;
-  return value.offset >= stored.offset && value.offset < repair.until;
 }

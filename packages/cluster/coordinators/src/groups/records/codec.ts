@@ -71,10 +71,16 @@ export const layouts: readonly Layout[] = [
     type: 1000,
     version: 0,
     key: keyStruct({ groupId: keyString, producerId: schema.long, topicName: keyString, partition: int32 }),
-    value: struct({ producerEpoch: int32, transactionNumber: schema.long, commit: offsetValue }),
-    toStored: (value) => ({ ...value, commit: toOffsetValue(value) }),
-    fromStored: ({ producerEpoch, transactionNumber, commit }) => ({
+    value: struct({
+      producerEpoch: int32,
+      transactionNumber: schema.long,
+      commit: offsetValue,
+      repairId: tagged(1000, string),
+    }),
+    toStored: (value) => ({ ...value, commit: toOffsetValue(value), repairId: value.repairId }),
+    fromStored: ({ producerEpoch, transactionNumber, commit, repairId }) => ({
       ...fromOffsetValue(commit),
+      ...(repairId !== undefined && { repairId }),
       producerEpoch,
       transactionNumber,
     }),

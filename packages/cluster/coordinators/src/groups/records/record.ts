@@ -62,6 +62,8 @@ export interface StoredOffset {
    * which a redrive, which resends dead letters, stores its progress.
    */
   readonly redriveEnds?: readonly RedriveEnd[] | undefined;
+  /** The repair that the committing member applies. Only a pending offset stores it. */
+  readonly repairId?: string | undefined;
 }
 
 export interface GroupMetadata {

@@ -1,10 +1,14 @@
 // Which records a group has finished in a partition, by all that its commit says.
 
+import type { PartitionRepair } from "@varve/api";
 import { finishedOffsets } from "@varve/model";
-import { OffsetSet } from "../../base/records/offset-set.ts";
-import type { GroupOffset } from "./queries.ts";
+import { OffsetSet } from "./offset-set.ts";
 
-type Commit = Pick<GroupOffset, "metadata" | "repair"> & { readonly offset: number };
+interface Commit {
+  readonly offset: number;
+  readonly metadata: string;
+  readonly repair?: PartitionRepair | undefined;
+}
 
 /** Returns the offsets below the committed one, those finished ahead of it, and those that a repair skips. */
 export function finishedOffsetsOf({ offset, metadata, repair }: Commit): OffsetSet {
