@@ -183,9 +183,11 @@ test("a restart ends and forgets a replay, and keeps what it wrote", async () =>
 });
 
 test("a group as target is repaired, and a cancel reaches the group", async () => {
-  const read = () => Array.fromAsync(varve.consume("orders", { group: "billing", from: "earliest", until: "end" }));
+  await varve.admin.createTopic({ name: "bills", partitions: 2 });
+  await varve.send("bills", [0, 1, 2, 3, 4].map((id) => ({ value: JSON.stringify({ id }) })));
+  const read = () => Array.fromAsync(varve.consume("bills", { group: "billing", from: "earliest", until: "end" }));
   await read();
-  const spec = { topic: "orders", to: { group: "billing" }, filter: "value.id < 3" };
+  const spec = { topic: "bills", to: { group: "billing" }, filter: "value.id < 3" };
   const { json: plan } = await call("POST /v1/replays/plan", spec);
   expect(plan.repeats).toEqual({ selected: 3, later: 0 });
   const start = async (body) => {
