@@ -6,7 +6,7 @@ import type { Context, ReplayOptions, ReplayPorts } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { Hash } from "./hash.ts";
 import { nodePorts } from "./node/ports.ts";
-import { groupTarget } from "./repair/group-target.ts";
+import { groupTarget } from "./targets/group.ts";
 import { filterOf, type SelectionFilter } from "./selector.ts";
 import { checkPositive, type ReplaySpec } from "./spec.ts";
 import { locateState, type StateLocation, type StateLookup } from "./state-path.ts";

@@ -192,6 +192,7 @@ test("a group as target is repaired, and a cancel reaches the group", async () =
   expect(plan.repeats).toEqual({ selected: 3, later: 0 });
   const start = async (body) => {
     const { json } = await call("POST /v1/replays", body);
+    expect(json).toMatchObject({ state: "running", plan: { repeats: { selected: 3 } } });
     await expect.poll(async () => (await varve.admin.groups.lag("billing")).lag, patiently).toBe(3);
     return json.id;
   };

@@ -1,11 +1,11 @@
-// A running consumer group as target. It gets no copies: `repair.ts` has it read the source's records again.
+// A running consumer group as target. It gets no copies: a `Repair` has it read the source's records again.
 
 import { ClusterError } from "@varve/client";
 import { sinkOffsetMetadata } from "@varve/client/tooling";
 import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import type { GroupTarget, ReplaySpec } from "../spec.ts";
-import type { Target } from "../targets/target.ts";
+import type { Target } from "./target.ts";
 
 export function groupTarget({ varve, signal }: Context, { group, newKeys }: GroupTarget, spec: ReplaySpec): Target {
   const { topic } = spec;
