@@ -237,7 +237,13 @@ test("a pipeline keeps to the repair's records when a transaction is aborted", (
     await stage.create("orders", mixed, { partitions: 1 });
     await varve.admin.createTopic({ name: "out" });
     let failures = 0;
-    const options = { id: "billing", topics: "orders", from: "earliest", retry: { attempts: 2 }, onError() {} } as const;
+    const options = {
+      id: "billing",
+      topics: "orders",
+      from: "earliest",
+      retry: { attempts: 2 },
+      onError() {},
+    } as const;
     const pipeline = varve.pipeline(options, (record, tx) => {
       void tx.send("out", { value: record.value });
       if (numberOf(record) === 3 && failures-- > 0) throw new Error("once");

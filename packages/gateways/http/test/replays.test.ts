@@ -184,7 +184,10 @@ test("a restart ends and forgets a replay, and keeps what it wrote", async () =>
 
 test("a group as target is repaired, and a cancel reaches the group", async () => {
   await varve.admin.createTopic({ name: "bills", partitions: 2 });
-  await varve.send("bills", [0, 1, 2, 3, 4].map((id) => ({ value: JSON.stringify({ id }) })));
+  await varve.send(
+    "bills",
+    [0, 1, 2, 3, 4].map((id) => ({ value: JSON.stringify({ id }) })),
+  );
   const read = () => Array.fromAsync(varve.consume("bills", { group: "billing", from: "earliest", until: "end" }));
   await read();
   const spec = { topic: "bills", to: { group: "billing" }, filter: "value.id < 3" };
@@ -196,7 +199,9 @@ test("a group as target is repaired, and a cancel reaches the group", async () =
     await expect.poll(async () => (await varve.admin.groups.lag("billing")).lag, patiently).toBe(3);
     return json.id;
   };
-  expect((await call(`POST /v1/replays/${await start(spec)}/cancel`)).json.state).toBe("cancelled");
+  expect((await call(`POST /v1/replays/${await start({ ...spec, filter: "value.id <= 2" })}/cancel`)).json.state).toBe(
+    "cancelled",
+  );
   expect(await read()).toEqual([]);
   const id = await start({ ...spec, plan });
   expect((await read()).map((record) => record.json().id).sort()).toEqual([0, 1, 2]);
