@@ -1,4 +1,4 @@
-// A group's handler is wrong for some keys for a while. A replay then repairs that, while the group runs on.
+// A group's handler is wrong for some records for a while. A replay then repairs that, while the group runs on.
 
 import { ClusterError, type ConsumerRecord } from "@varve/client";
 import { featureLevels } from "@varve/model";
@@ -43,7 +43,7 @@ function runOf(context: RunContext): WorkloadRun {
     const [key, value] = [record.keyText()!, record.text()];
     rows.set(key, value);
     ledger.delivered(value);
-    if (nowMs() < badUntilMs && key.startsWith("eu")) mishandled.add(value);
+    if (nowMs() < badUntilMs && key.startsWith("eu") && record.offset % 2 === 0) mishandled.add(value);
     else mishandled.delete(value);
     await sleep(ports.clock, random.pick([0, 0, 20, 300]));
   }
@@ -73,7 +73,7 @@ function runOf(context: RunContext): WorkloadRun {
   async function runRepair({ varve, signal }: Client, open: Incident): Promise<void> {
     const { fromMs, files } = open;
     const bounds = fromMs === undefined ? {} : { handledBy: name, from: { timestamp: Math.floor(fromMs) } };
-    const spec: ReplaySpec = { topic: name, ...bounds, where: 'key.startsWith("eu")', to: { group: name } };
+    const spec: ReplaySpec = { topic: name, ...bounds, where: 'key.startsWith("eu") && offset % 2 == 0', to: { group: name } };
     files.changesLeft = random.pick([random.below(20), Number.POSITIVE_INFINITY]);
     try {
       await runReplay(varve, { ...spec, stateDirectory: "state" }, { ports: files, signal });
