@@ -206,7 +206,7 @@ test("2,000 users write and read at once through one node", () =>
       const [receipt] = await produceRecords(gateway(1), writer, "far", [{ value: user }]);
       if (receipt instanceof Error) throw receipt;
       using client = await actingClient(gateway(1), writer.principal, ["far"]);
-      const start = { offsets: new Map([[0, receipt!.offset!]]) };
+      const start = { offsets: { 0: receipt!.offset! } };
       const range = await locateRange(client.varve, { topic: "far", start }, signal);
       const { records } = await readPage(client.varve, range, { limit: 1 }, signal);
       return client.isShared && records[0]!.text();
