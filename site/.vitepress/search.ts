@@ -16,9 +16,7 @@ function processTerm(term: string): string | null {
 
 /** Ranks guides above reference pages, and those above the pages for contributors. */
 function boostDocument(url: string): number {
-  if (
-    /\/(decisions|formats|internals|repository)\/|\/(architecture|test-suite|manual|deprecated|tooling)\.html/.test(url)
-  )
+  if (/\/(decisions|formats|internals|repository)\/|\/(architecture|test-suite|manual|tooling)\.html/.test(url))
     return 0.3;
   return /\/(reference|api)\//.test(url) ? 0.5 : 1;
 }

@@ -13,12 +13,6 @@ export interface Chapter {
   readonly holds?: RegExp;
 }
 
-export const deprecatedChapter: Chapter = {
-  name: "deprecated",
-  title: "Deprecated exports",
-  introduction: "These exports still work. Each names its replacement.",
-};
-
 const toolingChapter: Chapter = {
   name: "tooling",
   title: "Tooling",
@@ -67,7 +61,7 @@ const guideChapters: readonly Chapter[] = [
   { name: "socket-io", title: "Socket.IO", guide: "socket-io.md", holds: /^@varve\/socket/ },
 ];
 
-export const chaptersApart: readonly Chapter[] = [toolingChapter, deprecatedChapter];
+export const chaptersApart: readonly Chapter[] = [toolingChapter];
 
 export function chaptersByGuide(): readonly Chapter[] {
   const pages = listedPages();

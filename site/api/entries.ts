@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import ts from "typescript";
 import { typesDirectory } from "../paths.ts";
-import { type Chapter, chapterOf, chaptersApart, deprecatedChapter } from "./chapters.ts";
+import { type Chapter, chapterOf, chaptersApart } from "./chapters.ts";
 import { declarationFiles } from "./declarations.ts";
 
 export interface Entry {
@@ -89,8 +89,7 @@ export function collectEntries(program: ts.Program): Api {
   for (const [specifier, file] of declarationFiles) {
     for (const exported of checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!)) {
       const symbol = targetOf(exported);
-      const isDeprecated = symbol.declarations!.every((node) => ts.getJSDocDeprecatedTag(node));
-      const chapter = isDeprecated ? deprecatedChapter : chapterOf(specifier, sourceFileOf(symbol.declarations![0]!));
+      const chapter = chapterOf(specifier, sourceFileOf(symbol.declarations![0]!));
       add(symbol, exported.name, chapter, specifier);
     }
   }

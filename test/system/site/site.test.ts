@@ -129,12 +129,11 @@ test("the theme follows the system's", async () => {
   await expect.poll(background, patience).toBe("rgb(27, 27, 31)");
 });
 
-test("the API reference lists the SDK's exports, with deprecated and tooling ones apart", async () => {
+test("the API reference lists the SDK's exports, with the tooling ones apart", async () => {
   const { page, visit } = await open(1440);
   await visit("api/");
   const listed = (link: string) => page.locator(`main a[href*="${link}"]`).allTextContents();
   expect(await listed(".html#")).toEqual(expect.arrayContaining(Object.keys(client)));
-  expect(await listed("deprecated.html")).toContain("healthProblems");
   expect(await listed("tooling.html")).toContain("healthProblems");
   expect(await listed("admin.html")).not.toContain("healthProblems");
 });
