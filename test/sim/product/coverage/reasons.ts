@@ -10,6 +10,8 @@ export const reasonsNotCalled: Readonly<Record<string, string>> = {
   "Cluster/ReportDuplicate": "needs a process that took a node's id with an empty disk, which loses data as those do",
   "Queues/PeekQueue":
     "the SDK sends it only to a broker of an earlier release, and the Pulsar gateway calls it in its own process",
+  "Coordination/LetterOwners":
+    "needs the cluster's own retention to pass, whose losses would excuse too much; the scenario queue-defaults has it",
   "Cluster/NodeDetails": httpGateway,
   "Cluster/BrokerSample": httpGateway,
   "varve produce": "reads a real file or pipe while it sends, so simulated time cannot wait for it",
