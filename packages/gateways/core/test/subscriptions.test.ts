@@ -15,7 +15,7 @@ test("subscribers start at the end, the start, an offset or a time", async () =>
     await listen({ start: "earliest" }),
     await listen({ start: { offset: 2 } }),
     await listen({ start: { timestamp: now - 99 } }),
-    await listen({ start: { offsets: { 1: 0 } } }),
+    await listen({ start: { offsets: new Map([[1, 0]]) } }),
   ];
   await send("orders", ["3"]);
   await send("orders", ["x"], 1);
