@@ -73,7 +73,12 @@ function runOf(context: RunContext): WorkloadRun {
   async function runRepair({ varve, signal }: Client, open: Incident): Promise<void> {
     const { fromMs, files } = open;
     const bounds = fromMs === undefined ? {} : { handledBy: name, from: { timestamp: Math.floor(fromMs) } };
-    const spec: ReplaySpec = { topic: name, ...bounds, where: 'key.startsWith("eu") && offset % 2 == 0', to: { group: name } };
+    const spec: ReplaySpec = {
+      topic: name,
+      ...bounds,
+      where: 'key.startsWith("eu") && offset % 2 == 0',
+      to: { group: name },
+    };
     files.changesLeft = random.pick([random.below(20), Number.POSITIVE_INFINITY]);
     try {
       await runReplay(varve, { ...spec, stateDirectory: "state" }, { ports: files, signal });
