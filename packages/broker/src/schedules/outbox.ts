@@ -9,6 +9,7 @@ import { anySignal, sleep } from "@varve/runtime";
 import { readBarrier } from "../metadata/read-barrier.ts";
 import { sendTicks, staleBatchCodes } from "./append-ticks.ts";
 import type { ScheduleContext } from "./context.ts";
+import { partitionOfTick } from "./schedule.ts";
 import {
   failureCodec,
   failurePrefix,
@@ -33,20 +34,21 @@ const quietFailures = 3;
 const sequencesMax = 10_000;
 const decoder = new TextDecoder();
 
+/** Called when a partition can take another batch, with the keys of the schedules whose progress has changed. */
+type OnFree = (changed: readonly { readonly key: string }[]) => void;
+
 export class Outbox {
   readonly #context: ScheduleContext;
   readonly #table: HostedTable;
-  readonly #onFree: () => void;
+  readonly #onFree: OnFree;
   /** The producer id for new batches of scheduled records. No other broker that has run the schedules shares it. */
   #producerId: number | undefined;
   /** The next sequence of `#producerId`, by `partitionKey`. */
   readonly #sequences = new Map<string, number>();
+  /** By schedule name, the `partitionKey` to which its ticks are being delivered. */
+  readonly #deliveries = new Map<string, string>();
 
-  /**
-   * Creates the component that delivers the stored batches of scheduled records to their partitions.
-   * @param onFree is called when a partition can take another batch.
-   */
-  constructor(context: ScheduleContext, table: HostedTable, onFree: () => void) {
+  constructor(context: ScheduleContext, table: HostedTable, onFree: OnFree) {
     this.#context = context;
     this.#table = table;
     this.#onFree = onFree;
@@ -54,6 +56,10 @@ export class Outbox {
 
   isBusy(partition: string): boolean {
     return this.#table.get(intentPrefix + partition) !== undefined;
+  }
+
+  partitionOf(name: string): string | undefined {
+    return this.#deliveries.get(name);
   }
 
   failureOf(id: PartitionId): string | undefined {
@@ -108,17 +114,26 @@ export class Outbox {
     const id = { topicId: first.topicId, partition: first.partition };
     let intent = first;
     let isStale = false;
+    const ticks = this.#ticksOf(first);
+    for (const { name } of ticks) this.#deliveries.set(name, partitionKey(id));
     for (let failures = 0; ; failures += 1) {
       try {
         if (!broker.metadata.image.topics.has(id.topicId)) await readBarrier(broker, signal);
-        if (!broker.metadata.image.topics.has(id.topicId)) return await this.#abandon(intent, "the topic was deleted");
+        const count = broker.metadata.image.topics.get(id.topicId)?.partitions.size;
+        if (count === undefined) return await this.#abandon(intent, "the topic was deleted");
         if (isStale) intent = await this.#reissue(intent);
         isStale = false;
-        const outcome = await sendTicks(broker, { id, batch: intent.batch, isRetry: isRetry || failures > 0 }, signal);
-        if (outcome.kind === "ok") return await this.#remove(intent, []);
+        // If a growth has moved one of its keys, the leader may ack the batch only as a duplicate.
+        const hasMoved = ticks.some(({ name, key }) => partitionOfTick(name, key, count) !== id.partition);
+        const request = { id, batch: intent.batch, placedUnder: hasMoved ? count - 1 : count };
+        const outcome = await sendTicks(broker, { ...request, isRetry: isRetry || failures > 0 }, signal);
+        if (outcome.kind === "ok") return await this.#remove(intent);
         const { code, message } = outcome.failure;
-        if (!staleBatchCodes.includes(code)) return await this.#abandon(intent, message);
-        isStale = true;
+        isStale = staleBatchCodes.includes(code);
+        if (!isStale && code !== "FENCED_LEADER_EPOCH") return await this.#abandon(intent, message);
+        // The ticks become due again, and the scheduler places them under the new count.
+        if (!isStale && hasMoved)
+          return await this.#takeBack(intent, (now, tickMs) => ({ lastTickMs: Math.min(now.lastTickMs, tickMs - 1) }));
         if (failures >= quietFailures) await this.report(id, message);
       } catch (error) {
         signal.throwIfAborted();
@@ -134,15 +149,17 @@ export class Outbox {
    * as this broker runs the schedules.
    */
   async discard(intent: Intent): Promise<void> {
-    while (await this.#remove(intent, []).catch(failureOf))
+    while (await this.#remove(intent).catch(failureOf))
       await sleep(this.#context.broker.clock, backoffMsMax, this.#table.signal);
   }
 
-  async #remove(intent: Intent, changes: readonly CatalogChange[]): Promise<void> {
+  async #remove(intent: Intent, changed: ReadonlyMap<string, Progress> = new Map()): Promise<void> {
     const partition = partitionKey(intent);
     const keys = [intentPrefix + partition, failurePrefix + partition].filter((key) => this.#table.get(key));
+    const changes = Array.from(changed, ([name, progress]) => putProgress(name, progress));
     await this.#table.write([...keys.map((key) => ({ kind: "delete", key }) as const), ...changes]);
-    this.#onFree();
+    for (const { name } of this.#ticksOf(intent)) this.#deliveries.delete(name);
+    this.#onFree(Array.from(changed.keys(), (name) => ({ key: specKey(name) })));
   }
 
   /**
@@ -156,7 +173,7 @@ export class Outbox {
     const bytes = stale.batch.length;
     const builder = new BatchBuilder({ bytesTarget: bytes, bytesMax: bytes }, compression);
     const nowMs = clock.wallMs();
-    for (const { key, value, headers } of this.#recordsOf(stale)) builder.append(nowMs, key, value, headers);
+    for (const { key, value, headers } of this.#ticksOf(stale)) builder.append(nowMs, key, value, headers);
     const intent = { ...stale, batch: builder.finish({ producer }) };
     await this.#table.write([putIntent(intent)]);
     return intent;
@@ -164,34 +181,29 @@ export class Outbox {
 
   /** Gives up a stored batch of scheduled records that can never be written, and counts its firings as missed. */
   async #abandon(intent: Intent, reason: string): Promise<void> {
+    await this.#takeBack(intent, ({ missedTicks, lastMissedTickMs }, tickMs) => ({
+      missedTicks: missedTicks + 1,
+      lastMissedTickMs: Math.max(lastMissedTickMs, tickMs),
+    }));
+    const count = this.#ticksOf(intent).length;
+    this.#context.ticks.add(count, { result: "missed" });
+    this.#context.logger.warn("dropped the ticks of schedules", { ticks: count, reason });
+  }
+
+  /** Removes a batch that its partition lacks, and applies `undo` to the progress for each of its ticks. */
+  async #takeBack(intent: Intent, undo: (progress: Progress, tickMs: number) => Partial<Progress>): Promise<void> {
     this.retireProducer();
-    const records = this.#recordsOf(intent);
     const changed = new Map<string, Progress>();
-    for (const { headers } of records) {
-      const header = (name: string) => decoder.decode(headers.find(({ key }) => key === name)!.value!);
-      const name = header(scheduleHeaders.name);
+    for (const { name, tickMs } of this.#ticksOf(intent)) {
       const progress = changed.get(name) ?? progressOf(this.#table.get(progressKey(name)));
       // The schedule may have been deleted, and created again.
       if (this.#table.get(specKey(name)) === undefined || progress.runs === 0) continue;
-      changed.set(name, {
-        ...progress,
-        runs: progress.runs - 1,
-        missedTicks: progress.missedTicks + 1,
-        lastMissedTickMs: Math.max(progress.lastMissedTickMs, Number(header(scheduleHeaders.tick))),
-      });
+      changed.set(name, { ...progress, runs: progress.runs - 1, ...undo(progress, tickMs) });
     }
-    await this.#remove(
-      intent,
-      Array.from(changed, ([name, progress]) => putProgress(name, progress)),
-    );
-    this.#context.ticks.add(records.length, { result: "missed" });
-    this.#context.logger.warn("dropped the ticks of schedules", { ticks: records.length, reason });
+    await this.#remove(intent, changed);
   }
 
-  /**
-   * Removes the stored reason why a partition's schedules are blocked (see `report`). Delivering a batch to the
-   * partition does so too.
-   */
+  /** Removes what `report` has stored. Delivering a batch to the partition does so too. */
   async clearFailure(id: PartitionId): Promise<void> {
     if (this.failureOf(id) !== undefined)
       await this.#table.write([{ kind: "delete", key: failurePrefix + partitionKey(id) }]);
@@ -209,8 +221,11 @@ export class Outbox {
     ]);
   }
 
-  #recordsOf({ batch }: Intent): readonly LogRecord[] {
-    return [...readRecords(batch, 0, this.#context.broker.compression)];
+  #ticksOf({ batch }: Intent): readonly (LogRecord & { readonly name: string; readonly tickMs: number })[] {
+    return Array.from(readRecords(batch, 0, this.#context.broker.compression), (record) => {
+      const header = (name: string) => decoder.decode(record.headers.find(({ key }) => key === name)!.value!);
+      return { ...record, name: header(scheduleHeaders.name), tickMs: Number(header(scheduleHeaders.tick)) };
+    });
   }
 }
 

@@ -274,12 +274,12 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
       const { schedule } = found;
       const target = schedule.target();
       if ("code" in target) throw new ClusterError(target.code, `schedule ${name} cannot write: ${target.message}`);
-      const { id, batchBytesMax } = target;
+      const { id, placedUnder, batchBytesMax } = target;
       const { topic, key = null, value = null } = schedule.spec.definition;
       const records = new BatchBuilder({ bytesTarget: batchBytesMax, bytesMax: batchBytesMax }, broker.compression);
       const nowMs = clock.wallMs();
       records.append(nowMs, key, value, schedule.headersAt(nowMs, true));
-      const outcome = await sendTicks(broker, { id, batch: records.finish(), isRetry: false }, signal);
+      const outcome = await sendTicks(broker, { id, batch: records.finish(), placedUnder, isRetry: false }, signal);
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
       return { topic, partition: id.partition, offset: outcome.value };
     },

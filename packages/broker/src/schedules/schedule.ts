@@ -20,6 +20,7 @@ const encoder = new TextEncoder();
 
 export interface Target {
   readonly id: PartitionId;
+  readonly placedUnder: number;
   readonly batchBytesMax: number;
 }
 
@@ -143,14 +144,14 @@ export class Schedule {
     const failure = this.#unreadable ?? this.checkRecord(topic);
     if (failure !== undefined) return failure;
     const { name, config, partitions } = topic;
-    const partition = partitions.size === 1 ? 0 : partitionForKey(this.#partitionKey(), partitions.size);
+    const partition = partitionOfTick(this.name, definition.key, partitions.size);
     const state = partitions.get(partition)!;
     if (state.leader === undefined)
       return { code: "LEADER_NOT_AVAILABLE", message: `${name}-${partition} has no leader` };
     if (state.inSyncReplicas.length < effectiveMinInSync(config["min.insync.replicas"], state))
       return { code: "NOT_ENOUGH_REPLICAS", message: `${name}-${partition} is below min.insync.replicas` };
     const batchBytesMax = Math.min(config["max.message.bytes"], config["segment.bytes"]);
-    return { id: { topicId, partition }, batchBytesMax };
+    return { id: { topicId, partition }, placedUnder: partitions.size, batchBytesMax };
   }
 
   /**
@@ -166,14 +167,11 @@ export class Schedule {
       return "a broker's clock was far ahead, and the schedule waits for that time; delete it and create it again";
     return appendFailureOf(target.id) ?? "";
   }
+}
 
-  /**
-   * The bytes that choose a record's partition: its key, or else the schedule's name, which keeps its records in
-   * order.
-   */
-  #partitionKey(): Uint8Array {
-    return this.spec.definition.key ?? encoder.encode(this.name);
-  }
+/** Places a schedule's record by its key, or else by the schedule's name, which keeps its records in order. */
+export function partitionOfTick(name: string, key: Uint8Array | null | undefined, partitionCount: number): number {
+  return partitionForKey(key ?? encoder.encode(name), partitionCount);
 }
 
 function topicGone({ topic }: ScheduleDefinition, isRecreated: boolean): Failure {

@@ -99,7 +99,7 @@ export class Scheduler implements CatalogService {
     this.#context = context;
     this.#table = table;
     this.#copied = new CopiedTicks(context, table);
-    this.outbox = new Outbox(context, table, () => this.#setTimer());
+    this.outbox = new Outbox(context, table, (keys) => this.updated(keys));
     table.signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
     this.#load().catch(failureOf);
   }
@@ -125,7 +125,7 @@ export class Scheduler implements CatalogService {
     for (const [name, { schedule }] of this.#loaded) yield [schedule, this.#progressOf(name)];
   }
 
-  updated(updates: readonly CatalogUpdate[]): void {
+  updated(updates: readonly Pick<CatalogUpdate, "key">[]): void {
     for (const { key } of updates) {
       const name = nameOfSpec(key);
       if (name !== undefined) this.#enqueue(name);
@@ -334,7 +334,8 @@ export class Scheduler implements CatalogService {
     const copied = this.#copied.nextRun(schedule, before);
     const caughtUp = copied && schedule.withCopied(before, copied, nowMs);
     if (caughtUp !== undefined) return void firing.progress.set(name, caughtUp);
-    const partition = partitionKey(target.id);
+    // After a growth, the schedule's last ticks may still be on their way to its former partition.
+    const partition = this.outbox.partitionOf(name) ?? partitionKey(target.id);
     const bytesMax = Math.min(target.batchBytesMax, writeBytesTarget);
     let records = batches.get(partition)?.records;
     const capacity = Math.floor(
