@@ -61,7 +61,7 @@ export function consume(
     from < until ? { topic, partition, from: { offset: from } } : [],
   );
   // The range is already committed, so a long poll would only delay a resumed partition.
-  return varve.consume(assignments, { isolation, partitionMaxBytes, maxWaitMs: 20 });
+  return varve.consume(assignments, { isolation, partitionMaxBytes, maxWaitMs: 20, includeRedriven: true });
 }
 
 /**

@@ -26,7 +26,8 @@ export function orders(count: number): ProducerRecord[] {
 
 export async function recordsOf(varve: Varve, topic: string): Promise<ConsumerRecord[]> {
   const records: ConsumerRecord[] = [];
-  for await (const record of varve.consume(topic, { from: "earliest", until: "end" })) records.push(record);
+  for await (const record of varve.consume(topic, { from: "earliest", until: "end", includeRedriven: true }))
+    records.push(record);
   return records;
 }
 

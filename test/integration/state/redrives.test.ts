@@ -94,7 +94,8 @@ test("a redrive into a compacted topic neither hides nor deletes the key's newer
     await stage.send("rows", { key: "other", value });
   }
   await cluster.pass(5_000);
-  expect((await stage.lines("rows")).slice(0, 2)).toEqual(["a=new", "a=bad"]);
+  const stored = varve.consume("rows", { from: "earliest", until: "end", includeRedriven: true });
+  expect((await cluster.run(Array.fromAsync(stored, (record) => record.text()))).slice(0, 2)).toEqual(["new", "bad"]);
   await using table = await cluster.run(varve.table("rows"));
   expect(table.get("a")).toBe("new");
   await stage.send("orders", { key: "a", value: "order" });

@@ -79,7 +79,9 @@ export class FlowWorkload {
 
   async audit(varve: Varve): Promise<void> {
     if (!this.#isCreated || this.#mayHaveLost) return;
-    const records = await Array.fromAsync(varve.consume(flowsTopic, { from: "earliest", until: "end" }));
+    const records = await Array.fromAsync(
+      varve.consume(flowsTopic, { from: "earliest", until: "end", includeRedriven: true }),
+    );
     const stored = new Set(records.map((record) => Number(record.text())));
     const last = new Map([...stored].map((index) => [this.#jobs[index]!.deduplicationId, index]));
     for (const index of stored) {

@@ -83,7 +83,9 @@ export class IdWorkload {
   }
 
   async audit(varve: Varve): Promise<void> {
-    const records = await Array.fromAsync(varve.consume(idTopic, { from: "earliest", until: "end" }));
+    const records = await Array.fromAsync(
+      varve.consume(idTopic, { from: "earliest", until: "end", includeRedriven: true }),
+    );
     // Wrong clocks are set days ahead in the end, so that every result has expired.
     if (this.#hasTrueClocks)
       await Promise.all(records.map((record) => this.#awaitResult(varve, Number(record.text()), record, 60_000)));

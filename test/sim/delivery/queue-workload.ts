@@ -273,7 +273,7 @@ async function statusesOf(
 }
 
 function read(varve: Varve, topic: string): Promise<ConsumerRecord[]> {
-  return Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" }));
+  return Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end", includeRedriven: true }));
 }
 
 function originOf(letter: ConsumerRecord, field: string): string {

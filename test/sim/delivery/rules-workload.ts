@@ -86,7 +86,9 @@ export class RulesWorkload {
 
   async audit(varve: Varve): Promise<void> {
     if (!this.#isCreated || this.#mayHaveLost) return;
-    const records = await Array.fromAsync(varve.consume(rulesTopic, { from: "earliest", until: "end" }));
+    const records = await Array.fromAsync(
+      varve.consume(rulesTopic, { from: "earliest", until: "end", includeRedriven: true }),
+    );
     for (const record of records) {
       const job = this.#jobs[Number(record.text())]!;
       if (job.cancelled === "yes" && job.isAccepted) this.#report("Q10", record.text(), "was cancelled and accepted");

@@ -44,7 +44,7 @@ async function expectRedrivesOnlyForMailer(varve: Varve, topic: string): Promise
     const records = await Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end", ...options }));
     return records.map((record) => `${record.keyText()}=${record.text()}`);
   };
-  expect(await read({}), topic).toEqual(["a=old", "b=old", "a=new", "b=", "a=old", "b=old"]);
+  expect(await read({}), topic).toEqual(["a=old", "b=old", "a=new", "b="]);
   expect(await read({ group: `new-${topic}` }), topic).toEqual(["a=old", "b=old", "a=new", "b="]);
   expect((await read({ group: "mailer" })).slice(-2), topic).toEqual(["a=old", "b=old"]);
 }

@@ -128,7 +128,11 @@ test.each(["none", "gzip"] as const)(
     await source.backUp();
     await source.restore({ topic: "orders", name: "copy" });
     const read = (group?: string) =>
-      run(Array.fromAsync(varve.consume("copy", { from: "earliest", until: "end", ...(group && { group }) })));
+      run(
+        Array.fromAsync(
+          varve.consume("copy", { from: "earliest", until: "end", ...(group ? { group } : { includeRedriven: true }) }),
+        ),
+      );
     expect((await read("new")).map(({ offset }) => offset)).toEqual([0, 1, 3]);
     const copy = await run(admin.describeTopic("copy"));
     const origins = (await read()).slice(2).map((record) => record.header("varve.job.origin"));

@@ -104,7 +104,9 @@ export async function site(store: MemoryStore, { config = {}, superUser = undefi
 }
 
 export async function readCommitted(varve, topic: string) {
-  const records = await Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" }));
+  const records = await Array.fromAsync(
+    varve.consume(topic, { from: "earliest", until: "end", includeRedriven: true }),
+  );
   return records
     .map((record) => ({
       partition: record.partition,

@@ -297,6 +297,8 @@ export interface GroupDescription {
    * Absent without one, and if the caller may not describe the topic.
    */
   readonly deadLetterTopic?: string | undefined;
+  /** Set if the group is the SDK's, and no member is a Kafka client or has the SDK of 0.5.0. */
+  readonly isSdk?: boolean | undefined;
   /** What the members report to be stuck on, the oldest first. Absent if there is nothing. */
   readonly waits?: readonly ClientWait[] | undefined;
 }

@@ -23,7 +23,7 @@ export const featureLevels = {
   offsetHistory: 9,
   /** A topic's growth points. */
   growthPoints: 9,
-  /** A group's repairs. */
+  /** A group's repairs, and the bit that marks a redrive's batches. */
   repairs: 9,
   /** HTTP cursors that carry the start of a time range. */
   timeRangeCursors: 9,

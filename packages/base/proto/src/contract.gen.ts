@@ -7758,9 +7758,14 @@ export interface DescribeGroupResponseInput {
    * What its members report to be stuck on, the oldest first. At most 100.
    */
   waits?: readonly ClientWaitInput[] | undefined;
+  /**
+   * Set if the group is the SDK's, and no member is a Kafka client or has the SDK of 0.5.0.
+   */
+  isSdk?: boolean | undefined;
   _classicProtocolType?: "classicProtocolType" | undefined;
   _writeProblem?: "writeProblem" | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
+  _isSdk?: "isSdk" | undefined;
 }
 
 export interface DescribeGroupResponse {
@@ -7793,9 +7798,14 @@ export interface DescribeGroupResponse {
    * What its members report to be stuck on, the oldest first. At most 100.
    */
   waits: readonly ClientWait[];
+  /**
+   * Set if the group is the SDK's, and no member is a Kafka client or has the SDK of 0.5.0.
+   */
+  isSdk?: boolean | undefined;
   _classicProtocolType?: "classicProtocolType" | undefined;
   _writeProblem?: "writeProblem" | undefined;
   _deadLetterTopic?: "deadLetterTopic" | undefined;
+  _isSdk?: "isSdk" | undefined;
 }
 
 export interface ExportGroupRequestInput {

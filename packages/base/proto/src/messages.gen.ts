@@ -30013,6 +30013,7 @@ DescribeGroupResponse.prototype.writeProblem = null;
 DescribeGroupResponse.prototype.pipeline = null;
 DescribeGroupResponse.prototype.deadLetterTopic = null;
 DescribeGroupResponse.prototype.waits = $util.emptyArray;
+DescribeGroupResponse.prototype.isSdk = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeGroupResponse.prototype, "_classicProtocolType", {
@@ -30027,6 +30028,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeGroupResponse.prototype, "_deadLetterTopic", {
 get: $util.oneOfGetter($oneOfFields = ["deadLetterTopic"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeGroupResponse.prototype, "_isSdk", {
+get: $util.oneOfGetter($oneOfFields = ["isSdk"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 DescribeGroupResponse.encode = function encode(m, w, q) {
@@ -30064,6 +30070,8 @@ if (m.waits != null && m.waits.length) {
 for (var i = 0; i < m.waits.length; ++i)
 $root.varve.v1.ClientWait.encode(m.waits[i], w.uint32(90).fork(), q + 1).ldelim();
 }
+if (m.isSdk != null && Object.hasOwnProperty.call(m, "isSdk"))
+w.uint32(96).bool(m.isSdk);
 return w;
 };
 DescribeGroupResponse.decode = function decode(r, l, e, n) {
@@ -30127,6 +30135,10 @@ case 11: {
 if (!(m.waits && m.waits.length))
 m.waits = [];
 m.waits.push($root.varve.v1.ClientWait.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 12: {
+m.isSdk = r.bool();
 break;
 }
 default:
@@ -30203,6 +30215,11 @@ d.waits = [];
 for (var j = 0; j < m.waits.length; ++j) {
 d.waits[j] = $root.varve.v1.ClientWait.toObject(m.waits[j], o, q + 1);
 }
+}
+if (m.isSdk != null && Object.hasOwnProperty.call(m, "isSdk")) {
+d.isSdk = m.isSdk;
+if (o.oneofs)
+d._isSdk = "isSdk";
 }
 return d;
 };

@@ -45,6 +45,8 @@ export interface FinishOptions {
   readonly producer?: BatchProducer | undefined;
   /** Whether the batch is part of a transaction, which requires `producer`. Default: false. */
   readonly isTransactional?: boolean;
+  /** Whether the batch holds only the copies of a redrive. Default: false. */
+  readonly isRedriven?: boolean;
 }
 
 /** The source of a builder's buffers, including those of its finished batches. */
@@ -167,7 +169,7 @@ export class BatchBuilder {
    * @throws {InvariantError} when the batch holds no record, or is transactional without a producer.
    */
   finish(options: FinishOptions = {}): Uint8Array {
-    const { codec = "none", producer, isTransactional = false } = options;
+    const { codec = "none", producer, isTransactional = false, isRedriven = false } = options;
     invariant(this.#recordCount > 0, "a batch without a record cannot be finished");
     invariant(!isTransactional || producer !== undefined, "a transactional batch needs a producer");
     const compressed = codec === "none" ? undefined : this.#compressRecords(codec);
@@ -177,7 +179,8 @@ export class BatchBuilder {
     stampBatch(batch, 0, 0, layout.none);
     writeInt32(batch, layout.batchLengthAt, batch.length - layout.batchLengthOffsetBytes);
     batch[layout.magicAt] = layout.magicValue;
-    writeInt16(batch, layout.attributesAt, codecBits | (isTransactional ? layout.transactionalBit : 0));
+    const flags = (isTransactional ? layout.transactionalBit : 0) | (isRedriven ? layout.redrivenBit : 0);
+    writeInt16(batch, layout.attributesAt, codecBits | flags);
     writeInt32(batch, layout.lastOffsetDeltaAt, this.#recordCount - 1);
     writeInt64(batch, layout.baseTimestampAt, this.#baseTimestamp);
     writeInt64(batch, layout.maxTimestampAt, this.#maxTimestamp);

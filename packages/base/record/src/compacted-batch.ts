@@ -43,7 +43,7 @@ export function buildGapBatch(gap: Gap, compression: Compression): Uint8Array {
 
 /** Returns a copy of `batch` without its records. The header still carries the producer's sequence. */
 export function emptyBatch(batch: Uint8Array, compression: Compression): Uint8Array {
-  const attributes = header.attributesOf(batch, 0) & ~(layout.codecMask | layout.deleteHorizonBit);
+  const attributes = header.attributesOf(batch, 0) & ~(layout.codecMask | layout.deleteHorizonBit | layout.redrivenBit);
   return seal(Uint8Array.from(batch.subarray(0, layout.batchHeaderBytes)), attributes, layout.none, 0, compression);
 }
 

@@ -174,6 +174,11 @@ export function isControl(attributes: number): boolean {
   return (attributes & layout.controlBit) !== 0;
 }
 
+/** Whether a batch holds only the copies of a redrive, which Kafka's and Pulsar's consumers must not get. */
+export function isRedriven(attributes: number): boolean {
+  return (attributes & layout.redrivenBit) !== 0;
+}
+
 /**
  * Whether a batch has a delete horizon. Its `baseTimestamp` is then the time from which compaction may drop its
  * tombstones.

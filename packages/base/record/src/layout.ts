@@ -7,7 +7,8 @@
 //    12  partitionLeaderEpoch  int32   epoch of the leader that appended it; stamped by the leader, outside the checksum
 //    16  magic                 int8    2
 //    17  crc                   uint32  CRC-32C of everything from byte 21 to the end
-//    21  attributes            int16   bits 0-2 codec, 3 LogAppendTime, 4 transactional, 5 control, 6 delete horizon
+//    21  attributes            int16   bits 0-2 codec, 3 LogAppendTime, 4 transactional, 5 control, 6 delete horizon,
+//                                      14 redriven
 //    23  lastOffsetDelta       int32   last offset minus base offset; compaction preserves it
 //    27  baseTimestamp         int64   base of the records' timestamp deltas; with bit 6 the delete horizon
 //    35  maxTimestamp          int64   the latest timestamp; with bit 3 the time of the append, and every record's time
@@ -48,7 +49,9 @@ export const logAppendTimeBit = 0x08;
 export const transactionalBit = 0x10;
 export const controlBit = 0x20;
 export const deleteHorizonBit = 0x40;
-export const unknownAttributeBits = 0xff80;
+/** Varve's own bit, far from those that Kafka would assign next. */
+export const redrivenBit = 0x4000;
+export const unknownAttributeBits = 0xbf80;
 
 /** The value that a batch header has for an absent producer id, producer epoch, base sequence or timestamp. */
 export const none = -1;

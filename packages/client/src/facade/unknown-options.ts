@@ -71,7 +71,7 @@ function names<Name extends string>(...list: Name[]): Record<Name, unknown> {
 }
 
 const reading = {
-  ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged"),
+  ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged", "includeRedriven"),
   ...consumerBounds,
 };
 const member = {

@@ -4,7 +4,15 @@
 import type { OffsetPosition, Outcome } from "@varve/api";
 import type { Gateway, LocalBroker } from "@varve/gateway";
 import { ClusterError, type Offset, type PartitionId } from "@varve/model";
-import { batchSize, CommittedFilter, type LogRecord, lastOffsetOf, RecordReader } from "@varve/record";
+import {
+  attributesOf,
+  batchSize,
+  CommittedFilter,
+  isRedriven,
+  type LogRecord,
+  lastOffsetOf,
+  RecordReader,
+} from "@varve/record";
 import { PulsarError } from "./errors.ts";
 import { MessageIds } from "./mapping/message-ids.ts";
 import type { Place } from "./topics.ts";
@@ -120,7 +128,7 @@ export class LedPartition {
     const reader = new RecordReader(this.gateway.ports.compression);
     for (const chunk of chunks) {
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-        if (filter?.drops(chunk, at)) continue;
+        if (filter !== undefined && (filter.drops(chunk, at) || isRedriven(attributesOf(chunk, at)))) continue;
         // The log verifies checksums when it appends a batch and when it reads one from disk.
         reader.open(chunk, at, { verify: false });
         while (reader.next()) {

@@ -1,4 +1,4 @@
-// A redrive's copy is meant for one queue. Groups and pipelines commit past it, and other readers see it.
+// A redrive's copy is meant for one queue. Groups and pipelines commit past it, and no other reader sees it.
 
 import type { ProducerRecord, Varve } from "@varve/client";
 import { redriveHeaders } from "@varve/record";
@@ -71,10 +71,10 @@ test.each<[string, (varve: Varve, see: (text: string) => void) => Promise<void>]
   }),
 );
 
-test("a read without a group shows the whole log, and a group keeps each record's headers", () =>
+test("a read without a group skips them too, and a group keeps each record's headers", () =>
   scenario({}, async ({ varve, read }) => {
     await writeWithCopies(varve);
-    expect(await read("orders")).toEqual(["a", "copy", "b", "forwarded", "copy"]);
+    expect(await read("orders")).toEqual(["a", "b", "forwarded"]);
     const keys = await Array.fromAsync(varve.consume("orders", toEnd), ({ headers }) => headers.map(({ key }) => key));
     expect(keys).toEqual([[], ["one", "two"], ["varve.queue.group", "varve.queue.scope"]]);
   }));

@@ -38,6 +38,8 @@ export interface DeadLetterOwner {
   readonly isSqs?: boolean;
   /** Whether this is a queue that is ordered by key. */
   readonly isOrdered?: boolean;
+  /** Whether this is a consumer group that Kafka clients may read for. */
+  readonly mayHaveKafkaMembers?: boolean;
 }
 
 /**
@@ -99,7 +101,8 @@ async function groupOwner(
     ...(await fetchOffsets(context, groupId, signal)).map(({ topic }) => topic),
   ];
   const sources = partitionsOf(await describeTopics(context, names, "skip", signal));
-  return { kind: "group", groupId, deadLetterTopic: given ?? (await usualTopic(context, group, signal)), sources };
+  const deadLetterTopic = given ?? (await usualTopic(context, group, signal));
+  return { kind: "group", groupId, deadLetterTopic, sources, mayHaveKafkaMembers: group.isSdk !== true };
 }
 
 async function usualTopic(

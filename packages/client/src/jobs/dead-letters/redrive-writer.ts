@@ -3,14 +3,16 @@
 // A pipeline counts each record once, so its copies and the progress share a transaction. Queues and other groups
 // deliver at least once and may have no transactions in their cluster, so their progress follows their copies.
 
-import type { RedriveTarget } from "@varve/api";
-import { ClusterError, type ErrorCode, type Offset, partitionKey, type TopicId } from "@varve/model";
-import { attributesOf, batchSize, decompressedBytesMax, isTransactional } from "@varve/record";
+import type { JobTopic, RedriveTarget } from "@varve/api";
+import { ClusterError, type ErrorCode, featureLevels, type Offset, partitionKey, type TopicId } from "@varve/model";
+import { attributesOf, batchSize, isTransactional } from "@varve/record";
 import type { Receipt } from "../../base/receipt.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import { CoordinatorCalls, transactionCoordinators } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";
+import type { RedriveRole } from "../../log/producer/send-path.ts";
 import { UntypedProducer } from "../../log/producer/untyped-producer.ts";
 import { TransactionalProducer } from "../../log/transaction/transactional-producer.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
@@ -47,6 +49,7 @@ const deniedCodes: readonly ErrorCode[] = ["TRANSACTIONAL_ID_AUTHORIZATION_FAILE
 export class RedriveWriter {
   readonly #context: ClientContext;
   readonly #owner: DeadLetterOwner;
+  #role: RedriveRole | undefined;
   #producer: UntypedProducer | undefined;
   #transactions: TransactionalProducer | "denied" | undefined;
 
@@ -67,6 +70,7 @@ export class RedriveWriter {
     signal: AbortSignal,
   ): Promise<void> {
     if (copies.length === 0) return commit(signal);
+    this.#role ??= { marksBatches: await this.#mayHide(copies[0]!.topic, signal) };
     const transactions = this.#owner.kind === "group" && isFromPipeline(source) && (await this.#begin(signal));
     if (transactions) {
       return transactions.run({
@@ -90,10 +94,18 @@ export class RedriveWriter {
     await this.#transactions.idle.catch(() => {});
   }
 
+  /** Whether the cluster can hide the copies from Kafka's consumers, and they are not meant for those. */
+  async #mayHide(topic: string, signal: AbortSignal): Promise<boolean> {
+    if (this.#owner.mayHaveKafkaMembers) return false;
+    const describe: BrokerCall<JobTopic> = ({ queues }, within) => queues.prepareJobTopic(topic, 0, within);
+    const { featureLevel } = await this.#context.brokers.lookUp(`describing ${topic}`, describe, signal);
+    return featureLevel >= featureLevels.repairs;
+  }
+
   /** Writes requeued dead letters to their original topics without a transaction, and returns where they are stored. */
   async #send(copies: readonly Copy[], signal: AbortSignal): Promise<RedriveTarget[]> {
     const options = { compression, stopOnError: true } as const;
-    this.#producer ??= new UntypedProducer(this.#context, options, () => {}, undefined, decompressedBytesMax);
+    this.#producer ??= new UntypedProducer(this.#context, options, () => {}, undefined, this.#role);
     const targets = new Map<string, RedriveTarget>();
     let firstError: Error | undefined;
     for (const { topic, topicId, record } of copies) {
@@ -123,7 +135,7 @@ export class RedriveWriter {
         transactionCoordinators: new CoordinatorCalls(context.ports.clock, context.brokers, transactionCoordinators),
       },
       id,
-      decompressedBytesMax,
+      this.#role,
     );
     try {
       await this.#transactions.initialize(timeoutMs, signal);

@@ -214,7 +214,7 @@ export async function* recordsAt<Item extends { readonly offset: Offset }>(
   const consumer = new Consumer(
     context,
     [{ topic, partition, from }],
-    { until: "end", onOutOfRange: "earliest", signal },
+    { until: "end", onOutOfRange: "earliest", includeRedriven: true, signal },
     () => {},
   );
   for await (const { records, nextOffset } of consumer.batches()) {

@@ -33,6 +33,7 @@ import type { RepairFilter } from "./repair-filter.ts";
 
 /** The codec bits of a batch's attributes. */
 const codecMask = 0b111;
+const scopeHeader = [queueHeaders.onlyGroupScope];
 
 /**
  * The most decompressed bytes that the application gets at once. A larger fetch is delivered in parts, each of at
@@ -62,10 +63,7 @@ export interface ConsumedBatchFields {
   readonly bytes: Uint8Array;
   /** The aborted transactions in the fetched range, whose batches in `bytes` are not delivered. */
   readonly aborted?: readonly AbortedTransaction[] | undefined;
-  /**
-   * The consumer group that reads this batch, with the topic's id; unset without a group. It is used to skip dead
-   * letters that were put back into this topic for other groups.
-   */
+  /** If set, the copies that redrives wrote for other readers are skipped. */
   readonly skipRedrivenIn?: GroupReader | undefined;
   /** The group's running repair in this partition. */
   readonly repair?: RepairFilter | undefined;
@@ -109,7 +107,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   /**
    * The encoded record batches, back to back, without transaction markers and without the aborted batches that
    * this consumer hides. They may hold records outside `from` and `nextOffset` or the consumer's time range, and
-   * others that a group's iteration would skip: requeued dead letters, and what a repair does not repeat.
+   * others that iteration would skip: requeued dead letters, and what a repair does not repeat.
    */
   get bytes(): Uint8Array {
     this.#visibleBytes ??= visibleBatches(this.#fields);
@@ -274,9 +272,6 @@ class RecordCursor {
   #isOpen = false;
   /** The first offset that this cursor has not read yet. */
   #first = 0;
-  /** The headers of the record at `#headersOffset`, cached so that they are not decoded twice. */
-  #headers: readonly RecordHeader[] = [];
-  #headersOffset = -1;
 
   constructor(fields: ConsumedBatchFields) {
     this.#fields = fields;
@@ -315,26 +310,17 @@ class RecordCursor {
     }
   }
 
-  /** The current record's headers, decoded at most once. */
   headers(): readonly RecordHeader[] {
-    const { offset } = this.reader;
-    const stored = this.#headersOffset === offset ? this.#headers : this.reader.headers();
-    return this.#fields.repair?.headersOf(offset, stored) ?? stored;
+    const stored = this.reader.headers();
+    return this.#fields.repair?.headersOf(this.reader.offset, stored) ?? stored;
   }
 
-  /**
-   * Whether the current record is a dead letter that was put back for another group. Such a record has at least
-   * two headers.
-   */
+  /** Whether the current record is a redrive's copy for another reader. Such a record has at least two headers. */
   #isSkipped(): boolean {
     const { skipRedrivenIn } = this.#fields;
-    if (skipRedrivenIn === undefined) return false;
     const { reader } = this;
-    const headers = reader.headers();
-    this.#headers = headers;
-    this.#headersOffset = reader.offset;
-    const mayBeCopy = headers.some(({ key }) => key === queueHeaders.onlyGroupScope);
-    return mayBeCopy && isForeignCopy({ key: reader.key, value: reader.value, headers }, skipRedrivenIn);
+    if (skipRedrivenIn === undefined || reader.headers(scopeHeader).length === 0) return false;
+    return isForeignCopy({ key: reader.key, value: reader.value, headers: reader.headers() }, skipRedrivenIn);
   }
 
   #hasKnownCodec(): boolean {

@@ -354,7 +354,7 @@ export class PartitionReader implements BatchSource {
       bytes: batches.bytes,
       aborted,
       timeRange,
-      skipRedrivenIn: this.#group && topicId && { groupId: this.#group.groupId, topicId },
+      skipRedrivenIn: this.#options.includeRedriven ? undefined : topicId && { groupId: this.#group?.groupId, topicId },
       repair: repair && fetchFrom < repair.until ? repair : undefined,
       compression: this.#context.ports.compression,
       onDamage,

@@ -67,7 +67,7 @@ async function describeCopies(
   let [count, first] = [0, ""];
   const search = async (within: AbortSignal) => {
     const assignments = ranges.map(({ topic, partition, offset }) => ({ topic, partition, from: { offset } }));
-    const options = { until: "end", onOutOfRange: "earliest", signal: within } as const;
+    const options = { until: "end", onOutOfRange: "earliest", includeRedriven: true, signal: within } as const;
     for await (const batch of new Consumer(context, assignments, options, () => {}).batches()) {
       for (const record of batch) {
         if (!isCopyForGroup(record, { groupId, topicId: record.topicId! })) continue;

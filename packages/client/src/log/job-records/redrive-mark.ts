@@ -3,9 +3,9 @@
 import type { TopicId } from "@varve/model";
 import { consumerGroupHeader, type LogRecord, redriveHeaders, redriveMarkOf } from "@varve/record";
 
-/** Identifies a consumer group and a topic that it reads. */
+/** Identifies a topic, and the consumer group that reads it, if any. */
 export interface GroupReader {
-  readonly groupId: string;
+  readonly groupId: string | undefined;
   readonly topicId: TopicId;
 }
 

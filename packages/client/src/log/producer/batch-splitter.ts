@@ -104,7 +104,7 @@ export class BatchSplitter {
       appendUnit(part, units[at++]!);
       while (!isAlone && at < units.length && hasSpace(builder, units[at]!, bytesMax) && appendUnit(part, units[at]!))
         at += 1;
-      part.seal(undefined, codec, compression, this.#options.isTransactional);
+      part.seal(undefined, codec, compression, this.#options);
       part.chargedBytes = part.sizeBytes;
       part.inDoubtTopicIds = original.inDoubtTopicIds;
       part.failure = failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!) : undefined);

@@ -1,7 +1,7 @@
 // The state of one unsettled batch. batch-queue.ts drives its transitions.
 
 import type { Codec, Compression, Failure, TopicId } from "@varve/model";
-import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
+import { type BatchBuilder, type BatchProducer, type FinishOptions, stampProducer } from "@varve/record";
 import type { Settled } from "../../base/errors/errors.ts";
 import type { BatchFormat } from "./batch-format.ts";
 import { namesPartition } from "./ticket.ts";
@@ -201,7 +201,7 @@ export class PendingBatch {
     number: BatchSequence | undefined,
     codec: Codec,
     compression: Compression,
-    isTransactional: boolean,
+    { isTransactional, isRedriven }: Pick<FinishOptions, "isTransactional" | "isRedriven">,
   ): BatchBuilder | undefined {
     const producer = producerOf(number);
     this.number = number;
@@ -212,6 +212,7 @@ export class PendingBatch {
         codec,
         producer: producer ?? (isTransactional ? placeholder : undefined),
         isTransactional,
+        isRedriven,
       });
       this.#builder = undefined;
       return builder;

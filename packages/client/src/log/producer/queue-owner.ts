@@ -26,6 +26,7 @@ export interface QueueOptions {
   readonly reportLoss: boolean | undefined;
   /** Whether the producer is transactional. Its coordinator then assigns the epochs: one for each transaction. */
   readonly isTransactional: boolean;
+  readonly isRedriven: boolean;
   readonly inFlightMax: number;
   readonly compression: Compression;
   readonly backoff: Backoff;

@@ -1,6 +1,7 @@
 // Builds a producer's accumulator and sender, and connects them to each other.
 
 import type { Failure } from "@varve/model";
+import { decompressedBytesMax } from "@varve/record";
 import { Backoff } from "@varve/runtime";
 import type { DeliveryError } from "../../base/errors/errors.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -12,6 +13,12 @@ import type { ProducerSettings } from "./producer-settings.ts";
 import { Sender } from "./sender.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 
+/** Makes a producer write a redrive's copies. They may exceed `batchBytesMax`, since their originals were compressed. */
+export interface RedriveRole {
+  /** Whether the batches get the bit that hides them from Kafka's and Pulsar's consumers. */
+  readonly marksBatches: boolean;
+}
+
 /**
  * The callbacks and options that a producer gives to its accumulator, which batches records, and to its sender,
  * which delivers the batches.
@@ -19,8 +26,7 @@ import type { TransactionLink } from "./transaction-link.ts";
 export interface SendPathOptions {
   readonly reportLoss: boolean | undefined;
   readonly transaction: TransactionLink | undefined;
-  /** A size limit that replaces the `batchBytesMax` setting. */
-  readonly recordBytesMax: number | undefined;
+  readonly redrive: RedriveRole | undefined;
   /** Aborts when the producer has closed or failed. */
   readonly ending: AbortSignal;
   /**
@@ -45,12 +51,12 @@ export function createSendPath(
   settings: ProducerSettings,
   options: SendPathOptions,
 ): { readonly accumulator: Accumulator; readonly sender: Sender } {
-  const { transaction, recordBytesMax, progressMs, progressed } = options;
+  const { transaction, redrive, progressMs, progressed } = options;
   const { acks, idempotent, stopOnError } = settings;
   const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
   const { clock, compression, entropy } = context.ports;
   const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
-  const bytesMax = recordBytesMax ?? settings.batchBytesMax;
+  const bytesMax = redrive === undefined ? settings.batchBytesMax : decompressedBytesMax;
   const builders = new BuilderPool({ bytesTarget: settings.batchBytes, bytesMax }, compression);
   const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } =
     settings;
@@ -62,6 +68,7 @@ export function createSendPath(
     stopOnError,
     reportLoss: options.reportLoss,
     isTransactional: transaction !== undefined,
+    isRedriven: redrive?.marksBatches === true,
     generation,
     lingerMs,
     deliveryTimeoutMs,

@@ -86,7 +86,7 @@ export class UnsettledBatches {
 
   seal(batch: PendingBatch, number: BatchSequence | undefined, codec: Codec = batch.format.codec): void {
     const { builders, compression } = this.#options;
-    const builder = batch.seal(number, codec, compression, this.#options.isTransactional);
+    const builder = batch.seal(number, codec, compression, this.#options);
     if (builder === undefined) return;
     builders.put(builder);
     this.charge(batch, batch.bytes!.length);

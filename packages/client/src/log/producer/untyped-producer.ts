@@ -18,7 +18,7 @@ import type { ProducerOptions, SendOptions, WaitOptions } from "./producer-optio
 import { checkChoices, producerSettingsOf } from "./producer-settings.ts";
 import type { SendCall } from "./send-call.ts";
 import type { BufferShare } from "./send-lines.ts";
-import { createSendPath } from "./send-path.ts";
+import { createSendPath, type RedriveRole } from "./send-path.ts";
 import type { Sender } from "./sender.ts";
 import { deliveryErrorOf } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
@@ -56,8 +56,6 @@ export class UntypedProducer implements AsyncDisposable {
 
   /**
    * Creates a producer. Applications call `varve.producer` instead.
-   * @param recordBytesMax replaces `batchBytesMax` for copies of stored records, which compression may have let
-   * exceed its range.
    * @throws {ClusterError} INVALID_CONFIG.
    */
   constructor(
@@ -65,7 +63,7 @@ export class UntypedProducer implements AsyncDisposable {
     options: ProducerOptions,
     onClosed: (producer: UntypedProducer) => void,
     transaction?: TransactionLink,
-    recordBytesMax?: number,
+    redrive?: RedriveRole,
   ) {
     context.unknownOptions.check("producer", options);
     const settings = producerSettingsOf(options);
@@ -81,7 +79,7 @@ export class UntypedProducer implements AsyncDisposable {
     const path = createSendPath(context, settings, {
       reportLoss: options.reportLoss,
       transaction,
-      recordBytesMax,
+      redrive,
       ending: this.#ending.signal,
       progressMs: () => this.#progressMs,
       progressed: () => {

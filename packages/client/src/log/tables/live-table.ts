@@ -1,16 +1,12 @@
 // Follows a topic for a table, and tracks which writes its rows reflect.
 
-import { ClusterError, queueHeaders, toFailure } from "@varve/model";
-import { redriveMarkOf } from "@varve/record";
-import { Backoff } from "@varve/runtime";
+import { ClusterError, toFailure } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { Receipt } from "../../base/receipt.ts";
-import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicAdmin } from "../admin/topic-admin.ts";
 import type { Consumer } from "../consumer/consumer.ts";
-import { retryIndefinitely } from "../consumer/locator.ts";
 import { checkTableRetention } from "./check-retention.ts";
 import type { Table, TableChange } from "./contract.ts";
 import type { CreateRowSource, RowSource } from "./row-source.ts";
@@ -165,7 +161,6 @@ export class LiveTable<Value> implements Table<Value> {
       for await (const batch of this.#consumer.batches()) {
         for (const record of batch) {
           if (this.#ended.signal.aborted) return;
-          if (record.headers.length > 1 && mayBeCopy(record) && (await this.#isRedriven(record))) continue;
           const applied = this.#source.apply(record);
           if (applied instanceof Promise) await applied;
         }
@@ -176,20 +171,6 @@ export class LiveTable<Value> implements Table<Value> {
     } catch (error) {
       this.#fail(this.#source.explain?.(error) ?? error);
     }
-  }
-
-  /**
-   * Whether a record is a dead letter that was put back into the topic for one queue or group. It repeats an old
-   * value, which the table must not apply.
-   */
-  async #isRedriven(record: ConsumerRecord): Promise<boolean> {
-    const { metadata, ports, retryBackoffMs, retryBackoffMsMax } = this.#context;
-    const { signal } = this.#ended;
-    const backoff = new Backoff(ports.entropy, retryBackoffMs, retryBackoffMsMax);
-    const { topicId } = await retryIndefinitely(this.#context, backoff, signal, () =>
-      metadata.resolve(this.#name, signal),
-    );
-    return redriveMarkOf(record, topicId)?.isScoped === true;
   }
 
   #fail(error: unknown): void {
@@ -214,8 +195,4 @@ async function endOffsets({ admin }: TableClient, name: string, signal: AbortSig
   for (const [at, { partition, offset }] of latest.entries())
     ends[partition] = offset! > earliest[at]!.offset! ? offset! : 0;
   return ends;
-}
-
-function mayBeCopy({ headers }: ConsumerRecord): boolean {
-  return headers.some(({ key }) => key === queueHeaders.onlyGroupScope);
 }

@@ -3,6 +3,7 @@
 import type { ProducerIdentity, TransactionalProducer as Sender } from "@varve/api";
 import { type Codec, uuidToText } from "@varve/model";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import type { RedriveRole } from "../producer/send-path.ts";
 import type { TransactionLink } from "../producer/transaction-link.ts";
 import { UntypedProducer } from "../producer/untyped-producer.ts";
 import { abortedByCoordinatorError, CommitUnknownError, hasCode, TransactionTimeoutError } from "./errors.ts";
@@ -51,17 +52,13 @@ export function generatedId(context: TransactionContext, prefix: string): string
 export class TransactionalProducer {
   readonly #context: TransactionContext;
   readonly #id: TransactionalId;
-  readonly #recordBytesMax: number | undefined;
+  readonly #redrive: RedriveRole | undefined;
   #writing: { readonly writer: Writer; readonly producer: UntypedProducer } | undefined;
   #open: OpenTransaction | undefined;
   #aborting: Promise<void> = Promise.resolve();
 
-  /**
-   * Creates a producer for one transactional id.
-   * @param recordBytesMax replaces the batch size limit, as for `UntypedProducer`.
-   */
-  constructor(context: TransactionContext, transactionalId: string, recordBytesMax?: number) {
-    this.#recordBytesMax = recordBytesMax;
+  constructor(context: TransactionContext, transactionalId: string, redrive?: RedriveRole) {
+    this.#redrive = redrive;
     this.#context = context;
     this.#id = new TransactionalId(context, transactionalId);
   }
@@ -182,7 +179,7 @@ export class TransactionalProducer {
       { compression, deliveryTimeoutMs: Math.floor(timeoutMs * deliveryShare) },
       () => {},
       writer,
-      this.#recordBytesMax,
+      this.#redrive,
     );
     this.#writing = { writer, producer };
     return producer;

@@ -44,6 +44,7 @@ import type { DecisionContext } from "./decide/context.ts";
 import { addHistory, historyOf } from "./decide/copied-history.ts";
 import { letterOwnersOf } from "./decide/dead-letter-topic.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets } from "./decide/delete.ts";
+import { isSdkGroup } from "./decide/group-client.ts";
 import { requireMemoryForCommit, requireMemoryToGrow } from "./decide/growth.ts";
 import { type HistoryContext, offsetHistoryOf, withOffsetHistory } from "./decide/history-entries.ts";
 import { busyPartitions, commitRepairs, requireRepairable, withEndedRepairs } from "./decide/offset-repairs.ts";
@@ -240,6 +241,7 @@ export class GroupShard {
         ...describeAsConsumer(group, this.#classic.get(groupId), this.#options.topics),
         ...(pipeline && { pipeline }),
         ...deadLetterFieldOf(group),
+        ...(isSdkGroup(group) && this.#membership.memberWithoutRepairs(groupId) === undefined && { isSdk: true }),
       };
     });
   }

@@ -3,7 +3,7 @@
 // kernel's readahead loads them unasked. So before each read of a file, ranges that have lost a page
 // are dropped, as far ahead as readahead reaches.
 
-import { baseOffsetOf, batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
+import { attributesOf, baseOffsetOf, batchSize, isRedriven, lastOffsetOf, recordCountOf } from "@varve/record";
 import { type CachedPages, type Clock, type DiskFile, machineTimeMs } from "@varve/runtime";
 
 /** The largest size of several adjacent batches that are tracked as one verified span. A single batch may be larger. */
@@ -174,7 +174,7 @@ export class VerifiedRanges {
       const position = start + at;
       while (index < spans.length && spans[index]!.end <= position) index++;
       const isKnown = index < spans.length && spans[index]!.position <= position;
-      if (isKnown || recordCountOf(batches, at) === 0) continue;
+      if (isKnown || recordCountOf(batches, at) === 0 || isRedriven(attributesOf(batches, at))) continue;
       const end = position + size;
       const nextOffset = lastOffsetOf(batches, at) + 1;
       const previous = index > 0 ? spans[index - 1]! : undefined;

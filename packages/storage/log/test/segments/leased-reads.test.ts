@@ -194,6 +194,17 @@ describe.each(hasNativePath ? (["portable", "native"] as const) : (["portable"] 
     expect(chunksOf(whole).some(isMapped)).toBe(false);
   });
 
+  test("a redriven batch is never mapped, so that a Kafka fetch can leave it out", async () => {
+    const rig = await startLog(choice, 4);
+    const batch = batchOf([["k", "v".repeat(valueBytes)]], 0, { isRedriven: true });
+    stampBatch(batch, 0, rig.log.logEnd, 0);
+    rig.log.appendStamped(batch);
+    rig.append(4);
+    releaseAll(await rig.hold());
+    expect(await rig.read(0)).toMatchObject({ nextOffset: choice === "native" ? 4 : 9 });
+    expect(chunksOf(await rig.read(4)).some(isMapped)).toBe(false);
+  });
+
   test("a bit that another process flips is detected", async () => {
     const rig = await startLog(choice);
     releaseAll(await rig.hold());

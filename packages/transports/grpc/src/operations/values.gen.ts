@@ -4578,6 +4578,7 @@ export type DescribeGroupResponse = {
   readonly pipeline?: PipelineStatus;
   readonly deadLetterTopic: string | undefined;
   readonly waits?: readonly ClientWait[];
+  readonly isSdk: boolean | undefined;
 };
 export type DescribeGroupResponseInput = {
   readonly groupId?: string | undefined;
@@ -4591,6 +4592,7 @@ export type DescribeGroupResponseInput = {
   readonly pipeline?: PipelineStatusInput | undefined;
   readonly deadLetterTopic?: string | undefined;
   readonly waits?: readonly ClientWaitInput[] | undefined;
+  readonly isSdk?: boolean | undefined;
 };
 export function toDescribeGroupResponse(message: contract.DescribeGroupResponse, bounds: Bounds): DescribeGroupResponse {
 return {
@@ -4605,6 +4607,7 @@ return {
   ...(message.pipeline != null && { pipeline: toPipelineStatus(message.pipeline, bounds) }),
   deadLetterTopic: message.deadLetterTopic != null ? message.deadLetterTopic : undefined,
   ...(message.waits.length > 0 && { waits: withinBound(message.waits, "waits", bounds.waits).map((item) => toClientWait(item, bounds)) }),
+  isSdk: message.isSdk != null ? message.isSdk : undefined,
 };
 }
 export function fromDescribeGroupResponse(value: DescribeGroupResponseInput): contract.DescribeGroupResponseInput {
@@ -4620,6 +4623,7 @@ return {
   pipeline: value.pipeline === undefined ? undefined : fromPipelineStatus(value.pipeline),
   deadLetterTopic: value.deadLetterTopic,
   waits: value.waits === undefined ? undefined : value.waits.map((item) => fromClientWait(item)),
+  isSdk: value.isSdk,
 };
 }
 

@@ -1,13 +1,26 @@
-// Finds the batches of a Fetch response that compaction has left without records for the client.
+// Finds the batches of a Fetch response that have no records for the client: compacted and redriven ones.
 // A mapped chunk holds none, and must not be read.
 
 import { ClusterError, type Compression, type Offset, type Steps } from "@varve/model";
-import { baseOffsetOf, batchSize, lastOffsetOf, RecordReader, recordCountOf } from "@varve/record";
+import {
+  attributesOf,
+  baseOffsetOf,
+  batchSize,
+  emptyBatch,
+  isRedriven,
+  lastOffsetOf,
+  RecordReader,
+  recordCountOf,
+} from "@varve/record";
 import { isMapped } from "@varve/runtime";
+
+function visibleCountOf(chunk: Uint8Array, at: number): number {
+  return isRedriven(attributesOf(chunk, at)) ? 0 : recordCountOf(chunk, at);
+}
 
 /** Whether the header of the chunk's first batch proves that it holds a record at or above `from`. */
 export function startsWithRecord(chunk: Uint8Array, from: Offset): boolean {
-  return isMapped(chunk) || recordCountOf(chunk, 0) > Math.max(0, from - baseOffsetOf(chunk, 0));
+  return isMapped(chunk) || visibleCountOf(chunk, 0) > Math.max(0, from - baseOffsetOf(chunk, 0));
 }
 
 /**
@@ -25,7 +38,7 @@ export function* endOfEmptyBatches(
   for (const chunk of chunks) {
     if (isMapped(chunk)) return undefined;
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-      const count = recordCountOf(chunk, at);
+      const count = visibleCountOf(chunk, at);
       if (count > Math.max(0, from - baseOffsetOf(chunk, at))) return undefined;
       if (count > 0) doubtful = chunk.subarray(at);
       end = (lastOffsetOf(chunk, at) + 1) as Offset;
@@ -55,9 +68,9 @@ export function lastBatchOf(chunks: readonly Uint8Array[]): Uint8Array {
 
 /**
  * Removes the empty record batches, since kafka-go panics on several in a row. The last batch stays even if it is
- * empty, because clients continue after its offsets. Copies no bytes.
+ * empty, because clients continue after its offsets. Copies no records.
  */
-export function dropEmptyBatches(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
+export function dropEmptyBatches(chunks: readonly Uint8Array[], compression: Compression): readonly Uint8Array[] {
   const kept: Uint8Array[] = [];
   for (const [index, chunk] of chunks.entries()) {
     if (isMapped(chunk)) {
@@ -68,8 +81,9 @@ export function dropEmptyBatches(chunks: readonly Uint8Array[]): readonly Uint8A
     for (let at = 0, end = 0; at < chunk.length; at = end) {
       end = at + batchSize(chunk, at);
       const isLast = end === chunk.length && index === chunks.length - 1;
-      if (isLast || recordCountOf(chunk, at) > 0) continue;
+      if (visibleCountOf(chunk, at) > 0 || (isLast && recordCountOf(chunk, at) === 0)) continue;
       if (at > start) kept.push(chunk.subarray(start, at));
+      if (isLast) kept.push(emptyBatch(chunk.subarray(at), compression));
       start = end;
     }
     if (start < chunk.length) kept.push(start === 0 ? chunk : chunk.subarray(start));

@@ -45,7 +45,7 @@ export const fetch: Handler<typeof Fetch> = {
       (partition) => {
         const result = nextResult();
         if (result.kind === "batches") fetchedBytes += byteLengthOf(result.chunks);
-        return partitionResponse(partition, result, context.version);
+        return partitionResponse(partition, result, context);
       },
       ({ topic, topicId }, partitions) => ({
         topic,
@@ -103,7 +103,7 @@ async function readTopics(
  * Builds one partition's part of a Fetch response.
  * @returns undefined if the session's client already knows all of it.
  */
-function partitionResponse(partition: FetchedPartition, result: FetchResult, version: number) {
+function partitionResponse(partition: FetchedPartition, result: FetchResult, { version, compression }: RequestContext) {
   const partitionIndex = partition.partition;
   if (result.kind === "failed") {
     partition.reported = undefined;
@@ -119,7 +119,7 @@ function partitionResponse(partition: FetchedPartition, result: FetchResult, ver
     logStartOffset: logStart,
     abortedTransactions: aborted,
     preferredReadReplica: preferredReplica,
-    records: dropEmptyBatches(chunks),
+    records: dropEmptyBatches(chunks, compression),
   };
 }
 
