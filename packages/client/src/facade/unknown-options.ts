@@ -71,7 +71,7 @@ function names<Name extends string>(...list: Name[]): Record<Name, unknown> {
 }
 
 const reading = {
-  ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged", "includeRedriven"),
+  ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged"),
   ...consumerBounds,
 };
 const member = {
@@ -104,7 +104,7 @@ const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByP
   reply: names("value", "headers"),
   record: names("key", "value", "headers", "timestamp", "partition", "jobOptions"),
   jobOptions: jobOptionNames,
-  consume: { ...reading, ...names("partitions") },
+  consume: { ...reading, ...names("partitions", "includeRedriven") },
   assignment: names("topic", "partition", "from", "until"),
   "group consume": { ...member, ...names("commit", "positionsIn", "readPositions") },
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },

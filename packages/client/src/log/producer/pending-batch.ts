@@ -201,7 +201,7 @@ export class PendingBatch {
     number: BatchSequence | undefined,
     codec: Codec,
     compression: Compression,
-    { isTransactional, isRedriven }: Pick<FinishOptions, "isTransactional" | "isRedriven">,
+    { isTransactional, isRedriven }: Required<Pick<FinishOptions, "isTransactional" | "isRedriven">>,
   ): BatchBuilder | undefined {
     const producer = producerOf(number);
     this.number = number;
