@@ -10,7 +10,6 @@ import { partOf, sources, type Tree } from "./tree.ts";
  */
 export const knownCycles: Readonly<Record<string, number>> = {
   "packages/base/schemas/src": 3,
-  "packages/cluster/coordinators/src/groups": 8,
   "packages/cluster/coordinators/src/queues": 3,
   "packages/controller/src": 5,
   "packages/gateways/amqp/src/v10": 2,

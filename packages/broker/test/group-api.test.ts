@@ -17,7 +17,7 @@ test.each([
     const isLoading = () => clock.monotonicMs() < loadedAtMs;
     const shard = () => {
       if (isLoading()) throw new ClusterError("COORDINATOR_LOAD_IN_PROGRESS", "loading");
-      return { joinGroup: () => "joined" };
+      return { classic: { join: () => "joined" } };
     };
     const api = groupApi({ clock, metadata: { image } }, { isLoading, shard });
     expect(await api.joinGroup({ groupId: "g" }).catch(({ code }) => code)).toBe(expected);

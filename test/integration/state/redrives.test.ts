@@ -2,7 +2,7 @@
 
 import { ClusterError, type ConsumerRecord } from "@varve/client";
 import { aggregate, joinStreams, joinTable, rebuildState } from "@varve/client/state";
-import { GroupShard } from "@varve/coordinators";
+import { OffsetWrites } from "@varve/coordinators";
 import { expect, test, vi } from "vitest";
 import { type Stage, startStage } from "./stage.ts";
 
@@ -124,7 +124,7 @@ test.each(["aggregation", "pipeline"])("a redrive that fails halfway and is repe
   await run(true);
   {
     // The copy is stored, and the progress is not.
-    using _commits = vi.spyOn(GroupShard.prototype, "commitOffsets").mockImplementation(async () => {
+    using _commits = vi.spyOn(OffsetWrites.prototype, "commitOffsets").mockImplementation(async () => {
       await new Promise<void>((resolve) => varve.raw.ports.clock.setTimer(500, resolve));
       throw new ClusterError("OFFSET_METADATA_TOO_LARGE", "interrupted");
     });
@@ -148,10 +148,10 @@ test("a redrive whose caller dies before its commit counts once when another cal
   await stage.send("sales", { key: "ada", value: "bad" });
   await run(true);
   const dying = await stage.cluster.connect();
-  const { commitOffsets } = GroupShard.prototype;
+  const { commitOffsets } = OffsetWrites.prototype;
   {
-    using commits = vi.spyOn(GroupShard.prototype, "commitOffsets");
-    commits.mockImplementation(async function (this: GroupShard, ...request) {
+    using commits = vi.spyOn(OffsetWrites.prototype, "commitOffsets");
+    commits.mockImplementation(async function (this: OffsetWrites, ...request) {
       await new Promise<void>((resolve) => stage.varve.raw.ports.clock.setTimer(500, resolve));
       const outcomes = await commitOffsets.apply(this, request);
       dying.close({ signal: AbortSignal.abort() }).catch(() => {});

@@ -51,25 +51,25 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       return coordinator.find(groupId, listener);
     },
     heartbeat: async (request, signal) =>
-      context.redirects.whileCoordinating(shardOf(request.groupId).heartbeat(request, signal)),
+      context.redirects.whileCoordinating(shardOf(request.groupId).membership.heartbeat(request, signal)),
     async commitOffsets(request, signal) {
       const partition = partitionOf(request.groupId);
-      const commit = (shard: GroupShard) => shard.commitOffsets(request);
+      const commit = (shard: GroupShard) => shard.writes.commitOffsets(request);
       // An administrative commit may name a topic that was created a moment ago.
       return request.member === undefined ? confirmed(partition, signal, commit) : commit(coordinator.shard(partition));
     },
     fetchOffsets: async (groupId, topics, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.fetchOffsets(groupId, topics)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.reads.fetchOffsets(groupId, topics)),
     exportGroup: async (groupId, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.exportGroup(groupId)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.reads.exportGroup(groupId)),
     offsetHistory: async (groupId, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.offsetHistory(groupId)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.reads.offsetHistory(groupId)),
     deleteOffsets: async (groupId, topics, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.deleteOffsets(groupId, topics)),
-    listGroups: (partition, after, signal) => confirmed(partition, signal, (shard) => shard.listGroups(after)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.writes.deleteOffsets(groupId, topics)),
+    listGroups: (partition, after, signal) => confirmed(partition, signal, (shard) => shard.reads.listGroups(after)),
     async describeGroup(groupId, signal) {
       const partition = partitionOf(groupId);
-      const group = await confirmed(partition, signal, (shard) => shard.describeGroup(groupId));
+      const group = await confirmed(partition, signal, (shard) => shard.reads.describeGroup(groupId));
       return {
         ...group,
         writeProblem: coordinator.writeProblem(partition),
@@ -79,23 +79,24 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     reportWaits: async (report) => context.waits.report(report),
     skipRecord: async (record) => context.waits.requestSkip(record),
     withholdTopic: async (request, signal) =>
-      confirmed(partitionOf(request.groupId), signal, (shard) => shard.withholdTopic(request)),
+      confirmed(partitionOf(request.groupId), signal, (shard) => shard.membership.withholdTopic(request)),
     deleteGroup: async (groupId, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.writes.deleteGroup(groupId)),
 
     async joinGroup(request, signal) {
       const partition = partitionOf(request.groupId);
       // kafkajs restarts a consumer whose join meets a loading coordinator, as a cluster's first join would.
       if (coordinator.isLoading(partition)) await loadedShard(context.clock, coordinator, partition, signal);
-      return shardOf(request.groupId).joinGroup(request, signal);
+      return shardOf(request.groupId).classic.join(request, signal);
     },
-    syncGroup: async (request, signal) => shardOf(request.groupId).syncGroup(request, signal),
-    classicHeartbeat: async (sender) => shardOf(sender.groupId).classicHeartbeat(sender),
-    leaveGroup: async (groupId, members) => shardOf(groupId).leaveGroup(groupId, members),
-    consumerHeartbeat: async (request, connection) => shardOf(request.groupId).consumerHeartbeat(request, connection),
+    syncGroup: async (request, signal) => shardOf(request.groupId).classic.sync(request, signal),
+    classicHeartbeat: async (sender) => shardOf(sender.groupId).classic.heartbeat(sender),
+    leaveGroup: async (groupId, members) => shardOf(groupId).classic.leave(groupId, members),
+    consumerHeartbeat: async (request, connection) =>
+      shardOf(request.groupId).membership.consumerHeartbeat(request, connection),
     async commitNamedOffsets(sender, offsets, signal, onOrdered) {
       const commit = (shard: GroupShard) => {
-        const replicated = shard.commitNamedOffsets(sender, offsets);
+        const replicated = shard.writes.commitNamedOffsets(sender, offsets);
         onOrdered?.();
         return context.redirects.whileCoordinating(replicated);
       };
@@ -106,16 +107,18 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       return areKnown ? commit(shardOf(sender.groupId)) : confirmed(partitionOf(sender.groupId), signal, commit);
     },
     fetchNamedOffsets: async (groupId, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.fetchNamedOffsets(groupId)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.reads.fetchNamedOffsets(groupId)),
     deleteNamedOffsets: async (groupId, partitions, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.deleteNamedOffsets(groupId, partitions)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.writes.deleteNamedOffsets(groupId, partitions)),
     async listLocalGroups() {
       const led = [...(offsetsTopicOf(metadata.image)?.partitions ?? [])].filter(
         ([, { leader }]) => leader === context.nodeId,
       );
-      return (await Promise.all(led.map(async ([partition]) => coordinator.shard(partition).listLocalGroups()))).flat();
+      return (
+        await Promise.all(led.map(async ([partition]) => coordinator.shard(partition).reads.listLocalGroups()))
+      ).flat();
     },
     describeAsClassic: async (groupId, signal) =>
-      confirmed(partitionOf(groupId), signal, (shard) => shard.describeAsClassic(groupId)),
+      confirmed(partitionOf(groupId), signal, (shard) => shard.reads.describeAsClassic(groupId)),
   };
 }

@@ -90,7 +90,7 @@ export class PipelineMonitor {
     const slicer = new TimeSlicer(this.#context.clock);
     const pipelines = new Map<string, PipelineStatus>();
     for (const shard of this.#groups.shards()) {
-      for (const [groupId, status] of shard.pipelines()) {
+      for (const [groupId, status] of shard.reads.pipelines()) {
         if (status !== undefined) pipelines.set(groupId, status);
         if (slicer.shouldYield) await slicer.yieldNow();
       }

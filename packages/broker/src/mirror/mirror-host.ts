@@ -158,13 +158,13 @@ export function hostMirrors(
       const { partitions } = await groups.ensureTopic();
       const shard = await loadedShard(clock, groups, partitionForId(groupId, partitions.size), within);
       return {
-        offsets: () => shard.storedOffsets(groupId),
+        offsets: () => shard.reads.fetchOffsets(groupId),
         commit: (offsets) => shard.mirror.commitOffsets(groupId, offsets),
         commitUnread: (offsets) => shard.mirror.commitUnreadOffsets(groupId, offsets),
         addHistory: (history) => shard.mirror.addHistory(groupId, history),
         reset: (offsets) => shard.mirror.resetOffsets(groupId, offsets),
-        deleteOffsets: (named) => shard.deleteNamedOffsets(groupId, named),
-        delete: () => shard.deleteGroup(groupId),
+        deleteOffsets: (named) => shard.writes.deleteNamedOffsets(groupId, named),
+        delete: () => shard.writes.deleteGroup(groupId),
       };
     },
     endTransactions: (open) => endTransactions(context, transactionPeers, open),

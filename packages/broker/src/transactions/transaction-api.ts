@@ -105,7 +105,7 @@ export function transactionApi(
     async commitOffsetsInTransaction(producer, request, signal) {
       if (!request.offsets.every(({ id }) => exists(id))) await refreshMetadata(signal);
       const [shard, transaction] = await groupTarget({ ...producer, protocol: 2 }, request.groupId, signal);
-      return shard.commitOffsets(request, transaction);
+      return shard.writes.commitOffsets(request, transaction);
     },
     async commitNamedOffsetsInTransaction(producer, sender, offsets, signal) {
       const areKnown = offsets.every(({ topicName, partition }) =>
@@ -113,7 +113,7 @@ export function transactionApi(
       );
       if (!areKnown) await refreshMetadata(signal);
       const [shard, transaction] = await groupTarget(producer, sender.groupId, signal);
-      return shard.commitNamedOffsets(sender, offsets, transaction);
+      return shard.writes.commitNamedOffsets(sender, offsets, transaction);
     },
 
     async listTransactions(partition, after, signal) {

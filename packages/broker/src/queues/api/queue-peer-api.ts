@@ -105,7 +105,7 @@ export function queuePeerApi(
     },
     listShardQueues: async (partition, after) => host.shard(partition).list(after),
     async letterOwners(shard, id, ofGroups, signal) {
-      if (ofGroups) return (await confirmed(groups.shard(shard), signal)).letterOwners(id);
+      if (ofGroups) return (await confirmed(groups.shard(shard), signal)).reads.letterOwners(id);
       const queues = await confirmed(host.shard(shard), signal);
       const topic = broker.metadata.image.topics.get(id.topicId);
       return topic === undefined ? [] : queues.letterOwners(topic.name);

@@ -1,34 +1,22 @@
 // Makes a place for a new group. A full shard evicts only groups that have nothing to lose, or are abandoned.
 
-import type { ReplicatedState } from "../shard/index.ts";
-import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup } from "./decide/delete.ts";
 import { requireMemoryForGroup } from "./decide/growth.ts";
 import { groupsPerShardMax } from "./limits.ts";
-import type { GroupRecord } from "./records/record.ts";
-import { type Group, type Groups, hasClassicMembers } from "./state.ts";
+import type { ShardContext } from "./shard-context.ts";
+import { type Group, hasClassicMembers } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
 /** The most abandoned groups that one request deletes to free memory. */
 const evictionsMax = 1_000;
 
-export interface AdmissionContext extends Pick<DecisionContext, "memory" | "topics"> {
-  /** Deletes the longest idle abandoned group, and returns whether there was one. */
-  readonly abandoned: { evictOne(): boolean };
-}
-
 /**
  * Prepares for a join that may create a group: makes a place for it, and checks the node's memory budget.
  * @throws {ClusterError} if the group is new and the node has no memory for it.
  */
-export function admitGroup(
-  store: ReplicatedState<Groups, GroupRecord>,
-  groupId: string,
-  context: AdmissionContext,
-  user?: string,
-): void {
-  evictIfFull(store, groupId, context);
-  if (!store.state.has(groupId)) requireMemoryForGroup(context.memory, groupId, user);
+export function admitGroup(shard: ShardContext, groupId: string, user?: string): void {
+  evictIfFull(shard, groupId);
+  if (!shard.store.state.has(groupId)) requireMemoryForGroup(shard.memory, groupId, user);
 }
 
 /**
@@ -37,11 +25,7 @@ export function admitGroup(
  * request that may create `groupId`.
  * @throws {ClusterError} if the eviction cannot be written.
  */
-export function evictIfFull(
-  store: ReplicatedState<Groups, GroupRecord>,
-  groupId: string,
-  { abandoned, memory, topics }: AdmissionContext,
-): void {
+export function evictIfFull({ store, abandoned, memory, topics }: ShardContext, groupId: string): void {
   if (store.state.has(groupId)) return;
   for (let count = 0; count < evictionsMax && memory.wouldReject("new"); count++) if (!abandoned.evictOne()) break;
   if (store.state.size < groupsPerShardMax) return;

@@ -1,32 +1,24 @@
 // The background passes over one shard's groups: rebalances after topic changes, and offset expiry.
 
+import { outcomeOf } from "@varve/api";
 import { failureOf } from "@varve/model";
-import { type Clock, deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
-import type { ReplicatedState } from "../shard/index.ts";
-import type { AbandonedGroups } from "./abandoned-groups.ts";
-import type { DecisionContext } from "./decide/context.ts";
+import { deletionTimeMs, sleep, TimeSlicer } from "@varve/runtime";
 import { expireOffsets } from "./decide/delete.ts";
-import { type HistoryContext, trimHistory } from "./decide/history-entries.ts";
+import { trimHistory } from "./decide/history-entries.ts";
+import { refreshTopics } from "./decide/rebalance.ts";
 import { type Membership, retryBackoffMs } from "./membership.ts";
-import type { GroupRecord } from "./records/record.ts";
-import type { Group, Groups } from "./state.ts";
-
-export interface GroupSweepsOptions extends Pick<HistoryContext, "historyBytesMax"> {
-  readonly clock: Clock;
-  readonly store: ReplicatedState<Groups, GroupRecord>;
-  readonly membership: Pick<Membership, "refreshTopics">;
-  readonly abandoned: Pick<AbandonedGroups, "survey">;
-  readonly context: () => DecisionContext;
-  readonly expiryIntervalMs: number;
-}
+import type { ShardContext } from "./shard-context.ts";
+import type { Group } from "./state.ts";
 
 export class GroupSweeps {
-  readonly #options: GroupSweepsOptions;
+  readonly #shard: ShardContext;
+  readonly #membership: Membership;
   #refresh: "idle" | "running" | "due" = "idle";
 
   /** Starts expiring offsets in the background, until the store closes. */
-  constructor(options: GroupSweepsOptions) {
-    this.#options = options;
+  constructor(shard: ShardContext, membership: Membership) {
+    this.#shard = shard;
+    this.#membership = membership;
     this.#expirePeriodically().catch(failureOf);
   }
 
@@ -37,11 +29,11 @@ export class GroupSweeps {
   }
 
   async #refreshTopics(): Promise<void> {
-    const { clock, store, membership } = this.#options;
+    const { clock, store, context } = this.#shard;
+    const refresh = (group: Group) => this.#membership.accept(group.groupId, refreshTopics(group, context()));
     while (this.#refresh === "due") {
       this.#refresh = "running";
-      while (!(await this.#forEach(store.state.active, (group) => membership.refreshTopics(group))))
-        await sleep(clock, retryBackoffMs, store.signal);
+      while (!(await this.#forEach(store.state.active, refresh))) await sleep(clock, retryBackoffMs, store.signal);
     }
     this.#refresh = "idle";
   }
@@ -51,7 +43,7 @@ export class GroupSweeps {
    * something in them is due to expire.
    */
   async #expirePeriodically(): Promise<void> {
-    const { clock, store, context, expiryIntervalMs, historyBytesMax } = this.#options;
+    const { clock, store, context, expiryIntervalMs, abandoned } = this.#shard;
     const groups = store.state;
     let last: { readonly idleVersion: number; readonly topicsVersion: unknown; dueMs: number } | undefined;
     for (;;) {
@@ -60,13 +52,13 @@ export class GroupSweeps {
       const isUnchanged = last?.idleVersion === now.idleVersion && last.topicsVersion === now.topicsVersion;
       const skipsIdle = isUnchanged && deletionTimeMs(clock) < last!.dueMs;
       const isComplete = await this.#forEach(skipsIdle ? groups.active : groups.values(), (group) => {
-        store.accept(trimHistory(group, { ...context(), historyBytesMax }), true);
+        store.accept(trimHistory(group, context()), true);
         const { records, dueMs } = expireOffsets(group, { ...context(), nowMs: deletionTimeMs(clock) });
         now.dueMs = Math.min(now.dueMs, dueMs);
         store.accept(records, true);
       });
       if (!skipsIdle) last = isComplete ? now : undefined;
-      await this.#options.abandoned.survey();
+      await abandoned.survey();
     }
   }
 
@@ -76,17 +68,12 @@ export class GroupSweeps {
    * @throws once the coordinator has closed.
    */
   async #forEach(groups: Iterable<Group>, update: (group: Group) => void): Promise<boolean> {
-    const { clock, store } = this.#options;
+    const { clock, store } = this.#shard;
     let isComplete = true;
     const slicer = new TimeSlicer(clock);
     for (const group of groups) {
       store.signal.throwIfAborted();
-      try {
-        update(group);
-      } catch (error) {
-        failureOf(error);
-        isComplete = false;
-      }
+      if (outcomeOf(() => update(group)).kind === "failed") isComplete = false;
       if (slicer.shouldYield) await slicer.yieldNow();
     }
     return isComplete;

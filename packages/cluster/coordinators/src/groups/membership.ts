@@ -11,48 +11,40 @@ import {
   type Outcome,
   outcomeOf,
   type PartitionRestore,
-  type Rebalance,
   staticLeaveEpoch,
+  type WithholdTopicRequest,
 } from "@varve/api";
-import { ClusterError, type GroupConfig } from "@varve/model";
-import type { Clock } from "@varve/runtime";
-import { type ReplicatedState, StepQueue } from "../shard/index.ts";
+import { ClusterError } from "@varve/model";
+import { StepQueue } from "../shard/index.ts";
 import { changeMembers, type MemberChange } from "./decide/change-members.ts";
 import { consumerResponse, resumeStaticMember, toHeartbeat } from "./decide/consumer-heartbeat.ts";
-import type { DecisionContext } from "./decide/context.ts";
 import { noteDeadLetterTopic } from "./decide/dead-letter-topic.ts";
 import { noteClient } from "./decide/group-client.ts";
 import { admit, hasSameSubscription } from "./decide/join.ts";
 import { type ExpiryCause, leave, removalByExpiry, removalByLeave, removalByOperator, remove } from "./decide/leave.ts";
-import { refreshTopics } from "./decide/rebalance.ts";
+import { busyPartitions, requireRepairable } from "./decide/offset-repairs.ts";
 import { reconcile } from "./decide/reconcile.ts";
 import { repairMembership } from "./decide/repair.ts";
 import { requireSubscription, validateHeartbeat } from "./decide/validate.ts";
-import { type AdmissionContext, admitGroup } from "./group-admission.ts";
+import { admitGroup } from "./group-admission.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { assignedTopics } from "./queries.ts";
 import type { GroupRecord } from "./records/record.ts";
 import { Session } from "./session.ts";
+import type { ShardContext } from "./shard-context.ts";
 import { existingGroup, type Group, type Groups, groupOfMember, hasClassicMembers } from "./state.ts";
 import { WithheldTopics } from "./withheld-topics.ts";
 
 /** Backoff for background writes while the offsets topic is not writable. */
 export const retryBackoffMs = 1_000;
 
-export interface MembershipOptions {
-  readonly clock: Clock;
-  readonly store: ReplicatedState<Groups, GroupRecord>;
-  readonly context: () => DecisionContext;
-  readonly admission: AdmissionContext;
-  readonly configOf: (groupId: string) => GroupConfig;
-  /** Called before a join to a group that runs the classic protocol. May throw a `ClusterError`. */
-  readonly upgrade: (group: Group, request: GroupHeartbeatRequest) => void;
-  readonly onRebalance: (groupId: string, rebalance: Rebalance) => void;
-}
+/** Prepares a group that runs the classic protocol for a heartbeat that joins it. May throw a `ClusterError`. */
+type Upgrade = (group: Group, request: GroupHeartbeatRequest) => void;
 
 export class Membership {
-  readonly withheld: WithheldTopics;
-  readonly #options: MembershipOptions;
+  readonly #shard: ShardContext;
+  readonly #upgrade: Upgrade;
+  readonly #withheld: WithheldTopics;
   /** The members' sessions, by group id and then member id. They mirror the members of the accepted state. */
   readonly #sessions = new Map<string, Map<string, Session>>();
   readonly #changes: MemberChanges;
@@ -67,16 +59,17 @@ export class Membership {
    * coordinator.
    * @throws {ClusterError} if a group needs a repair that cannot be written.
    */
-  constructor(options: MembershipOptions) {
-    this.#options = options;
-    const { state, signal } = options.store;
-    this.withheld = new WithheldTopics(options.clock, signal, (groupId) => this.#reconcileSoon(groupId));
-    this.#changes = new MemberChanges(options.clock, state, (group, changes) => {
-      const { records, response } = changeMembers(group, changes, options.context());
+  constructor(shard: ShardContext, upgrade: Upgrade) {
+    this.#shard = shard;
+    this.#upgrade = upgrade;
+    const { state, signal } = shard.store;
+    this.#withheld = new WithheldTopics(shard.clock, signal, (groupId) => this.#reconcileSoon(groupId));
+    this.#changes = new MemberChanges(shard.clock, state, (group, changes) => {
+      const { records, response } = changeMembers(group, changes, shard.context());
       this.accept(group.groupId, records);
       return response;
     });
-    for (const group of state.active) this.accept(group.groupId, repairMembership(group, options.context()));
+    for (const group of state.active) this.accept(group.groupId, repairMembership(group, shard.context()));
     for (const { groupId, members } of state.active)
       for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
     signal.addEventListener("abort", () => {
@@ -96,13 +89,11 @@ export class Membership {
     );
   }
 
-  /** Handles a Kafka consumer's heartbeat that has a member id. Implements `CoordinatorApi.consumerHeartbeat`. */
-  async consumerHeartbeat(
-    request: ConsumerHeartbeatRequest,
-    connection: AbortSignal,
-  ): Promise<ConsumerHeartbeatResponse> {
+  /** Handles a Kafka consumer's heartbeat. Implements `CoordinatorApi.consumerHeartbeat`. */
+  async consumerHeartbeat(sent: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
+    const request = { ...sent, memberId: sent.memberId || this.#shard.uniqueId() };
     const { groupId, memberId, memberEpoch } = request;
-    const heartbeat = toHeartbeat(this.#options.store.state.get(groupId), request, this.#options.configOf(groupId));
+    const heartbeat = toHeartbeat(this.#shard.store.state.get(groupId), request, this.#shard.configOf(groupId));
     validateHeartbeat(heartbeat);
     if (memberEpoch >= joinEpoch)
       return this.#whenCommitted(this.#schedule(heartbeat, () => this.#pollConsumer(request, connection)));
@@ -112,7 +103,7 @@ export class Membership {
 
   /** Removes members at an operator's request. The caller waits for the commit. */
   remove(groupId: string, members: readonly LeavingMember[]): Promise<Outcome<void>[]> {
-    const { store, context } = this.#options;
+    const { store, context } = this.#shard;
     store.requireWritable();
     const removeOne = (member: LeavingMember) =>
       this.#changes.submit(groupId, {
@@ -128,6 +119,16 @@ export class Membership {
     return Promise.all(members.map(removeOne));
   }
 
+  /** Implements `GroupApi.withholdTopic`. */
+  withholdTopic(request: WithholdTopicRequest): Promise<readonly number[]> {
+    return this.#shard.store.read((groups) => {
+      const group = existingGroup(groups, request.groupId);
+      requireRepairable(group, this.#shard.context(), this.memberWithoutRepairs(group.groupId));
+      this.#withheld.set(request);
+      return busyPartitions(group, request.topicId);
+    });
+  }
+
   /** Finds a running member whose heartbeats show that it cannot apply a repair. */
   memberWithoutRepairs(groupId: string): string | undefined {
     for (const [memberId, session] of this.#sessions.get(groupId) ?? [])
@@ -138,7 +139,7 @@ export class Membership {
   /** Restarts a member's session timeout. */
   renew(groupId: string, memberId: string): Session {
     const session = this.#sessions.get(groupId)!.get(memberId)!;
-    session.renew(this.#options.store.state.get(groupId)!.members.get(memberId)!.sessionTimeoutMs);
+    session.renew(this.#shard.store.state.get(groupId)!.members.get(memberId)!.sessionTimeoutMs);
     return session;
   }
 
@@ -154,7 +155,7 @@ export class Membership {
   async #whenCommitted<Response extends { readonly assignment: unknown }>(
     pending: Promise<Response>,
   ): Promise<Response> {
-    const { store } = this.#options;
+    const { store } = this.#shard;
     const response = await pending.catch(async (error) => {
       // A rejection can stem from uncommitted records too.
       await store.committed();
@@ -165,13 +166,8 @@ export class Membership {
     return response;
   }
 
-  /** Rebalances the group if its topics changed. @throws {ClusterError} if that cannot be written. */
-  refreshTopics(group: Group): void {
-    this.accept(group.groupId, refreshTopics(group, this.#options.context()));
-  }
-
   async #leave(request: GroupHeartbeatRequest): Promise<GroupHeartbeatResponse> {
-    const { store, context } = this.#options;
+    const { store, context } = this.#shard;
     await this.#changes.submit(request.groupId, {
       memberId: request.memberId,
       describe: (group) => removalByLeave(group, request),
@@ -187,7 +183,7 @@ export class Membership {
    */
   #schedule<Response>(request: GroupHeartbeatRequest, serve: () => Promise<Response>): Promise<Response> {
     const { groupId, memberId, memberEpoch, assignmentVersion, settings } = request;
-    const stored = this.#options.store.state.get(groupId)?.members.get(memberId);
+    const stored = this.#shard.store.state.get(groupId)?.members.get(memberId);
     const isJoin = memberEpoch === joinEpoch;
     if (settings === undefined || (!isJoin && (stored === undefined || hasSameSubscription(stored, settings))))
       return serve();
@@ -196,7 +192,7 @@ export class Membership {
   }
 
   async #poll(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
-    const { store, context } = this.#options;
+    const { store, context } = this.#shard;
     const { groupId, memberId } = request;
     const session = this.#apply(request, connection);
     const group = store.state.get(groupId)!;
@@ -214,15 +210,14 @@ export class Membership {
   }
 
   async #pollConsumer(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
-    const { state } = this.#options.store;
+    const { store, context, configOf } = this.#shard;
     const { groupId } = request;
-    const config = this.#options.configOf(groupId);
-    const heartbeat = toHeartbeat(state.get(groupId), request, config);
-    this.accept(groupId, resumeStaticMember(state.get(groupId), heartbeat));
+    const config = configOf(groupId);
+    const heartbeat = toHeartbeat(store.state.get(groupId), request, config);
+    this.accept(groupId, resumeStaticMember(store.state.get(groupId), heartbeat));
     this.#apply(heartbeat, connection);
-    const group = state.get(groupId)!;
-    if (request.memberEpoch === joinEpoch)
-      this.#options.store.accept(noteClient(group, false, this.#options.context()));
+    const group = store.state.get(groupId)!;
+    if (request.memberEpoch === joinEpoch) store.accept(noteClient(group, false, context()));
     // A client that never received a partition would never ack its revocation, so what it owns
     // also counts for a revocation that this heartbeat started.
     if (request.owned !== undefined) this.accept(groupId, reconcile(group, toHeartbeat(group, request, config)));
@@ -234,13 +229,13 @@ export class Membership {
    * assignment.
    */
   #apply(request: GroupHeartbeatRequest, connection: AbortSignal): Session {
-    const { store, context, admission, upgrade } = this.#options;
+    const { store, context } = this.#shard;
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
     if (request.memberEpoch === joinEpoch) {
-      admitGroup(store, groupId, admission, request.user);
+      admitGroup(this.#shard, groupId, request.user);
       const stored = store.state.get(groupId);
-      if (stored !== undefined && hasClassicMembers(stored)) upgrade(stored, request);
+      if (stored !== undefined && hasClassicMembers(stored)) this.#upgrade(stored, request);
     }
     const livenessOf = (id: string) => this.#sessions.get(groupId)!.get(id)!;
     this.accept(groupId, admit(store.state, request, livenessOf, context()));
@@ -252,7 +247,7 @@ export class Membership {
     const session = this.renew(groupId, memberId);
     session.release();
     session.attach(connection, instanceId === undefined ? disconnectTimeoutMs : undefined);
-    this.accept(groupId, reconcile(group, request, this.withheld.topicOf(groupId)));
+    this.accept(groupId, reconcile(group, request, this.#withheld.topicOf(groupId)));
     session.appliesRepairs = request.appliesRepairs === true;
     session.restores = request.restores && ownedRestores(group, memberId, request.restores);
     return session;
@@ -268,12 +263,12 @@ export class Membership {
   }
 
   #reconcileSoon(groupId: string): void {
-    if (!this.#passes.has(groupId)) this.#options.clock.defer(() => this.#reconcileHeld(groupId));
+    if (!this.#passes.has(groupId)) this.#shard.clock.defer(() => this.#reconcileHeld(groupId));
     this.#passes.set(groupId, true);
   }
 
   #write(groupId: string, records: readonly GroupRecord[]): void {
-    const { store, onRebalance } = this.#options;
+    const { store, onRebalance } = this.#shard;
     store.accept(records);
     for (const record of records) {
       if (record.kind === "current") this.#syncSession(groupId, record.memberId);
@@ -285,7 +280,7 @@ export class Membership {
 
   /** Creates, updates or closes a session after the member's current assignment changed. */
   #syncSession(groupId: string, memberId: string): void {
-    const { store, clock } = this.#options;
+    const { store, clock } = this.#shard;
     const group = store.state.get(groupId)!;
     const settings = group.members.get(memberId);
     const sessions = this.#sessions.get(groupId) ?? new Map<string, Session>();
@@ -305,7 +300,7 @@ export class Membership {
   }
 
   #reconcileHeld(groupId: string): void {
-    const { clock, store } = this.#options;
+    const { clock, store } = this.#shard;
     const steps = StepQueue.of(clock);
     this.#passes.set(groupId, false);
     for (const session of this.#sessions.get(groupId)?.values() ?? []) {
@@ -315,7 +310,7 @@ export class Membership {
         if (request === undefined) return;
         // A held heartbeat acks no new revocation, so this frees nothing that needs another pass.
         const written = outcomeOf(() =>
-          this.#write(groupId, reconcile(store.state.get(groupId)!, request, this.withheld.topicOf(groupId))),
+          this.#write(groupId, reconcile(store.state.get(groupId)!, request, this.#withheld.topicOf(groupId))),
         );
         // The member's next heartbeat retries.
         if (written.kind === "failed") session.release();
@@ -328,7 +323,7 @@ export class Membership {
   }
 
   #expire(groupId: string, memberId: string, cause: ExpiryCause): void {
-    const { store, context } = this.#options;
+    const { store, context } = this.#shard;
     const sessionOf = () => this.#sessions.get(groupId)?.get(memberId);
     const session = sessionOf()!;
     // The member may leave, or come back, while its removal waits.

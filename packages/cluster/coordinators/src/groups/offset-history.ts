@@ -47,7 +47,8 @@ export function fitHistory(
   groupId: string,
   stored: readonly SlottedEntry[],
   added: HistoryEntry | undefined,
-  { nowMs, bytesMax }: { readonly nowMs: number; readonly bytesMax: number },
+  nowMs: number,
+  bytesMax: number,
 ): GroupRecord[] {
   const entries = added === undefined ? [...stored] : [...stored, slotted(added, -1)];
   const isFull = () =>

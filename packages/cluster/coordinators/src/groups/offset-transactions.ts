@@ -3,9 +3,10 @@
 import type { Outcome, ProducerIdentity, TransactionMarker } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import type { Decision, ReplicatedState } from "../shard/index.ts";
+import type { ReplicatedState } from "../shard/index.ts";
+import type { CommitDecision } from "./decide/commit-offsets.ts";
 import { asPending, endPending } from "./decide/pending-offsets.ts";
-import type { GroupRecord, OffsetRecord } from "./records/record.ts";
+import type { GroupRecord } from "./records/record.ts";
 import type { Groups } from "./state.ts";
 
 export interface OffsetTransaction extends ProducerIdentity {
@@ -59,7 +60,7 @@ export class OffsetTransactions {
   async commit(
     groupId: string,
     transaction: CommitTransaction,
-    decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
+    decide: (groups: Groups) => CommitDecision,
   ): Promise<Outcome<void>[]> {
     const verification = { producerId: transaction.producerId, endedNumber: -1 };
     this.#verifying.add(verification);

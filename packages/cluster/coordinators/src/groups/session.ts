@@ -2,14 +2,8 @@
 
 import type { GroupHeartbeatRequest, PartitionRestore } from "@varve/api";
 import type { PartitionId } from "@varve/model";
-import type { Clock, Timer } from "@varve/runtime";
+import { type Clock, onAbort, type Timer } from "@varve/runtime";
 import type { ExpiryCause } from "./decide/leave.ts";
-
-/**
- * The sessions of the group members on each connection. The map is global, so that a connection's signal has one
- * listener however many members use it.
- */
-const sessionsOfConnection = new WeakMap<AbortSignal, Set<Session>>();
 
 export class Session {
   /** For a classic member: the partitions that it reported in its joins since its last SyncGroup. */
@@ -25,6 +19,7 @@ export class Session {
   readonly #onExpired: (cause: ExpiryCause) => void;
   readonly #deadlines = new Map<ExpiryCause, Timer>();
   #connection: AbortSignal | undefined;
+  #detach: (() => void) | undefined;
   #disconnectTimeoutMs: number | undefined;
   #hasExpired = false;
   #held: { readonly request: GroupHeartbeatRequest; readonly timer: Timer; readonly resolve: () => void } | undefined;
@@ -51,12 +46,13 @@ export class Session {
   /** Restarts the timer that expires the member for `cause`, or clears it if `delayMs` is undefined. */
   setDeadline(cause: ExpiryCause, delayMs: number | undefined): void {
     this.#deadlines.get(cause)?.cancel();
-    if (delayMs === undefined) this.#deadlines.delete(cause);
-    else
-      this.#deadlines.set(
-        cause,
-        this.#clock.setTimer(delayMs, () => this.#expired(cause)),
-      );
+    this.#deadlines.delete(cause);
+    if (delayMs === undefined) return;
+    const timer = this.#clock.setTimer(delayMs, () => {
+      this.#hasExpired = true;
+      this.#onExpired(cause);
+    });
+    this.#deadlines.set(cause, timer);
   }
 
   renew(sessionTimeoutMs: number): void {
@@ -71,12 +67,11 @@ export class Session {
   attach(connection: AbortSignal, disconnectTimeoutMs: number | undefined): void {
     this.#disconnectTimeoutMs = disconnectTimeoutMs;
     if (connection === this.#connection) return;
-    this.#detach();
+    this.#detach?.();
     this.#connection = connection;
     if (connection.aborted) return this.#disconnected();
     this.setDeadline("member-disconnected", undefined);
-    if (!sessionsOfConnection.has(connection)) Session.#watch(connection);
-    sessionsOfConnection.get(connection)!.add(this);
+    this.#detach = onAbort(connection, () => this.#disconnected());
   }
 
   /**
@@ -97,29 +92,12 @@ export class Session {
 
   close(): void {
     for (const timer of this.#deadlines.values()) timer.cancel();
-    this.#detach();
+    this.#detach?.();
     this.release();
-  }
-
-  static #watch(connection: AbortSignal): void {
-    const sessions = new Set<Session>();
-    sessionsOfConnection.set(connection, sessions);
-    connection.addEventListener("abort", () => {
-      for (const session of sessions) session.#disconnected();
-    });
-  }
-
-  #expired(cause: ExpiryCause): void {
-    this.#hasExpired = true;
-    this.#onExpired(cause);
   }
 
   #disconnected(): void {
     this.release();
     this.setDeadline("member-disconnected", this.#disconnectTimeoutMs);
-  }
-
-  #detach(): void {
-    if (this.#connection !== undefined) sessionsOfConnection.get(this.#connection)?.delete(this);
   }
 }

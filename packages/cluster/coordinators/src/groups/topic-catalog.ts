@@ -5,7 +5,7 @@ import type { MemberSettings } from "@varve/api";
 import { emptyImage, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
 import { ClusterError, internalTopicNames, type PartitionId, type TopicId } from "@varve/model";
 import { RE2JS } from "re2js";
-import type { NamedTopicPartitions } from "./classic/consumer-protocol.ts";
+import type { NamedTopicPartitions } from "./consumer-protocol.ts";
 import { patternExpandedLengthMax, patternLengthMax, patternProgramSizeMax } from "./limits.ts";
 
 const cachedPatternsMax = 1_000;

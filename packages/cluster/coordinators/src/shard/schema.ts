@@ -27,6 +27,10 @@ class StoredReader extends ByteReader {
 }
 
 export const int8: Schema<number> = { write: (writer, value) => writer.int8(value), read: (reader) => reader.int8() };
+export const boolean: Schema<boolean> = {
+  write: (writer, value) => writer.int8(Number(value)),
+  read: (reader) => reader.int8() === 1,
+};
 export const int32: Schema<number> = {
   write: (writer, value) => writer.int32(value),
   read: (reader) => reader.int32(),

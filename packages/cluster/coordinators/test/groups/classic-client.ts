@@ -1,7 +1,7 @@
 // A member of the classic group "g" that a test drives one request at a time.
 
 import { failureOf } from "@varve/model";
-import { decodeAssignment, encodeAssignment, encodeSubscription } from "../../src/groups/classic/consumer-protocol.ts";
+import { decodeAssignment, encodeAssignment, encodeSubscription } from "../../src/groups/consumer-protocol.ts";
 
 /** "ok", or the error code of the request or of its first outcome. */
 export const codeOf = (request) =>
@@ -41,7 +41,7 @@ export class ClassicClient {
 
   async join(changes) {
     Object.assign(this.options, changes);
-    const response = await this.rig.shard.joinGroup(this.request, this.connection.signal);
+    const response = await this.rig.shard.classic.join(this.request, this.connection.signal);
     Object.assign(this, response);
     return response;
   }
@@ -55,7 +55,7 @@ export class ClassicClient {
         { topicName: "t", partitions: [0, 1].filter((partition) => partition % ids.length === at) },
       ]),
     }));
-    const { assignment } = await this.rig.shard.syncGroup(
+    const { assignment } = await this.rig.shard.classic.sync(
       { ...this.request, assignments, ...overrides },
       this.connection.signal,
     );
@@ -64,19 +64,19 @@ export class ClassicClient {
   }
 
   heartbeat() {
-    return codeOf(this.rig.shard.classicHeartbeat(this.request));
+    return codeOf(this.rig.shard.classic.heartbeat(this.request));
   }
 
   commit(offset, { topicName = "t", partition = 0, ...sender } = {}) {
     return codeOf(
-      this.rig.shard.commitNamedOffsets({ ...this.request, ...sender }, [
+      this.rig.shard.writes.commitNamedOffsets({ ...this.request, ...sender }, [
         { topicName, partition, offset, metadata: "" },
       ]),
     );
   }
 
   leave() {
-    return codeOf(this.rig.shard.leaveGroup(this.options.groupId, [this.request]));
+    return codeOf(this.rig.shard.classic.leave(this.options.groupId, [this.request]));
   }
 }
 

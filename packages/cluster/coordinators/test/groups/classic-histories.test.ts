@@ -72,7 +72,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
         run("c", { instanceId: "0" }),
       ]);
       expect(owned.flat().sort()).toEqual([0, 1]);
-      const { state, groupEpoch, members } = await rig.shard.describeGroup("g");
+      const { state, groupEpoch, members } = await rig.shard.reads.describeGroup("g");
       expect([state, members.length, await rig.offsets()]).toEqual(["stable", 3, [groupEpoch, groupEpoch]]);
     })(),
 );

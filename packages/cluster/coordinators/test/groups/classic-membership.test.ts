@@ -1,7 +1,7 @@
 // Joins, syncs, timeouts, static members and failovers of classic groups.
 
 import { expect, test } from "vitest";
-import { encodeSubscription } from "../../src/groups/classic/consumer-protocol.ts";
+import { encodeSubscription } from "../../src/groups/consumer-protocol.ts";
 import { pendingMembersMax } from "../../src/groups/limits.ts";
 import { ClassicClient, codeOf, offering, rebalance, stableGroup } from "./classic-client.ts";
 import { withShard } from "./rig.ts";
@@ -110,7 +110,7 @@ test(
     expect([await newer.sync({ assignments: [] }), await b.heartbeat()]).toEqual([a.partitions, "ok"]);
     const codes = await Promise.all([a.heartbeat(), a.commit(1), a.leave(), codeOf(a.join()), codeOf(older.sync())]);
     expect(codes).toEqual(Array(5).fill("FENCED_INSTANCE_ID"));
-    await rig.shard.leaveGroup("g", [{ memberId: "", instanceId: "one" }]);
+    await rig.shard.classic.leave("g", [{ memberId: "", instanceId: "one" }]);
     expect(await newer.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
   }),
 );
@@ -128,9 +128,9 @@ test(
   "a stable group survives a failover, and an interrupted rebalance starts again",
   withShard(async (rig) => {
     const [a, b] = await stableGroup(rig, {}, {});
-    const before = await rig.shard.describeAsClassic("g");
+    const before = await rig.shard.reads.describeAsClassic("g");
     await rig.failOver();
-    expect(await rig.shard.describeAsClassic("g")).toEqual(before);
+    expect(await rig.shard.reads.describeAsClassic("g")).toEqual(before);
     expect([await a.heartbeat(), await b.commit(3)]).toEqual(["ok", "ok"]);
     await Promise.all([a.join(), b.join()]);
     const parked = codeOf(b.sync());
@@ -205,7 +205,7 @@ test(
   withShard(async (rig) => {
     const [a] = await stableGroup(rig, {});
     const joined = new ClassicClient(rig, "b").join();
-    expect(await rig.shard.describeGroup("g")).toMatchObject({
+    expect(await rig.shard.reads.describeGroup("g")).toMatchObject({
       state: "reconciling",
       assignor: "range",
       classicProtocolType: "consumer",
@@ -215,10 +215,10 @@ test(
       ],
     });
     await Promise.all([joined, rebalance(a)]);
-    expect((await rig.shard.describeGroup("g")).rebalances).toMatchObject([
+    expect((await rig.shard.reads.describeGroup("g")).rebalances).toMatchObject([
       { movedPartitions: 2 },
       { groupEpoch: 2, detail: "member b-2 (b) joined", movedPartitions: 1 },
     ]);
-    expect((await rig.shard.listGroups("")).groups).toEqual([{ groupId: "g", state: "stable", memberCount: 2 }]);
+    expect((await rig.shard.reads.listGroups("")).groups).toEqual([{ groupId: "g", state: "stable", memberCount: 2 }]);
   }),
 );

@@ -5,7 +5,8 @@ import { ClassicClient, codeOf, offering, stableGroup } from "./classic-client.t
 import { retentionMs, withShard } from "./rig.ts";
 
 const longSession = { sessionTimeoutMs: 10 * retentionMs };
-const deleteOffset = (rig, topicName) => codeOf(rig.shard.deleteNamedOffsets("g", [{ topicName, partition: 0 }]));
+const deleteOffset = (rig, topicName) =>
+  codeOf(rig.shard.writes.deleteNamedOffsets("g", [{ topicName, partition: 0 }]));
 
 test(
   "a member commits until it rejoins, and again once the new generation is stable",
@@ -39,7 +40,7 @@ test(
       { partition: 1, offset: -2 },
     ];
     const offsets = entries.map((entry) => ({ topicName: "t", partition: 0, offset: 7, metadata: "", ...entry }));
-    const outcomes = await rig.shard.commitNamedOffsets({ groupId: "g", memberId: "", generation: -1 }, offsets);
+    const outcomes = await rig.shard.writes.commitNamedOffsets({ groupId: "g", memberId: "", generation: -1 }, offsets);
     expect(outcomes.map(({ failure }) => failure?.code ?? "ok")).toEqual([
       "ok",
       "UNKNOWN_TOPIC_OR_PARTITION",
@@ -48,7 +49,10 @@ test(
       "ok",
     ]);
     await rig.failOver();
-    expect([await rig.offsets(), await rig.shard.fetchNamedOffsets("g")]).toEqual([[7], [offsets[0], offsets[4]]]);
+    expect([await rig.offsets(), await rig.shard.reads.fetchNamedOffsets("g")]).toEqual([
+      [7],
+      [offsets[0], offsets[4]],
+    ]);
   }),
 );
 
@@ -88,7 +92,7 @@ test(
       await a.commit(1);
       await rig.pass(2 * retentionMs);
       expect([await deleteOffset(rig, "t"), await rig.offsets()]).toEqual([code, [1]]);
-      expect((await rig.shard.describeGroup("g")).members).toMatchObject([{ settings: { topicNames: [] } }]);
+      expect((await rig.shard.reads.describeGroup("g")).members).toMatchObject([{ settings: { topicNames: [] } }]);
       await a.leave();
     }
   }),

@@ -7,7 +7,7 @@ import { withShard } from "./rig.ts";
 const full = { rebalanceTimeoutMs: 5_000, topicNames: ["t"], owned: [] };
 const sender = { groupId: "g", memberId: "k", clientId: "java", clientHost: "/host" };
 const send = (rig, memberEpoch, fields) =>
-  rig.shard.consumerHeartbeat({ ...sender, memberEpoch, ...fields }, new AbortController().signal);
+  rig.shard.membership.consumerHeartbeat({ ...sender, memberEpoch, ...fields }, new AbortController().signal);
 
 test(
   "a partition moves only when the client reports that it gave it up",
@@ -22,7 +22,7 @@ test(
     expect(await sdk.heartbeat()).toEqual(["t-1"]);
     const commit = (generation, partition) =>
       codeOf(
-        rig.shard.commitNamedOffsets({ ...sender, generation }, [
+        rig.shard.writes.commitNamedOffsets({ ...sender, generation }, [
           { topicName: "t", partition, offset: 1, metadata: "" },
         ]),
       );
@@ -50,7 +50,7 @@ test(
     expect((await send(rig, 1, { topicPattern: "t.*" })).assignment).toMatchObject([{ partitions: [0, 1] }]);
     await rig.failOver();
     expect((await send(rig, 2, { topicPattern: "" })).assignment).toEqual([]);
-    expect((await rig.shard.describeGroup("g")).members[0].settings).toMatchObject({
+    expect((await rig.shard.reads.describeGroup("g")).members[0].settings).toMatchObject({
       assignor: "range",
       rackId: "r1",
       topicPattern: undefined,
@@ -67,7 +67,7 @@ test(
       memberEpoch: 1,
       assignment: [{ partitions: [0, 1] }],
     });
-    await rig.shard.leaveGroup("g", [{ memberId: "", instanceId: "one" }]);
+    await rig.shard.classic.leave("g", [{ memberId: "", instanceId: "one" }]);
     expect(await codeOf(send(rig, 1, full))).toBe("UNKNOWN_MEMBER_ID");
   }),
 );
@@ -88,7 +88,8 @@ test(
   "changed group settings reach a running member with its next heartbeat",
   withShard(async (rig) => {
     const sender = { groupId: "g", memberId: "a", clientId: "", clientHost: "" };
-    const send = (fields) => rig.shard.consumerHeartbeat({ ...sender, ...fields }, new AbortController().signal);
+    const send = (fields) =>
+      rig.shard.membership.consumerHeartbeat({ ...sender, ...fields }, new AbortController().signal);
     const { memberEpoch } = await send({ memberEpoch: 0, topicNames: ["t"], rebalanceTimeoutMs: 5_000 });
     rig.groupSettings = { "consumer.session.timeout.ms": "6000", "consumer.heartbeat.interval.ms": "2500" };
     expect(await send({ memberEpoch })).toMatchObject({ memberEpoch, heartbeatIntervalMs: 2_500 });

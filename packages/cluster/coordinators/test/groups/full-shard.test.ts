@@ -17,7 +17,7 @@ async function visit(rig, groupId, settings = {}) {
 test(
   "a full shard evicts the longest idle group that has no members, offsets or added partitions",
   withShard(async (rig) => {
-    const groupIds = async () => (await rig.shard.listLocalGroups()).map(({ groupId }) => groupId).sort();
+    const groupIds = async () => (await rig.shard.reads.listLocalGroups()).map(({ groupId }) => groupId).sort();
     await rig.setTopic("grows", 1);
     await rig.commit([{ partition: 0, offset: 5 }]);
     await rig.join("m", {}, "live");
@@ -74,7 +74,7 @@ async function abandon(rig, ...groupIds) {
   await rig.failOver({ keepsSdkGroups: true });
   for (const groupId of groupIds) {
     const offsets = [{ id: { topicId: rig.image.topicIds.get("t"), partition: 0 }, offset: 1, metadata: "" }];
-    await rig.shard.commitOffsets({ groupId, member: undefined, offsets });
+    await rig.shard.writes.commitOffsets({ groupId, member: undefined, offsets });
     await rig.pass(100);
   }
 }
@@ -92,7 +92,7 @@ test(
     await visit(rig, "back");
     await rig.join("m", {}, "new");
     await new ClassicClient(rig, "m", { groupId: "classic" }).join();
-    const left = (await rig.shard.listLocalGroups()).map(({ groupId }) => groupId);
+    const left = (await rig.shard.reads.listLocalGroups()).map(({ groupId }) => groupId);
     expect(left.sort()).toEqual(["back", "classic", "new", "r.redrive", "w", "x"]);
   }),
 );
@@ -106,6 +106,6 @@ test(
     rig.memory.wouldReject = () => rig.shard.groupCount > 1;
     await rig.pass(20_000);
     await rig.join("m", {}, "new");
-    expect((await rig.shard.listLocalGroups()).map(({ groupId }) => groupId).sort()).toEqual(["c", "new"]);
+    expect((await rig.shard.reads.listLocalGroups()).map(({ groupId }) => groupId).sort()).toEqual(["c", "new"]);
   }),
 );

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { decodeAssignment, decodeSubscription } from "../../src/groups/classic/consumer-protocol.ts";
+import { decodeAssignment, decodeSubscription } from "../../src/groups/consumer-protocol.ts";
 import { assignors } from "../../src/groups/decide/rebalance.ts";
 import { decode, layouts } from "../../src/groups/records/codec.ts";
 import { schema } from "../../src/shard/index.ts";

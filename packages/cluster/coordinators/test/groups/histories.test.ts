@@ -46,10 +46,10 @@ test.each(Array.from({ length: 30 }, (_, seed) => seed))(
           return rig.setTopic("u", counts.u);
         },
         async () => {
-          const before = await rig.shard.describeGroup("g");
+          const before = await rig.shard.reads.describeGroup("g");
           rig.batches = compact(rig.batches, pick);
           await rig.failOver();
-          expect(await rig.shard.describeGroup("g")).toEqual(before);
+          expect(await rig.shard.reads.describeGroup("g")).toEqual(before);
         },
       ];
       const owned = () =>

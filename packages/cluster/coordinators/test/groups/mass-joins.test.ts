@@ -32,7 +32,7 @@ test(
     await rig.settle(...members);
     expect(members.map(({ partitions }) => partitions.length)).toEqual(ids.map(() => 1));
     expect(assigned()).toBeLessThan(2 * size);
-    expect((await rig.shard.describeGroup("g")).rebalances.at(-1).detail).toBe(
+    expect((await rig.shard.reads.describeGroup("g")).rebalances.at(-1).detail).toBe(
       "member m16 joined, and 983 more members joined or left",
     );
 
@@ -64,7 +64,7 @@ test(
       "INVALID_REGULAR_EXPRESSION",
     ]);
     await rig.failOver();
-    const { members } = await rig.shard.describeGroup("g");
+    const { members } = await rig.shard.reads.describeGroup("g");
     expect(members.map(({ memberId }) => memberId).sort()).toEqual([...ids.slice(1, 20), "static"].sort());
   }),
 );

@@ -14,12 +14,12 @@ test(
     await a.heartbeat({ owned: [{ ...owned[0], partitions: [0, 1] }] });
     await a.heartbeat({ assignmentVersion: 1, owned: [] });
     expect(await b.heartbeat()).toEqual([]);
-    expect((await rig.shard.describeGroup("g")).state).toBe("reconciling");
+    expect((await rig.shard.reads.describeGroup("g")).state).toBe("reconciling");
     void b.heartbeat({ waitMs: 9_000 });
     await a.heartbeat();
     await rig.pass(10);
     expect(b.partitions).toEqual(["t-1"]);
-    expect((await rig.shard.describeGroup("g")).state).toBe("stable");
+    expect((await rig.shard.reads.describeGroup("g")).state).toBe("stable");
   }),
 );
 
@@ -87,7 +87,7 @@ test.each([
     await stop(a);
     expect(await b.heartbeat({ waitMs: 9_000 })).toEqual(["t-1"]);
     expect((await rig.join("a2", { instanceId: "i" })).partitions).toEqual(["t-0"]);
-    expect((await rig.shard.describeGroup("g")).groupEpoch).toBe(2);
+    expect((await rig.shard.reads.describeGroup("g")).groupEpoch).toBe(2);
     expect(await a.commit(0, 1)).toBe("UNKNOWN_MEMBER_ID");
   })(),
 );
@@ -164,7 +164,7 @@ test(
     await rig.failOver();
     const assignment = await visit("b");
     expect(assignment).toMatchObject([{ firstAddedPartition: 2 }, { firstAddedPartition: 0 }]);
-    await rig.shard.deleteOffsets("g", assignment);
+    await rig.shard.writes.deleteOffsets("g", assignment);
     expect(await visit("c")).toMatchObject([{ firstAddedPartition: 2 }, { firstAddedPartition: 3 }]);
   }),
 );

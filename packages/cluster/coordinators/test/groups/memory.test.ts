@@ -23,7 +23,7 @@ function commit(rig, groupId, count, { metadata = () => "", transaction } = {}) 
     offset: partition,
     metadata: metadata(partition),
   }));
-  return codeOf(rig.shard.commitOffsets({ groupId, offsets }, transaction));
+  return codeOf(rig.shard.writes.commitOffsets({ groupId, offsets }, transaction));
 }
 
 const full = () => ({ code: "POLICY_VIOLATION", message: "full" });
@@ -96,7 +96,7 @@ test(
     expect(await member.commit(0, 5)).toBe("ok");
     expect(await rebalance(classic)).toEqual([[0, 1]]);
     expect(await classic.commit(5)).toBe("ok");
-    expect(await codeOf(rig.shard.deleteGroup("manual"))).toBe("ok");
+    expect(await codeOf(rig.shard.writes.deleteGroup("manual"))).toBe("ok");
   }),
 );
 
@@ -121,7 +121,7 @@ test(
     const offsets = [{ topicName: "t", partition: 0, offset: 7, metadata: "" }];
     for (const method of ["commitOffsets", "commitUnreadOffsets", "resetOffsets"]) {
       await rig.shard.mirror[method](method, offsets);
-      expect(await rig.shard.fetchOffsets(method)).toMatchObject([{ offset: 7 }]);
+      expect(await rig.shard.reads.fetchOffsets(method)).toMatchObject([{ offset: 7 }]);
     }
     expect(await codeOf(rig.shard.mirror.commitOffsets("active", offsets))).toBe("UNKNOWN_MEMBER_ID");
     expect(await commit(rig, "emails.redrive", 1)).toBe("POLICY_VIOLATION");

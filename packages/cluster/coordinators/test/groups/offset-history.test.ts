@@ -10,7 +10,7 @@ const withHistory = (body) =>
     rig.image = { ...rig.image, featureLevel: 9 };
     await body(rig);
   });
-const history = (rig, groupId = "g") => rig.shard.offsetHistory(groupId);
+const history = (rig, groupId = "g") => rig.shard.reads.offsetHistory(groupId);
 const firstPositions = (entries) => entries.map(({ topics }) => topics[0]?.positions[0]);
 const writtenBytes = (rig) => rig.batches.reduce((sum, { length }) => sum + length, 0);
 const lasting = { sessionTimeoutMs: 1_800_000 };
@@ -79,7 +79,10 @@ test(
     const id = { topicId: rig.image.topicIds.get("t"), partition: 0 };
     for (const [number, outcome] of ["commit", "abort"].entries()) {
       const transaction = { producerId: 1, producerEpoch: 0, verify: async () => number };
-      await rig.shard.commitOffsets({ groupId: "g", offsets: [{ id, offset: 5 + number, metadata: "" }] }, transaction);
+      await rig.shard.writes.commitOffsets(
+        { groupId: "g", offsets: [{ id, offset: 5 + number, metadata: "" }] },
+        transaction,
+      );
       await rig.shard.transactions.end({ producerId: 1, transactionNumber: number, outcome });
     }
     const entries = await history(rig);
@@ -99,8 +102,8 @@ test(
 );
 
 test.each([
-  ["is deleted", (rig) => rig.shard.deleteGroup("g")],
-  ["loses its last offset", (rig) => rig.shard.deleteNamedOffsets("g", [{ topicName: "t", partition: 0 }])],
+  ["is deleted", (rig) => rig.shard.writes.deleteGroup("g")],
+  ["loses its last offset", (rig) => rig.shard.writes.deleteNamedOffsets("g", [{ topicName: "t", partition: 0 }])],
   ["expires", (rig) => rig.pass(2 * retentionMs)],
 ])("the history ends when its group %s", (_, end) =>
   withHistory(async (rig) => {

@@ -24,7 +24,7 @@ test(
     const a = await rig.join("a");
     const id = { topicId: a.assignment[0].topicId, partition: 0 };
     const commit = async (memberId, memberEpoch, sequence, offset) => {
-      await rig.shard.commitOffsets({
+      await rig.shard.writes.commitOffsets({
         groupId: "g",
         member: { memberId, memberEpoch },
         sequence,
@@ -54,7 +54,7 @@ test(
     expect(await rig.offsets()).toEqual([]);
     await rig.commit([good]);
     await rig.failOver();
-    expect(await rig.shard.fetchOffsets("g")).toMatchObject([fields]);
+    expect(await rig.shard.reads.fetchOffsets("g")).toMatchObject([fields]);
   }),
 );
 
@@ -66,12 +66,14 @@ test(
     await a.commit(1, 2);
     const first = [{ ...a.assignment[0], partitions: [0] }];
     expect(await rig.commit([{ partition: 0, offset: 0 }])).toBe("NON_EMPTY_GROUP");
-    await expect(rig.shard.deleteGroup("g")).rejects.toMatchObject({ code: "NON_EMPTY_GROUP" });
-    await expect(rig.shard.deleteOffsets("g", first)).rejects.toMatchObject({ code: "GROUP_SUBSCRIBED_TO_TOPIC" });
+    await expect(rig.shard.writes.deleteGroup("g")).rejects.toMatchObject({ code: "NON_EMPTY_GROUP" });
+    await expect(rig.shard.writes.deleteOffsets("g", first)).rejects.toMatchObject({
+      code: "GROUP_SUBSCRIBED_TO_TOPIC",
+    });
     await a.heartbeat({ memberEpoch: -1 });
-    await rig.shard.deleteOffsets("g", first);
+    await rig.shard.writes.deleteOffsets("g", first);
     expect(await rig.offsets()).toEqual([2]);
-    await rig.shard.deleteGroup("g");
+    await rig.shard.writes.deleteGroup("g");
     await rig.failOver();
     expect(rig.shard.groupCount).toBe(0);
   }),
@@ -121,11 +123,11 @@ test(
   withShard(async (rig) => {
     const offsets = [{ id: { topicId: rig.image.topicIds.get("t"), partition: 0 }, offset: 0, metadata: "" }];
     await Promise.all(
-      Array.from({ length: 1_001 }, (_, at) => rig.shard.commitOffsets({ groupId: `g${2_000 - at}`, offsets })),
+      Array.from({ length: 1_001 }, (_, at) => rig.shard.writes.commitOffsets({ groupId: `g${2_000 - at}`, offsets })),
     );
-    const { groups, more } = await rig.shard.listGroups("");
+    const { groups, more } = await rig.shard.reads.listGroups("");
     expect([groups.length, more]).toEqual([1_000, true]);
-    expect(await rig.shard.listGroups(groups.at(-1).groupId)).toMatchObject({
+    expect(await rig.shard.reads.listGroups(groups.at(-1).groupId)).toMatchObject({
       groups: [{ groupId: "g2000" }],
       more: false,
     });

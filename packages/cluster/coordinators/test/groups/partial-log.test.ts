@@ -29,12 +29,12 @@ test(
     for (let length = 1; length <= compacted.length; length += 1) {
       rig.batches = compacted.slice(0, length);
       await rig.failOver();
-      const { members } = await rig.shard.describeGroup("g");
+      const { members } = await rig.shard.reads.describeGroup("g");
       expect(members).toHaveLength(length === compacted.length ? 3 : 0);
       await rig.pass(31_000);
       expect((await rig.join("d")).partitions).toEqual(["t-0", "t-1"]);
       await rig.failOver();
-      expect((await rig.shard.describeGroup("g")).members).toMatchObject([{ memberId: "d" }]);
+      expect((await rig.shard.reads.describeGroup("g")).members).toMatchObject([{ memberId: "d" }]);
       expect(await rig.offsets()).toEqual([7]);
     }
   }),

@@ -16,11 +16,11 @@ const transaction = (producerId, number = 1) => ({ producerId, producerEpoch: 0,
 const end = (rig, producerId, outcome, transactionNumber = 1) =>
   rig.shard.transactions.end({ producerId, outcome, transactionNumber });
 const stableOffsets = (rig, partition = 0) =>
-  rig.shard.fetchOffsets("g", [{ topicId: rig.image.topicIds.get("t"), partitions: [partition] }]);
+  rig.shard.reads.fetchOffsets("g", [{ topicId: rig.image.topicIds.get("t"), partitions: [partition] }]);
 
 function commit(rig, within, offset, request = {}) {
   const offsets = [{ id: { topicId: rig.image.topicIds.get("t"), partition: 0 }, offset, metadata: "" }];
-  return codeOf(rig.shard.commitOffsets({ groupId: "g", offsets, ...request }, within));
+  return codeOf(rig.shard.writes.commitOffsets({ groupId: "g", offsets, ...request }, within));
 }
 
 /** Keeps the last record of each key, as the log cleaner does, and reloads the shard. */
@@ -45,7 +45,7 @@ test.each([
     await commit(rig, transaction(1), 9);
     await compact(rig);
     expect(await rig.offsets()).toEqual([5]);
-    expect(await rig.shard.fetchNamedOffsets("g")).toMatchObject([{ offset: 5, isPending: true }]);
+    expect(await rig.shard.reads.fetchNamedOffsets("g")).toMatchObject([{ offset: 5, isPending: true }]);
     expect(await codeOf(stableOffsets(rig))).toBe("UNSTABLE_OFFSET_COMMIT");
     expect(await stableOffsets(rig, 1)).toEqual([]);
     const waiting = stableOffsets(rig);
@@ -63,9 +63,9 @@ test(
     await commit(rig, transaction(1, 2), 9);
     await end(rig, 1, "commit", 1);
     await end(rig, 2, "commit", 2);
-    expect(await rig.shard.fetchNamedOffsets("g")).toMatchObject([{ offset: -1, isPending: true }]);
+    expect(await rig.shard.reads.fetchNamedOffsets("g")).toMatchObject([{ offset: -1, isPending: true }]);
     await end(rig, 1, "commit", 3);
-    expect(await rig.shard.fetchNamedOffsets("g")).toEqual([]);
+    expect(await rig.shard.reads.fetchNamedOffsets("g")).toEqual([]);
   }),
 );
 
@@ -112,7 +112,7 @@ test(
     const member = await rig.join("a");
     const offsets = [{ topicName: "t", partition: 0, offset: 1, metadata: "" }];
     const named = (memberId, generation) =>
-      codeOf(rig.shard.commitNamedOffsets({ groupId: "g", memberId, generation }, offsets, transaction(1)));
+      codeOf(rig.shard.writes.commitNamedOffsets({ groupId: "g", memberId, generation }, offsets, transaction(1)));
     expect(
       await commit(rig, transaction(1), 1, { member: { memberId: "a", memberEpoch: member.memberEpoch + 1 } }),
     ).toBe("STALE_MEMBER_EPOCH");
@@ -129,14 +129,14 @@ test(
     await commit(rig, transaction(1), 9);
     await rig.pass(2 * retentionMs);
     expect(await rig.offsets()).toEqual([5]);
-    await rig.shard.deleteGroup("g");
+    await rig.shard.writes.deleteGroup("g");
     await end(rig, 1, "commit");
     expect(rig.shard.groupCount).toBe(0);
 
     await commit(rig, transaction(2), 9);
     await rig.setTopic("t", 0);
     await rig.setTopic("t", 2);
-    expect(await rig.shard.fetchNamedOffsets("g")).toEqual([]);
+    expect(await rig.shard.reads.fetchNamedOffsets("g")).toEqual([]);
     await end(rig, 2, "commit");
     expect(await stableOffsets(rig)).toEqual([]);
   }),

@@ -3,7 +3,7 @@
 import { ByteWriter } from "@varve/model";
 import { Random } from "@varve/sim";
 import { expect, test } from "vitest";
-import { decodeOwned, encodeAssignment, encodeSubscription } from "../../src/groups/classic/consumer-protocol.ts";
+import { decodeOwned, encodeAssignment, encodeSubscription } from "../../src/groups/consumer-protocol.ts";
 import { ClassicClient, codeOf, offering, rebalance, stableGroup } from "./classic-client.ts";
 import { withShard } from "./rig.ts";
 
@@ -19,7 +19,7 @@ function owning(partitions) {
 const withUserData = (partitions) =>
   Uint8Array.of(...encodeAssignment([{ topicName: "t", partitions }]).subarray(0, -1), 1, 42);
 
-const typeOf = async (rig) => (await rig.shard.listLocalGroups())[0].type;
+const typeOf = async (rig) => (await rig.shard.reads.listLocalGroups())[0].type;
 
 test(
   "a new member gets a partition only after an eager classic member has rejoined without it",
@@ -44,7 +44,7 @@ test(
     expect(await a.commit(7, { partition: 1 })).toBe("ok");
     expect(await a.commit(5, { partition: 1, generation })).toBe("ILLEGAL_GENERATION");
     expect(await rig.offsets()).toEqual([7]);
-    const outcomes = await rig.shard.commitNamedOffsets(
+    const outcomes = await rig.shard.writes.commitNamedOffsets(
       a.request,
       [0, 1].map((partition) => ({ topicName: "t", partition, offset: 9, metadata: "" })),
       { producerId: 1, producerEpoch: 0, verify: async () => 1 },
@@ -221,7 +221,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
         const send = () => {
           const partitions = [{ topicId: rig.image.topicIds.get("t"), partitions: owned[at] }];
           const request = { groupId: "g", memberId, memberEpoch, instanceId, clientId: "", topicNames: ["t"] };
-          return rig.shard.consumerHeartbeat(
+          return rig.shard.membership.consumerHeartbeat(
             { ...request, rebalanceTimeoutMs: 20_000, owned: partitions },
             connection.signal,
           );

@@ -36,7 +36,7 @@ class Member {
   }
 
   send(request) {
-    return this.rig.shard.heartbeat(request, this.connection.signal);
+    return this.rig.shard.membership.heartbeat(request, this.connection.signal);
   }
 
   async heartbeat(overrides) {
@@ -136,18 +136,18 @@ class Rig {
   commit(entries, member) {
     const topicId = this.image.topicIds.get("t");
     const offsets = entries.map(({ partition, ...rest }) => ({ id: { topicId, partition }, metadata: "", ...rest }));
-    return this.shard.commitOffsets({ groupId: "g", member, offsets }).then(
+    return this.shard.writes.commitOffsets({ groupId: "g", member, offsets }).then(
       ([outcome]) => outcome.failure?.code ?? "ok",
       ({ code }) => code,
     );
   }
 
   async offsets() {
-    return (await this.shard.fetchOffsets("g")).map(({ offset }) => offset);
+    return (await this.shard.reads.fetchOffsets("g")).map(({ offset }) => offset);
   }
 
   async lastCause() {
-    return (await this.shard.describeGroup("g")).rebalances.at(-1).cause;
+    return (await this.shard.reads.describeGroup("g")).rebalances.at(-1).cause;
   }
 }
 

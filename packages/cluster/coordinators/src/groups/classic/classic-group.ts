@@ -18,13 +18,13 @@ import type {
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { type Clock, type MemoryGate, stateLimits } from "@varve/runtime";
+import { countGained } from "../consumer-protocol.ts";
 import { requireMemoryForMember, requireMemoryToGrow } from "../decide/growth.ts";
 import { memberLabel } from "../decide/leave.ts";
 import { epochOf } from "../decide/rebalance.ts";
 import { classicGroupBytesMax, classicMemberFreeBytes, classicPartitionFreeBytes } from "../limits.ts";
 import type { GroupRecord } from "../records/record.ts";
 import { fencedInstance, type Group, rebalanceInProgress, unknownMember } from "../state.ts";
-import { countGained } from "./consumer-protocol.ts";
 import { RebalanceHistory } from "./history.ts";
 import {
   type ClassicMember,

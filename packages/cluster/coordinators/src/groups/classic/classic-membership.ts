@@ -14,30 +14,23 @@ import {
   type SyncGroupRequest,
   type SyncGroupResponse,
 } from "@varve/api";
-import { failureOf } from "@varve/model";
-import { type Clock, EntityAmounts, sleep, type Timer } from "@varve/runtime";
-import { type ReplicatedState, StepQueue } from "../../shard/index.ts";
+import { ClusterError, failureOf } from "@varve/model";
+import { EntityAmounts, sleep, type Timer, untilAborted } from "@varve/runtime";
+import { StepQueue } from "../../shard/index.ts";
 import { storableClientId, validateJoin } from "../decide/validate.ts";
-import { type AdmissionContext, admitGroup } from "../group-admission.ts";
+import { admitGroup } from "../group-admission.ts";
 import {
   classicGroupBytesMax,
   classicGroupShareBytes,
   classicShardBytesMax,
   largeGroupSizeMin,
+  leavingMembersMax,
   pendingMembersMax,
 } from "../limits.ts";
 import { collectMsOf } from "../member-changes.ts";
 import { retryBackoffMs } from "../membership.ts";
-import type { GroupRecord } from "../records/record.ts";
-import {
-  type Group,
-  type Groups,
-  groupOrNew,
-  hasClassicMembers,
-  rebalanceInProgress,
-  unknownMember,
-} from "../state.ts";
-import type { TopicCatalog } from "../topic-catalog.ts";
+import type { ShardContext } from "../shard-context.ts";
+import { type Group, groupOrNew, hasClassicMembers, rebalanceInProgress, unknownMember } from "../state.ts";
 import { ClassicGroup, type ClassicGroupOptions } from "./classic-group.ts";
 import { rejectParked } from "./member.ts";
 
@@ -46,20 +39,12 @@ export interface ClassicAdapter {
   join(group: Group, request: JoinGroupRequest, newId: string | undefined): JoinGroupResponse;
   sync(group: Group, request: SyncGroupRequest): SyncGroupResponse;
   heartbeat(group: Group, sender: MemberGeneration): void;
-}
-
-export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "freeBytes" | "partitionCount"> {
-  readonly admission: AdmissionContext;
-  readonly clock: Clock;
-  readonly store: ReplicatedState<Groups, GroupRecord>;
-  readonly topics: TopicCatalog;
-  readonly mixed: () => ClassicAdapter;
-  /** Returns a value for a member id, which never repeats on any coordinator. */
-  readonly uniqueId: () => string;
+  remove(groupId: string, members: readonly LeavingMember[]): Promise<Outcome<void>[]>;
 }
 
 export class ClassicMembership {
-  readonly #options: ClassicMembershipOptions & ClassicGroupOptions;
+  readonly #options: ShardContext & ClassicGroupOptions;
+  readonly #mixed: () => ClassicAdapter;
   readonly #hosted = new Map<
     string,
     { readonly group: ClassicGroup; readonly timer: Timer; readonly sizeBytes: number }
@@ -70,14 +55,15 @@ export class ClassicMembership {
   /** The size of each classic group that counts against `classicGroupBytesMax`. */
   readonly limitedBytes: EntityAmounts = new EntityAmounts();
 
-  constructor(options: ClassicMembershipOptions) {
+  constructor(shard: ShardContext, mixed: () => ClassicAdapter) {
+    this.#mixed = mixed;
     const freeBytes = (groupBytes: number) => {
       const withinShare = Math.min(classicGroupShareBytes - groupBytes, 2 * classicShardBytesMax - this.#sizeBytes);
       return Math.max(0, classicShardBytesMax - this.#sizeBytes, withinShare);
     };
-    const { state, signal } = options.store;
+    const { state, signal } = shard.store;
     const partitionCount = (groupId: string) => state.get(groupId)?.offsets.size ?? 0;
-    this.#options = { ...options, freeBytes, partitionCount };
+    this.#options = { ...shard, freeBytes, partitionCount };
     for (const group of state.active) if (hasClassicMembers(group)) this.adopt(group);
     signal.addEventListener("abort", () => {
       for (const { group, timer } of this.#hosted.values()) {
@@ -125,7 +111,7 @@ export class ClassicMembership {
       validateJoin(request);
       const { store, uniqueId } = this.#options;
       const { groupId, memberId, instanceId, clientId } = request;
-      admitGroup(store, groupId, this.#options.admission);
+      admitGroup(this.#options, groupId);
       const stored = groupOrNew(store.state, groupId);
       let newId: string | undefined;
       if (memberId === "") {
@@ -135,7 +121,7 @@ export class ClassicMembership {
         this.#pending.delete(memberId);
         newId = memberId;
       }
-      if (stored.members.size > 0) return this.#options.mixed().join(stored, request, newId);
+      if (stored.members.size > 0) return this.#mixed().join(stored, request, newId);
       const group = this.get(groupId) ?? new ClassicGroup(stored, this.#options);
       const join = () => group.join(request, newId);
       const mayReplaceMember = instanceId !== undefined && newId !== undefined && group.state === "Stable";
@@ -148,7 +134,7 @@ export class ClassicMembership {
   sync(request: SyncGroupRequest, signal: AbortSignal): Promise<SyncGroupResponse> {
     return this.#respond(signal, async () => {
       const stored = this.#options.store.state.get(request.groupId);
-      if (stored?.members.size) return this.#options.mixed().sync(stored, request);
+      if (stored?.members.size) return this.#mixed().sync(stored, request);
       const group = this.#groupOf(request);
       return this.#change(group, () => group.sync(request));
     });
@@ -163,7 +149,7 @@ export class ClassicMembership {
     store.signal.throwIfAborted();
     try {
       const stored = store.state.get(sender.groupId);
-      if (stored?.members.size) this.#options.mixed().heartbeat(stored, sender);
+      if (stored?.members.size) this.#mixed().heartbeat(stored, sender);
       else this.#groupOf(sender).heartbeat(sender);
     } catch (error) {
       await store.committed();
@@ -171,8 +157,17 @@ export class ClassicMembership {
     }
   }
 
-  /** Removes members from a classic group, with one outcome for each. The caller waits for the commit. */
-  leave(groupId: string, members: readonly LeavingMember[]): Outcome<void>[] {
+  async leave(groupId: string, members: readonly LeavingMember[]): Promise<readonly Outcome<void>[]> {
+    if (members.length > leavingMembersMax)
+      throw new ClusterError("INVALID_REQUEST", `at most ${leavingMembersMax} members can leave at once`);
+    const outcomes = await this.remove(groupId, members);
+    await this.#options.store.committed();
+    return outcomes;
+  }
+
+  /** Removes members from a group of either protocol, with one outcome for each. The caller waits for the commit. */
+  remove(groupId: string, members: readonly LeavingMember[]): Outcome<void>[] | Promise<Outcome<void>[]> {
+    if (this.#options.store.state.get(groupId)?.members.size) return this.#mixed().remove(groupId, members);
     const leaveAll = () =>
       members.map((member) =>
         outcomeOf(() => {
@@ -206,14 +201,9 @@ export class ClassicMembership {
    */
   async #respond<Response>(signal: AbortSignal, request: () => Promise<Response>): Promise<Response> {
     signal.throwIfAborted();
-    const { promise, resolve, reject } = Promise.withResolvers<Response>();
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort);
-    StepQueue.of(this.#options.clock).run(request).then(resolve, reject);
     try {
-      return await promise;
+      return await untilAborted(StepQueue.of(this.#options.clock).run(request), signal);
     } finally {
-      signal.removeEventListener("abort", abort);
       if (!signal.aborted) await this.#options.store.committed();
     }
   }

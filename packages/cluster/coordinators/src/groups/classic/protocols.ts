@@ -1,6 +1,6 @@
 // Selects and compares the protocols of classic members. For consumers, a protocol is an assignor.
 
-import { decodeSubscription } from "./consumer-protocol.ts";
+import { decodeSubscription } from "../consumer-protocol.ts";
 import type { ClassicMember } from "./member.ts";
 
 /**

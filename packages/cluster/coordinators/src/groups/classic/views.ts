@@ -9,17 +9,17 @@ import type {
   GroupSummary,
 } from "@varve/api";
 import { byTopic } from "../assignment.ts";
-import { describeGroup, stateOf } from "../queries.ts";
-import type { Group } from "../state.ts";
-import type { TopicCatalog } from "../topic-catalog.ts";
-import type { ClassicGroup } from "./classic-group.ts";
 import {
   consumerProtocolType,
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from "./consumer-protocol.ts";
+} from "../consumer-protocol.ts";
+import { describeGroup, stateOf } from "../queries.ts";
+import type { Group } from "../state.ts";
+import type { TopicCatalog } from "../topic-catalog.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import { metadataOf, noBytes } from "./member.ts";
 
 const classicStates = { empty: "Empty", reconciling: "CompletingRebalance", stable: "Stable" } as const;

@@ -1,13 +1,11 @@
 // Commits the offsets of a Kafka client. As in Kafka, a member of the current generation or epoch
 // may commit any partition, and each partition succeeds or fails alone.
 
-import { type MemberGeneration, type NamedOffset, type Outcome, outcomeOf } from "@varve/api";
-import { ClusterError, type Offset, partitionKey } from "@varve/model";
-import type { Decision } from "../../shard/index.ts";
-import type { ClassicGroup } from "../classic/classic-group.ts";
+import { type MemberGeneration, type NamedOffset, outcomeOf } from "@varve/api";
+import { ClusterError, type Offset, partitionKey, throwIfFailed } from "@varve/model";
 import type { OffsetRecord } from "../records/record.ts";
 import { type Groups, groupOrNew, isClassic } from "../state.ts";
-import { checkCommit, checkCommitSize } from "./commit-offsets.ts";
+import { type CommitDecision, checkCommit, checkCommitSize } from "./commit-offsets.ts";
 import type { DecisionContext } from "./context.ts";
 import { missingMember } from "./leave.ts";
 
@@ -17,12 +15,12 @@ import { missingMember } from "./leave.ts";
  */
 export function commitNamedOffsets(
   groups: Groups,
-  classic: ClassicGroup | undefined,
+  classic: { checkCommit(sender: MemberGeneration, isTransactional: boolean): void } | undefined,
   sender: MemberGeneration,
   offsets: readonly NamedOffset[],
   context: DecisionContext,
   isTransactional = false,
-): Decision<OffsetRecord, Outcome<void>[]> {
+): CommitDecision {
   const { groupId, memberId, generation } = sender;
   checkCommitSize(offsets.length);
   const group = groupOrNew(groups, groupId);
@@ -46,7 +44,7 @@ export function commitNamedOffsets(
       const failure = checkCommit(group, needsOwnership ? member : undefined, { id, metadata }, context);
       if (isClassicSender && failure?.code === "STALE_MEMBER_EPOCH")
         throw new ClusterError("ILLEGAL_GENERATION", failure.message);
-      if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
+      throwIfFailed(failure);
       if (!Number.isSafeInteger(offset))
         throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `offset ${offset} is beyond 2^53`);
       const value = {

@@ -9,13 +9,11 @@ import type { DecisionContext } from "./context.ts";
 import { outsideCommitter } from "./group-client.ts";
 import { redriveEndsOf } from "./redrive-ends.ts";
 
+export type CommitDecision = Decision<OffsetRecord, Outcome<void>[]>;
+
 const encoder = new TextEncoder();
 
-export function commitOffsets(
-  groups: Groups,
-  request: CommitOffsetsRequest,
-  context: DecisionContext,
-): Decision<OffsetRecord, Outcome<void>[]> {
+export function commitOffsets(groups: Groups, request: CommitOffsetsRequest, context: DecisionContext): CommitDecision {
   const { groupId, member, offsets, sequence } = request;
   checkCommitSize(offsets.length);
   const group = member === undefined ? groupOrNew(groups, groupId) : groupOfMember(groups, groupId, member.memberId);

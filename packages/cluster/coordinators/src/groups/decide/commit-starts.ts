@@ -1,19 +1,13 @@
 // Stores where a group starts, as a client resolved it before its join. The first start of a partition wins.
 
-import type { CommitOffsetsRequest, Outcome } from "@varve/api";
-import type { Decision } from "../../shard/index.ts";
-import type { OffsetRecord } from "../records/record.ts";
+import type { CommitOffsetsRequest } from "@varve/api";
 import { Groups, groupOrNew, offsetKey } from "../state.ts";
-import { checkCommit, checkCommitSize, commitOffsets } from "./commit-offsets.ts";
+import { type CommitDecision, checkCommit, checkCommitSize, commitOffsets } from "./commit-offsets.ts";
 import type { DecisionContext } from "./context.ts";
 import { historyOf } from "./copied-history.ts";
 import { isSdkGroup } from "./group-client.ts";
 
-export function commitStarts(
-  groups: Groups,
-  request: CommitOffsetsRequest,
-  context: DecisionContext,
-): Decision<OffsetRecord, Outcome<void>[]> {
+export function commitStarts(groups: Groups, request: CommitOffsetsRequest, context: DecisionContext): CommitDecision {
   checkCommitSize(request.offsets.length);
   const group = groupOrNew(groups, request.groupId);
   const known = new Map(historyOf(group, context).topics.map((topic) => [topic.topicId, topic.firstAddedPartition]));

@@ -12,4 +12,6 @@ export interface DecisionContext {
   readonly offsetsRetentionMs: number;
   /** Whether the SDK's groups are exempt from `offsetsRetentionMs`, as they are unless an operator has set it. */
   readonly keepsSdkGroups: boolean;
+  /** The most heap that one group's offset history may take now. */
+  readonly historyBytesMax: () => number;
 }

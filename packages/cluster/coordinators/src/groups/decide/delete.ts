@@ -13,7 +13,7 @@ import {
 } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import { byTopic, flatten } from "../assignment.ts";
-import { consumerProtocolType, decodeSubscription } from "../classic/consumer-protocol.ts";
+import { consumerProtocolType, decodeSubscription } from "../consumer-protocol.ts";
 import type { GroupRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers, requireNoMembers } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";

@@ -1,6 +1,6 @@
 // Asks the node's memory budget before a group is created or gets larger.
 
-import { ClusterError, type Failure, redriveProgressSuffix } from "@varve/model";
+import { redriveProgressSuffix, throwIfFailed } from "@varve/model";
 import type { MemoryGate } from "@varve/runtime";
 import type { OffsetRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers } from "../state.ts";
@@ -25,7 +25,7 @@ const redriveGroupUse = { heapBytes: 4_000 };
  */
 export function requireMemoryForGroup(memory: MemoryGate, groupId: string, user = ""): void {
   const what = `group ${JSON.stringify(groupId)}`;
-  throwIfRejected(
+  throwIfFailed(
     isRedrive(groupId) ? memory.rejectionOfDependency(what, user, redriveGroupUse) : memory.rejectionOfNew(what),
   );
 }
@@ -36,7 +36,7 @@ export function requireMemoryForGroup(memory: MemoryGate, groupId: string, user 
  * @throws {ClusterError} POLICY_VIOLATION
  */
 export function requireMemoryToGrow(memory: MemoryGate, groupId: string, addition: string): void {
-  throwIfRejected(memory.rejectionOfGrowth(`${addition} of group ${JSON.stringify(groupId)}`));
+  throwIfFailed(memory.rejectionOfGrowth(`${addition} of group ${JSON.stringify(groupId)}`));
 }
 
 /** How many partitions the group is known to read. */
@@ -58,7 +58,7 @@ export function requireMemoryForMember(
   partitionCount: number,
 ): void {
   if (memberCount >= 2 * Math.max(1, partitionCount)) requireMemoryToGrow(memory, groupId, "another member");
-  else throwIfRejected(memory.rejectionOfEssential(`a member of group ${JSON.stringify(groupId)}`));
+  else throwIfFailed(memory.rejectionOfEssential(`a member of group ${JSON.stringify(groupId)}`));
 }
 
 /**
@@ -87,13 +87,9 @@ export function requireMemoryForCommit(
   const pilesUp = isTransactional && pending.size > 2 * partitionCountOf(group);
   if (pilesUp || !growing.every(isEssential)) requireMemoryToGrow(memory, groupId, "more offsets or metadata");
   else if (growing.length > 0)
-    throwIfRejected(memory.rejectionOfEssential(`more offsets of group ${JSON.stringify(groupId)}`));
+    throwIfFailed(memory.rejectionOfEssential(`more offsets of group ${JSON.stringify(groupId)}`));
 }
 
 function isRedrive(groupId: string): boolean {
   return groupId.endsWith(redriveProgressSuffix);
-}
-
-function throwIfRejected(failure: Failure | undefined): void {
-  if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
 }

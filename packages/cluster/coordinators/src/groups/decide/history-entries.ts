@@ -14,18 +14,13 @@ const intervalMs = 10_000;
 /** The joins, or the leaves, within this time share an entry. */
 const burstMs = 1_000;
 
-export interface HistoryContext extends Pick<DecisionContext, "nowMs" | "topics"> {
-  /** The most heap that one group's offset history may take now. */
-  readonly historyBytesMax: () => number;
-}
-
 type OffsetChange = Extract<GroupRecord, { readonly kind: "offset" }>;
 
 /** Returns the records of a decision, preceded by the changes that they cause in their groups' histories. */
 export function withOffsetHistory(
   groups: Groups,
   records: readonly GroupRecord[],
-  context: HistoryContext,
+  context: DecisionContext,
 ): readonly GroupRecord[] {
   if (!context.topics.hasLevel(featureLevels.offsetHistory)) return records;
   const added = [...Map.groupBy(records, ({ groupId }) => groupId)].flatMap(([groupId, own]) => {
@@ -37,13 +32,9 @@ export function withOffsetHistory(
 }
 
 /** Returns the records that shrink a history whose share of the node's memory has become smaller. */
-export function trimHistory(
-  { groupId, offsetHistory }: Group,
-  { nowMs, historyBytesMax }: HistoryContext,
-): GroupRecord[] {
-  const bytesMax = historyBytesMax();
-  if (offsetHistory === undefined || offsetHistory.heapBytes <= bytesMax) return [];
-  return fitHistory(groupId, offsetHistory.entries(), undefined, { nowMs, bytesMax });
+export function trimHistory({ groupId, offsetHistory }: Group, context: DecisionContext): GroupRecord[] {
+  if (offsetHistory === undefined || offsetHistory.heapBytes <= context.historyBytesMax()) return [];
+  return fitHistory(groupId, offsetHistory.entries(), undefined, context.nowMs, context.historyBytesMax());
 }
 
 /** Implements `GroupApi.offsetHistory`. */
@@ -73,7 +64,7 @@ export function offsetHistoryOf(groups: Groups, groupId: string, context: Decisi
   });
 }
 
-function historyRecords(group: Group, records: readonly GroupRecord[], context: HistoryContext): GroupRecord[] {
+function historyRecords(group: Group, records: readonly GroupRecord[], context: DecisionContext): GroupRecord[] {
   const { groupId, offsetHistory, offsets } = group;
   const changes = records.filter((record) => record.kind === "offset");
   const deletedCount = changes.filter(({ value }) => value === undefined).length;
@@ -83,14 +74,13 @@ function historyRecords(group: Group, records: readonly GroupRecord[], context: 
   if (isDeleted) return historyTombstones(groupId, offsetHistory?.entries() ?? []);
   const entry = membershipEntry(group, records, context) ?? commitEntry(group, changes, context);
   if (entry === undefined) return [];
-  const { nowMs, historyBytesMax } = context;
-  return fitHistory(groupId, offsetHistory?.entries() ?? [], entry, { nowMs, bytesMax: historyBytesMax() });
+  return fitHistory(groupId, offsetHistory?.entries() ?? [], entry, context.nowMs, context.historyBytesMax());
 }
 
 function membershipEntry(
   group: Group,
   records: readonly GroupRecord[],
-  context: HistoryContext,
+  context: DecisionContext,
 ): HistoryEntry | undefined {
   let [joins, leaves] = [0, 0];
   for (const record of records) {
@@ -117,7 +107,7 @@ function membershipEntry(
 function commitEntry(
   group: Group,
   changes: readonly OffsetChange[],
-  context: HistoryContext,
+  context: DecisionContext,
 ): HistoryEntry | undefined {
   let isProgress = false;
   // A member's own seek, or a Kafka tool's, shows only in that the offset goes back.
@@ -140,7 +130,7 @@ function entryOf(
   cause: HistoryEntry["cause"],
   moves: readonly OffsetChange[],
   isIdle: boolean,
-  { nowMs, topics }: Pick<HistoryContext, "nowMs" | "topics">,
+  { nowMs, topics }: DecisionContext,
 ): HistoryEntry {
   const clamped = (offset = -1) => Math.min(Math.max(-1, offset), packedOffsetMax);
   const rows = new Map<string, Position>();

@@ -3,6 +3,7 @@
 
 import type { ClientIdentity, GroupProtocol, MemberSettings } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, topicNameProblem } from "@varve/model";
+import type { ClassicMember } from "../classic/member.ts";
 import {
   consumerProtocolType,
   decodeAssignment,
@@ -11,8 +12,7 @@ import {
   encodeAssignment,
   encodeSubscription,
   isPlainAssignment,
-} from "../classic/consumer-protocol.ts";
-import type { ClassicMember } from "../classic/member.ts";
+} from "../consumer-protocol.ts";
 import type { DecisionContext } from "../decide/context.ts";
 import { classicTombstone } from "../decide/delete.ts";
 import { memberTombstones } from "../decide/leave.ts";

@@ -9,17 +9,18 @@ import {
   type JoinedGroup,
   type JoinGroupRequest,
   joinEpoch,
+  type LeavingMember,
   type MemberGeneration,
   type MemberIdentity,
   type MemberSettings,
+  type Outcome,
   type SyncGroupRequest,
   type SyncGroupResponse,
 } from "@varve/api";
 import { ClusterError, type PartitionId } from "@varve/model";
 import { byTopic, without } from "../assignment.ts";
 import type { ClassicAdapter, ClassicMembership } from "../classic/classic-membership.ts";
-import { consumerProtocolType, encodeAssignment } from "../classic/consumer-protocol.ts";
-import type { DecisionContext } from "../decide/context.ts";
+import { consumerProtocolType, encodeAssignment } from "../consumer-protocol.ts";
 import { admit, updateSettings } from "../decide/join.ts";
 import { holderOf, missingMember } from "../decide/leave.ts";
 import { epochOf } from "../decide/rebalance.ts";
@@ -27,6 +28,7 @@ import { availableTo, reconcile } from "../decide/reconcile.ts";
 import type { Membership } from "../membership.ts";
 import { assignedTopics } from "../queries.ts";
 import type { GroupMetadata } from "../records/record.ts";
+import type { ShardContext } from "../shard-context.ts";
 import { type Group, Groups, isClassic, rebalanceInProgress, replay } from "../state.ts";
 import {
   asClassicGroup,
@@ -37,23 +39,20 @@ import {
   toConsumerProtocol,
 } from "./convert.ts";
 
-export interface MixedGroupsOptions {
-  readonly membership: Pick<Membership, "accept" | "renew">;
-  readonly classic: Pick<ClassicMembership, "get" | "release" | "canHost" | "adopt">;
-  readonly groups: Groups;
-  readonly context: () => DecisionContext;
-}
-
 export class MixedGroups implements ClassicAdapter {
-  readonly #options: MixedGroupsOptions;
+  readonly #shard: ShardContext;
+  readonly #membership: Membership;
+  readonly #classic: ClassicMembership;
   /**
    * The group epochs, by their metadata objects, in which a group was found too large to switch back to the
    * classic protocol.
    */
   readonly #tooLarge = new WeakSet<GroupMetadata>();
 
-  constructor(options: MixedGroupsOptions) {
-    this.#options = options;
+  constructor(shard: ShardContext, membership: Membership, classic: ClassicMembership) {
+    this.#shard = shard;
+    this.#membership = membership;
+    this.#classic = classic;
   }
 
   /**
@@ -61,16 +60,16 @@ export class MixedGroups implements ClassicAdapter {
    * @throws {ClusterError} if the switch or the join would fail; the group is then unchanged.
    */
   upgrade(group: Group, request: GroupHeartbeatRequest): void {
-    const { membership, classic, context } = this.#options;
+    const { context } = this.#shard;
     const { groupId, metadata, topics } = group;
-    const records = toConsumerProtocol(group, classic.get(groupId)!.members, context());
+    const records = toConsumerProtocol(group, this.#classic.get(groupId)!.members, context());
     const trial = new Groups();
     replay(trial, { kind: "group", groupId, value: metadata });
     replay(trial, { kind: "topics", groupId, value: [...topics.values()] });
     for (const record of records) replay(trial, record);
     admit(trial, request, () => ({}), context());
-    membership.accept(groupId, records);
-    classic.release(groupId);
+    this.#membership.accept(groupId, records);
+    this.#classic.release(groupId);
   }
 
   /**
@@ -78,24 +77,26 @@ export class MixedGroups implements ClassicAdapter {
    * @param newId set if the sender is not a member yet.
    */
   join(group: Group, request: JoinGroupRequest, newId: string | undefined): JoinedGroup {
-    const { membership, groups, context } = this.#options;
+    const { store, context } = this.#shard;
     const { groupId, protocolType, protocols } = request;
     const memberId = newId ?? request.memberId;
     const { instanceId } = newId === undefined ? find(group, request) : request;
     const settings = classicSettings(groupId, protocolType, { ...request, instanceId });
     requireSharedProtocol(group, (instanceId && holderOf(group, instanceId)) ?? memberId, settings);
     const joining = { groupId, memberId, settings, memberEpoch: joinEpoch, assignmentVersion: 0 };
-    membership.accept(
+    this.#membership.accept(
       groupId,
       newId === undefined
         ? updateSettings(group, memberId, settings, context())
-        : admit(groups, { ...joining, owned: undefined, waitMs: 0, reason: undefined }, () => ({}), context()),
+        : admit(store.state, { ...joining, owned: undefined, waitMs: 0, reason: undefined }, () => ({}), context()),
     );
     const current = group.current.get(memberId)!;
     const generation = epochOf(group);
     if (current.epoch !== generation)
-      membership.accept(groupId, [{ kind: "current", groupId, memberId, value: { ...current, epoch: generation } }]);
-    const session = membership.renew(groupId, memberId);
+      this.#membership.accept(groupId, [
+        { kind: "current", groupId, memberId, value: { ...current, epoch: generation } },
+      ]);
+    const session = this.#membership.renew(groupId, memberId);
     // A join that the client gave up on can arrive late. It must not hide what the latest one owns.
     const owned = ownedPartitions(protocols, context().topics);
     session.ownedAtJoin = owned.concat(without(session.ownedAtJoin ?? [], owned));
@@ -106,7 +107,7 @@ export class MixedGroups implements ClassicAdapter {
   sync(group: Group, request: SyncGroupRequest): SyncGroupResponse {
     const { groupId, memberId, isTopicVisible = () => true } = request;
     const { classicProtocols } = authenticate(group, request);
-    const session = this.#options.membership.renew(groupId, memberId);
+    const session = this.#membership.renew(groupId, memberId);
     const owned = session.ownedAtJoin;
     if (owned === undefined) throw rebalanceInProgress();
     // Acks an earlier revocation, starts the next, and acks that too if the member is eager.
@@ -127,7 +128,7 @@ export class MixedGroups implements ClassicAdapter {
   heartbeat(group: Group, sender: MemberGeneration): void {
     const { groupId, memberId, generation } = sender;
     authenticate(group, sender);
-    this.#options.membership.renew(groupId, memberId);
+    this.#membership.renew(groupId, memberId);
     const { assigned, revoking } = group.current.get(memberId)!;
     const mustRevoke = without(assigned, group.targets.get(memberId)!).length > 0;
     // Starts the rebalance timeout.
@@ -138,11 +139,15 @@ export class MixedGroups implements ClassicAdapter {
     if (generation !== epochOf(group) || this.#downgrade(group)) throw rebalanceInProgress();
   }
 
+  remove(groupId: string, members: readonly LeavingMember[]): Promise<Outcome<void>[]> {
+    return this.#membership.remove(groupId, members);
+  }
+
   #reconcile(group: Group, memberId: string, owned: readonly PartitionId[] | undefined): void {
     const { groupId } = group;
     const assignmentVersion = group.current.get(memberId)!.version;
     const records = reconcile(group, { groupId, memberId, assignmentVersion, owned: owned && byTopic(owned) });
-    this.#options.membership.accept(groupId, records);
+    this.#membership.accept(groupId, records);
   }
 
   /**
@@ -150,16 +155,16 @@ export class MixedGroups implements ClassicAdapter {
    * @returns whether it has.
    */
   #downgrade(group: Group): boolean {
-    const { membership, classic, context } = this.#options;
+    const { context } = this.#shard;
     if (this.#tooLarge.has(group.metadata!)) return false;
     for (const { epoch } of group.current.values()) if (epoch !== epochOf(group)) return false;
     const stored = asClassicGroup(group, context());
-    if (!classic.canHost({ ...group, classic: stored })) {
+    if (!this.#classic.canHost({ ...group, classic: stored })) {
       this.#tooLarge.add(group.metadata!);
       return false;
     }
-    membership.accept(group.groupId, toClassicProtocol(group, stored, context()));
-    classic.adopt(group);
+    this.#membership.accept(group.groupId, toClassicProtocol(group, stored, context()));
+    this.#classic.adopt(group);
     return true;
   }
 }

@@ -1,16 +1,15 @@
 // Encodes group records in the layouts of Kafka's `__consumer_offsets`. Varve's own fields are
 // tagged from 1000 up, which Kafka's readers skip. See docs/formats/consumer-offsets.md.
 
-import type { AssignorName, RebalanceCause } from "@varve/api";
+import type { AssignorName, OffsetHistoryCause, RebalanceCause } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { type StoredRecord, schema } from "../../shard/index.ts";
 import { byTopic, flatten, type OwnedPartition } from "../assignment.ts";
-import { bytesToText } from "./history-positions.ts";
 import { fromOffsetValue, offsetValue, toOffsetValue } from "./offset-value.ts";
 import type { GroupRecord, OffsetPlace } from "./record.ts";
 
-const { array, blob, int8, int32, int64, keyString, keyStruct, nullableString, string, struct, tagged, topicId } =
-  schema;
+const { array, blob, boolean, int8, int32, int64, keyString, keyStruct, long, nullableString } = schema;
+const { string, struct, tagged, topicId } = schema;
 
 type Kind = GroupRecord["kind"];
 type ValueOf<K extends Kind> = NonNullable<Extract<GroupRecord, { kind: K }>["value"]>;
@@ -36,9 +35,16 @@ function required<T>(value: T | undefined): T {
   return value;
 }
 
-const historyCauses = ["interval", "join", "leave", "seek", "start", "now"] as const;
 const groupKey = keyStruct({ groupId: keyString });
 const memberKey = keyStruct({ groupId: keyString, memberId: keyString });
+const partitionKey = keyStruct({ groupId: keyString, topicName: keyString, partition: int32 });
+const rebalance = struct({
+  groupEpoch: int32,
+  timeMs: long,
+  cause: string as schema.Schema<RebalanceCause>,
+  detail: string,
+  movedPartitions: int32,
+});
 const ownedTopics = array(struct({ topicId, partitions: array(int32), epochs: tagged(1000, array(int32)) }));
 type OwnedTopics = ReturnType<typeof ownedTopics.read>;
 
@@ -61,7 +67,7 @@ export const layouts: readonly Layout[] = [
     kind: "offset",
     type: 1,
     version: 4,
-    key: keyStruct({ groupId: keyString, topicName: keyString, partition: int32 }),
+    key: partitionKey,
     value: offsetValue,
     toStored: toOffsetValue,
     fromStored: fromOffsetValue,
@@ -70,30 +76,25 @@ export const layouts: readonly Layout[] = [
     kind: "pending",
     type: 1000,
     version: 0,
-    key: keyStruct({ groupId: keyString, producerId: schema.long, topicName: keyString, partition: int32 }),
+    key: keyStruct({ groupId: keyString, producerId: long, topicName: keyString, partition: int32 }),
     value: struct({
       producerEpoch: int32,
-      transactionNumber: schema.long,
+      transactionNumber: long,
       commit: offsetValue,
       repairId: tagged(1000, string),
     }),
     toStored: (value) => ({ ...value, commit: toOffsetValue(value), repairId: value.repairId }),
-    fromStored: ({ producerEpoch, transactionNumber, commit, repairId }) => ({
-      ...fromOffsetValue(commit),
-      ...(repairId !== undefined && { repairId }),
-      producerEpoch,
-      transactionNumber,
-    }),
+    fromStored: ({ commit, ...transaction }) => ({ ...fromOffsetValue(commit), ...transaction }),
   }),
   layout({
     kind: "repair",
     type: 1010,
     version: 0,
-    key: keyStruct({ groupId: keyString, topicName: keyString, partition: int32 }),
+    key: partitionKey,
     value: struct({
       id: string,
-      position: schema.long,
-      until: schema.long,
+      position: long,
+      until: long,
       leaderEpoch: int32,
       finished: string,
       firsts: string,
@@ -166,32 +167,13 @@ export const layouts: readonly Layout[] = [
     key: groupKey,
     value: struct({
       epoch: int32,
-      rebalances: tagged(
-        1000,
-        array(struct({ groupEpoch: int32, timeMs: int64, cause: string, detail: string, movedPartitions: int32 })),
-      ),
+      rebalances: tagged(1000, array(rebalance)),
       lastPattern: tagged(1001, string),
       deadLetterTopic: tagged(1002, string),
-      isSdk: tagged(1003, int8),
+      isSdk: tagged(1003, boolean),
     }),
-    toStored: ({ epoch, rebalances, lastPattern, deadLetterTopic, isSdk }) => ({
-      epoch,
-      lastPattern,
-      deadLetterTopic,
-      isSdk: isSdk === undefined ? undefined : Number(isSdk),
-      rebalances: rebalances.map((entry) => ({ ...entry, timeMs: BigInt(entry.timeMs) })),
-    }),
-    fromStored: ({ epoch, rebalances = [], lastPattern, deadLetterTopic, isSdk }) => ({
-      epoch,
-      lastPattern,
-      ...(deadLetterTopic !== undefined && { deadLetterTopic }),
-      ...(isSdk !== undefined && { isSdk: isSdk === 1 }),
-      rebalances: rebalances.map((entry) => ({
-        ...entry,
-        timeMs: Number(entry.timeMs),
-        cause: entry.cause as RebalanceCause,
-      })),
-    }),
+    toStored: (metadata) => ({ deadLetterTopic: undefined, isSdk: undefined, ...metadata }),
+    fromStored: ({ rebalances = [], ...metadata }) => ({ ...metadata, rebalances }),
   }),
   layout({
     kind: "topics",
@@ -206,17 +188,12 @@ export const layouts: readonly Layout[] = [
           numPartitions: int32,
           partitionMetadata: array(struct({ partition: int32, racks: array(string) })),
           firstAddedPartition: tagged(1000, int32),
-          unsubscribedAtMs: tagged(1001, int64),
+          unsubscribedAtMs: tagged(1001, long),
         }),
       ),
     }),
     toStored: (topics) => ({
-      topics: topics.map((topic) => ({
-        ...topic,
-        numPartitions: topic.partitionCount,
-        partitionMetadata: [],
-        unsubscribedAtMs: topic.unsubscribedAtMs === undefined ? undefined : BigInt(topic.unsubscribedAtMs),
-      })),
+      topics: topics.map((topic) => ({ ...topic, numPartitions: topic.partitionCount, partitionMetadata: [] })),
     }),
     fromStored: ({ topics }) =>
       topics.map((topic) => ({
@@ -224,7 +201,7 @@ export const layouts: readonly Layout[] = [
         topicName: topic.topicName,
         partitionCount: topic.numPartitions,
         firstAddedPartition: required(topic.firstAddedPartition),
-        unsubscribedAtMs: topic.unsubscribedAtMs === undefined ? undefined : Number(topic.unsubscribedAtMs),
+        unsubscribedAtMs: topic.unsubscribedAtMs,
       })),
   }),
   layout({
@@ -313,23 +290,16 @@ export const layouts: readonly Layout[] = [
     type: 1001,
     version: 0,
     key: keyStruct({ groupId: keyString, slot: int32 }),
-    value: struct({ sequence: schema.long, cause: int8, timeMs: int64, sinceMs: int64, isIdle: int8, positions: blob }),
-    toStored: ({ sequence, cause, timeMs, sinceMs, isIdle, positions }) => ({
-      sequence,
-      cause: historyCauses.indexOf(cause),
-      timeMs: BigInt(timeMs),
-      sinceMs: BigInt(sinceMs),
-      isIdle: Number(isIdle),
-      positions: new Uint8Array(positions.length).map((_, at) => positions.charCodeAt(at)),
+    value: struct({
+      sequence: long,
+      cause: string as schema.Schema<OffsetHistoryCause>,
+      timeMs: long,
+      sinceMs: long,
+      isIdle: boolean,
+      positions: string,
     }),
-    fromStored: ({ sequence, cause, timeMs, sinceMs, isIdle, positions }) => ({
-      sequence,
-      cause: historyCauses[cause] ?? "interval",
-      timeMs: Number(timeMs),
-      sinceMs: Number(sinceMs),
-      isIdle: isIdle === 1,
-      positions: bytesToText(positions),
-    }),
+    toStored: (entry) => entry,
+    fromStored: (entry) => entry,
   }),
 ];
 

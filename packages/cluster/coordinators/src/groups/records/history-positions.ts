@@ -12,20 +12,22 @@ export interface Position extends PartitionId, Omit<HistoryPosition, "from"> {
 /** The highest offset that is packed exactly. No log gets there, but a client may commit any number. */
 export const packedOffsetMax: number = 2 ** 49;
 const topicIdLength = 22;
+/** A character holds one digit of a number, plus `radix` if another follows. */
+const radix = 64;
 
 /**
- * Packs positions into a string of bytes, which takes far less heap than a typed array. Steady progress takes two
- * to four bytes per partition.
+ * Packs positions into a string of ASCII, which takes far less heap than a typed array. Steady progress takes two
+ * to five characters per partition.
  */
 export function pack(positions: readonly Position[]): string {
-  const bytes: number[] = [];
+  const parts: string[] = [];
   const write = (value: number) => {
     let rest = value < 0 ? -2 * value - 1 : 2 * value;
-    for (; rest > 0x7f; rest = Math.floor(rest / 0x80)) bytes.push((rest % 0x80) | 0x80);
-    bytes.push(rest);
+    for (; rest >= radix; rest = Math.floor(rest / radix)) parts.push(String.fromCharCode(radix + (rest % radix)));
+    parts.push(String.fromCharCode(rest));
   };
   for (const [topicId, rows] of Map.groupBy(positions, (position) => position.topicId)) {
-    for (const character of topicId) bytes.push(character.charCodeAt(0));
+    parts.push(topicId);
     write(rows.length);
     let last = { partition: -1, offset: 0 };
     for (const row of rows) {
@@ -37,13 +39,6 @@ export function pack(positions: readonly Position[]): string {
       last = row;
     }
   }
-  return bytesToText(bytes);
-}
-
-/** Converts bytes to a string with one character for each. */
-export function bytesToText(bytes: readonly number[] | Uint8Array): string {
-  const parts: string[] = [];
-  for (let at = 0; at < bytes.length; at += 8_192) parts.push(String.fromCharCode(...bytes.slice(at, at + 8_192)));
   return parts.join("");
 }
 
@@ -52,9 +47,9 @@ export function unpack(packed: string): Position[] {
   let at = 0;
   const read = () => {
     let value = 0;
-    for (let scale = 1, byte = 0x80; byte > 0x7f; scale *= 0x80) {
-      byte = packed.charCodeAt(at++);
-      value += (byte & 0x7f) * scale;
+    for (let scale = 1, code = radix; code >= radix; scale *= radix) {
+      code = packed.charCodeAt(at++);
+      value += (code % radix) * scale;
     }
     return value % 2 === 1 ? -(value + 1) / 2 : value / 2;
   };
@@ -66,14 +61,8 @@ export function unpack(packed: string): Position[] {
       const [gap, before, from, until] = head % 2 === 0 ? [0, 0, -1, 0] : [read(), read(), read(), read()];
       partition += gap + 1;
       offset += Math.floor(head / 2);
-      positions.push({
-        topicId,
-        partition,
-        offset,
-        before: offset + before,
-        from: from < 0 ? undefined : from,
-        until: offset + until,
-      });
+      const range = { from: from < 0 ? undefined : from, until: offset + until };
+      positions.push({ topicId, partition, offset, before: offset + before, ...range });
     }
   }
   return positions;

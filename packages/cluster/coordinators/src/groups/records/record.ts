@@ -159,13 +159,7 @@ export interface RepairRecord extends OffsetPlace {
 }
 
 export type GroupRecord = { readonly groupId: string } & (
-  | {
-      readonly kind: "offset";
-      readonly topicName: string;
-      readonly partition: number;
-      readonly value: StoredOffset | undefined;
-      readonly move?: OffsetMove;
-    }
+  | (Omit<OffsetRecord, "value"> & { readonly value: StoredOffset | undefined })
   | PendingOffsetRecord
   | RepairRecord
   | { readonly kind: "classic"; readonly value: StoredClassicGroup | undefined }

@@ -2,8 +2,8 @@
 // Later versions only append fields, so the leading ones can be read whatever the version.
 
 import { failureOf } from "@varve/model";
-import { schema } from "../../shard/index.ts";
-import { classicPartitionsMax, groupTopicsMax } from "../limits.ts";
+import { schema } from "../shard/index.ts";
+import { classicPartitionsMax, groupTopicsMax } from "./limits.ts";
 
 const { int32, keyArray, keyString, keyStruct } = schema;
 
