@@ -5,6 +5,7 @@ import { resolveLogPlace } from "@varve/client/tooling";
 import {
   boundIn,
   decodeFinished,
+  failureOf,
   isPartitionOffsets,
   type PartitionOffsets,
   partitionsOfRange,
@@ -237,7 +238,13 @@ async function locateHandled(
   if ([fromMs, untilMs].includes(Number.NaN))
     throw new ReplayError("invalid", `the bounds of what group ${handledBy} handled must be times, or be left out`);
   const { varve, signal } = context;
-  const handled = await varve.admin.groups.handledBetween(handledBy!, { topic, fromMs, untilMs, signal });
+  const handled = await varve.admin.groups
+    .handledBetween(handledBy!, { topic, fromMs, untilMs, signal })
+    .catch((cause: unknown) => {
+      if (failureOf(cause).code !== "GROUP_ID_NOT_FOUND") throw cause;
+      const advice = "a queue has no history, so select its jobs by when they were written";
+      throw new ReplayError("not-found", `there is no consumer group ${handledBy}; ${advice}`, { cause });
+    });
   const starts = await logBounds(context, topic, "earliest", partitions);
   const froms: Record<number, number> = {};
   const untils: Record<number, number> = {};

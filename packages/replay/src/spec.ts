@@ -64,12 +64,12 @@ export interface HandlerTarget {
 }
 
 /**
- * A consumer group of the SDK, running or not. It gets the selected records that it has finished again, and the later
+ * A consumer group of the SDK or a queue, running or not. It gets the selected records that it has finished again, and the later
  * records of their keys, in order. That is a *repair*. No other reader sees anything.
  */
 export interface GroupTarget {
   readonly group: string;
-  /** Gives the selected records new idempotency keys, so that a handler which deduplicates does not skip them. */
+  /** Gives the selected records new idempotency keys, so that a handler which deduplicates does not skip them. Not for a queue. */
   readonly newKeys?: boolean | undefined;
 }
 

@@ -129,9 +129,14 @@ export interface JobChangeRequest extends QueuePartitionRef {
   /**
    * What to do with the jobs. "cancel" removes a waiting job, and "promote" ends a delay or backoff. "abort"
    * also cancels a running job: its worker's acks then fail, but its key stays blocked until an ack other than
-   * a renewal arrives or the lock expires.
+   * a renewal arrives or the lock expires. "reopen" takes ascending offsets, and runs finished jobs again, ahead
+   * of all others. Its result is "ready" for any unfinished job, and "finished" for a record that must not run.
    */
-  readonly action: "cancel" | "abort" | "promote";
+  readonly action: "cancel" | "abort" | "promote" | "reopen";
+  /** For "reopen": the offsets with which a key's repair begins, and those that no other job has to follow. */
+  readonly firstOffsets?: readonly Offset[] | undefined;
+  /** For "reopen": from this offset on, the finished jobs with the key of one in `offsets` are reopened too. */
+  readonly scannedEnd?: Offset | undefined;
   /**
    * The leader epoch in which the jobs were looked up. The call fails with INVALID_RECORD_STATE if other jobs
    * have got the offsets since.
@@ -151,8 +156,11 @@ export type JobChangeResult =
   | "unread";
 
 export interface PurgeRequest extends QueuePartitionRef {
-  /** The states of the jobs to purge, at least one. "ready" includes the blocked jobs. */
-  readonly states: readonly JobState[];
+  /**
+   * The states of the jobs to purge, at least one. "ready" includes the blocked jobs. "reopened" stands alone, for
+   * a repair's jobs whose key it has not begun.
+   */
+  readonly states: readonly (JobState | "reopened")[];
   /**
    * The offset below which jobs are purged. In the first call, undefined stands for the log's end. In
    * further calls, pass the value that the previous call returned.
@@ -213,6 +221,8 @@ export interface QueuePartitionStatus {
    * has reached the queue's front.
    */
   readonly blocked?: number | undefined;
+  /** The number of finished jobs that a repair has yet to run again; absent if 0. */
+  readonly reopened?: number | undefined;
   /** How long the oldest unfinished job has been due; 0 if none is. */
   readonly oldestAgeMs: number;
   /** How many of the unfinished jobs (`depth`) are in or behind an open transaction. */
@@ -416,7 +426,7 @@ export interface QueueApi extends ForwardedQueueApi {
   /** Lists one page of a partition's jobs, optionally by state, without locking them. */
   listJobs(query: JobQuery, signal: AbortSignal): Promise<JobPage>;
   /**
-   * Cancels, aborts or promotes jobs. Returns one result per offset, once it is durable. A job that an earlier
+   * Cancels, aborts, promotes or reopens jobs. Returns one result per offset, once it is durable. A job that an earlier
    * attempt cancelled is "finished".
    * @throws {ClusterError} GROUP_ID_NOT_FOUND; POLICY_VIOLATION if a job is too far behind the backlog to be
    *   reached.

@@ -10885,14 +10885,24 @@ export interface ChangeJobsRequestInput {
    */
   offsets?: readonly number[] | undefined;
   /**
-   * "cancel"; "abort", which also cancels a running job; or "promote", which ends a delay or a backoff.
+   * "cancel"; "abort", which also cancels a running job; "promote", which ends a delay or a backoff; or
+   * "reopen", which takes ascending offsets and runs finished jobs again, from feature level 9.
    */
   action?: string | undefined;
   /**
    * From `JobDescription`. The call fails with INVALID_RECORD_STATE if other jobs have got the offsets since.
    */
   leaderEpoch?: number | undefined;
+  /**
+   * For "reopen": the offsets with which a key's repair begins, and those that no other job has to follow.
+   */
+  firstOffsets?: readonly number[] | undefined;
+  /**
+   * For "reopen": from this offset on, the finished jobs with the key of one in `offsets` are reopened too.
+   */
+  scannedEnd?: number | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _scannedEnd?: "scannedEnd" | undefined;
 }
 
 export interface ChangeJobsRequest {
@@ -10904,14 +10914,24 @@ export interface ChangeJobsRequest {
    */
   offsets: readonly number[];
   /**
-   * "cancel"; "abort", which also cancels a running job; or "promote", which ends a delay or a backoff.
+   * "cancel"; "abort", which also cancels a running job; "promote", which ends a delay or a backoff; or
+   * "reopen", which takes ascending offsets and runs finished jobs again, from feature level 9.
    */
   action: string;
   /**
    * From `JobDescription`. The call fails with INVALID_RECORD_STATE if other jobs have got the offsets since.
    */
   leaderEpoch?: number | undefined;
+  /**
+   * For "reopen": the offsets with which a key's repair begins, and those that no other job has to follow.
+   */
+  firstOffsets: readonly number[];
+  /**
+   * For "reopen": from this offset on, the finished jobs with the key of one in `offsets` are reopened too.
+   */
+  scannedEnd?: number | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
+  _scannedEnd?: "scannedEnd" | undefined;
 }
 
 export interface ChangeJobsResponseInput {
@@ -11554,7 +11574,8 @@ export interface PurgeJobsRequestInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
   /**
-   * As in JobSummary; at least one. "ready" includes the blocked jobs.
+   * As in JobSummary; at least one. "ready" includes the blocked jobs. "reopened" stands alone, for a repair's jobs
+   * whose key it has not begun.
    */
   states?: readonly string[] | undefined;
   /**
@@ -11569,7 +11590,8 @@ export interface PurgeJobsRequest {
   topicId: Uint8Array;
   partition: number;
   /**
-   * As in JobSummary; at least one. "ready" includes the blocked jobs.
+   * As in JobSummary; at least one. "ready" includes the blocked jobs. "reopened" stands alone, for a repair's jobs
+   * whose key it has not begun.
    */
   states: readonly string[];
   /**
@@ -11765,7 +11787,12 @@ export interface QueuePartitionStatusInput {
    * Jobs that are known to wait for their key, their children or a job with their deduplication id.
    */
   blocked?: number | undefined;
+  /**
+   * Finished jobs that a repair has yet to run again.
+   */
+  reopened?: number | undefined;
   _blocked?: "blocked" | undefined;
+  _reopened?: "reopened" | undefined;
 }
 
 export interface QueuePartitionStatus {
@@ -11844,7 +11871,12 @@ export interface QueuePartitionStatus {
    * Jobs that are known to wait for their key, their children or a job with their deduplication id.
    */
   blocked?: number | undefined;
+  /**
+   * Finished jobs that a repair has yet to run again.
+   */
+  reopened?: number | undefined;
   _blocked?: "blocked" | undefined;
+  _reopened?: "reopened" | undefined;
 }
 
 /**

@@ -46413,6 +46413,7 @@ return FinishedJob;
 v1.ChangeJobsRequest = (function() {
 function ChangeJobsRequest(p) {
 this.offsets = [];
+this.firstOffsets = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -46424,10 +46425,17 @@ ChangeJobsRequest.prototype.partition = 0;
 ChangeJobsRequest.prototype.offsets = $util.emptyArray;
 ChangeJobsRequest.prototype.action = "";
 ChangeJobsRequest.prototype.leaderEpoch = null;
+ChangeJobsRequest.prototype.firstOffsets = $util.emptyArray;
+ChangeJobsRequest.prototype.scannedEnd = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ChangeJobsRequest.prototype, "_leaderEpoch", {
 get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ChangeJobsRequest.prototype, "_scannedEnd", {
+get: $util.oneOfGetter($oneOfFields = ["scannedEnd"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ChangeJobsRequest.encode = function encode(m, w, q) {
@@ -46453,6 +46461,14 @@ if (m.action != null && Object.hasOwnProperty.call(m, "action"))
 w.uint32(42).string(m.action);
 if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(48).int32(m.leaderEpoch);
+if (m.firstOffsets != null && m.firstOffsets.length) {
+w.uint32(58).fork();
+for (var i = 0; i < m.firstOffsets.length; ++i)
+w.int64(m.firstOffsets[i]);
+w.ldelim();
+}
+if (m.scannedEnd != null && Object.hasOwnProperty.call(m, "scannedEnd"))
+w.uint32(64).int64(m.scannedEnd);
 return w;
 };
 ChangeJobsRequest.decode = function decode(r, l, e, n) {
@@ -46499,6 +46515,21 @@ case 6: {
 m.leaderEpoch = r.int32();
 break;
 }
+case 7: {
+if (!(m.firstOffsets && m.firstOffsets.length))
+m.firstOffsets = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.firstOffsets.push(r.int64());
+} else
+m.firstOffsets.push(r.int64());
+break;
+}
+case 8: {
+m.scannedEnd = r.int64();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -46516,6 +46547,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.offsets = [];
+d.firstOffsets = [];
 }
 if (o.defaults) {
 d.groupId = "";
@@ -46556,6 +46588,27 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
 d.leaderEpoch = m.leaderEpoch;
 if (o.oneofs)
 d._leaderEpoch = "leaderEpoch";
+}
+if (m.firstOffsets && m.firstOffsets.length) {
+d.firstOffsets = [];
+for (var j = 0; j < m.firstOffsets.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.firstOffsets[j] = typeof m.firstOffsets[j] === "number" ? BigInt(m.firstOffsets[j]) : $util.Long.fromBits(m.firstOffsets[j].low >>> 0, m.firstOffsets[j].high >>> 0, false).toBigInt();
+else if (typeof m.firstOffsets[j] === "number")
+d.firstOffsets[j] = o.longs === String ? String(m.firstOffsets[j]) : m.firstOffsets[j];
+else
+d.firstOffsets[j] = o.longs === String ? $util.Long.prototype.toString.call(m.firstOffsets[j]) : o.longs === Number ? new $util.LongBits(m.firstOffsets[j].low >>> 0, m.firstOffsets[j].high >>> 0).toNumber() : m.firstOffsets[j];
+}
+}
+if (m.scannedEnd != null && Object.hasOwnProperty.call(m, "scannedEnd")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.scannedEnd = typeof m.scannedEnd === "number" ? BigInt(m.scannedEnd) : $util.Long.fromBits(m.scannedEnd.low >>> 0, m.scannedEnd.high >>> 0, false).toBigInt();
+else if (typeof m.scannedEnd === "number")
+d.scannedEnd = o.longs === String ? String(m.scannedEnd) : m.scannedEnd;
+else
+d.scannedEnd = o.longs === String ? $util.Long.prototype.toString.call(m.scannedEnd) : o.longs === Number ? new $util.LongBits(m.scannedEnd.low >>> 0, m.scannedEnd.high >>> 0).toNumber() : m.scannedEnd;
+if (o.oneofs)
+d._scannedEnd = "scannedEnd";
 }
 return d;
 };
@@ -48862,10 +48915,16 @@ QueuePartitionStatus.prototype.filtered = $util.Long ? $util.Long.fromBits(0,0,f
 QueuePartitionStatus.prototype.failedDeliveries = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.removedAtMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.blocked = null;
+QueuePartitionStatus.prototype.reopened = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(QueuePartitionStatus.prototype, "_blocked", {
 get: $util.oneOfGetter($oneOfFields = ["blocked"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QueuePartitionStatus.prototype, "_reopened", {
+get: $util.oneOfGetter($oneOfFields = ["reopened"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 QueuePartitionStatus.encode = function encode(m, w, q) {
@@ -48921,6 +48980,8 @@ if (m.removedAtMs != null && Object.hasOwnProperty.call(m, "removedAtMs"))
 w.uint32(168).int64(m.removedAtMs);
 if (m.blocked != null && Object.hasOwnProperty.call(m, "blocked"))
 w.uint32(176).int64(m.blocked);
+if (m.reopened != null && Object.hasOwnProperty.call(m, "reopened"))
+w.uint32(184).int64(m.reopened);
 return w;
 };
 QueuePartitionStatus.decode = function decode(r, l, e, n) {
@@ -49024,6 +49085,10 @@ break;
 }
 case 22: {
 m.blocked = r.int64();
+break;
+}
+case 23: {
+m.reopened = r.int64();
 break;
 }
 default:
@@ -49303,6 +49368,16 @@ else
 d.blocked = o.longs === String ? $util.Long.prototype.toString.call(m.blocked) : o.longs === Number ? new $util.LongBits(m.blocked.low >>> 0, m.blocked.high >>> 0).toNumber() : m.blocked;
 if (o.oneofs)
 d._blocked = "blocked";
+}
+if (m.reopened != null && Object.hasOwnProperty.call(m, "reopened")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.reopened = typeof m.reopened === "number" ? BigInt(m.reopened) : $util.Long.fromBits(m.reopened.low >>> 0, m.reopened.high >>> 0, false).toBigInt();
+else if (typeof m.reopened === "number")
+d.reopened = o.longs === String ? String(m.reopened) : m.reopened;
+else
+d.reopened = o.longs === String ? $util.Long.prototype.toString.call(m.reopened) : o.longs === Number ? new $util.LongBits(m.reopened.low >>> 0, m.reopened.high >>> 0).toNumber() : m.reopened;
+if (o.oneofs)
+d._reopened = "reopened";
 }
 return d;
 };

@@ -6,6 +6,7 @@ import { type Context, createContext, type ReplayOptions } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
+import { QueueRepair } from "./queue-repair.ts";
 import { commitOf, hashOfKey } from "./scan.ts";
 
 export interface CancelledRepair {
@@ -16,7 +17,7 @@ export interface CancelledRepair {
 }
 
 /**
- * Stops the repair that a group is running in a topic.
+ * Stops the repair that a group or queue is running in a topic.
  * @throws {ReplayError} "not-found" if there is none.
  */
 export async function cancelRepair(
@@ -27,8 +28,11 @@ export async function cancelRepair(
   const context = createContext(varve, options);
   const { signal } = context;
   const { name: topic, topicId, partitions } = await varve.admin.describeTopic(ref, { signal });
-  if (remainingRepeats(await varve.admin.groups.offsets(group, { topics: [topic], signal })) === 0)
-    throw new ReplayError("not-found", `group ${group} is running no repair of ${topic}`);
+  const queue = await QueueRepair.find(context, group, topic);
+  const left = await queue?.remaining();
+  if ((left ?? remainingRepeats(await varve.admin.groups.offsets(group, { topics: [topic], signal }))) === 0)
+    throw new ReplayError("not-found", `${queue ? "queue" : "group"} ${group} is running no repair of ${topic}`);
+  if (queue) return { dropped: await queue.cancel(), remaining: await queue.remaining() };
   let result: CancelledRepair = { dropped: 0, remaining: 0 };
   const decide = async (offsets: readonly GroupOffset[]) => {
     const commits = await dropUnstartedKeys(context, { topic, topicId, partitionCount: partitions.length }, offsets);

@@ -1,8 +1,8 @@
-// Plans a repair, stores it with the group's offsets, and follows it to its end. The group needs no running replay for
-// that, so the checkpoint only lets the same command find its repair again.
+// Plans a repair, gives it to the group or queue, and follows it to its end. Neither needs a running replay once it has
+// the repair, so the checkpoint mainly lets the same command find its repair again.
 
 import type { GroupOffset } from "@varve/client";
-import { remainingRepeats } from "@varve/client/tooling";
+import { finishedOffsetsOf, remainingRepeats } from "@varve/client/tooling";
 import { invariant, uuidToText } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type ReplayCounts, saveCheckpoint } from "../checkpoint.ts";
@@ -14,6 +14,7 @@ import type { Replay } from "../replay.ts";
 import { isSelected } from "../selector.ts";
 import type { GroupTarget } from "../spec.ts";
 import { selectionIn } from "../summary.ts";
+import { type HandOver, QueueRepair } from "./queue-repair.ts";
 import { type RepairCounts, RepairScan } from "./scan.ts";
 
 const pollMsMin = 20;
@@ -21,12 +22,17 @@ const pollMsMax = 1_000;
 /** A repair that has not advanced for this long says so. */
 const stalledMs = 30_000;
 
+type OnProgress = ((progress: ReplayProgress) => void) | undefined;
+
 /** What the checkpoint holds of a repair. */
 interface RepairState {
   readonly id: string;
   readonly counts: RepairCounts;
-  /** Once the group has the repair: the time of the group's latest seek, which was this repair's. */
-  readonly seekMs?: number;
+  /** Whether the group or queue has the whole repair. */
+  readonly isGiven?: boolean;
+  /** What `#mark` returned when the repair began. */
+  readonly mark?: string | undefined;
+  readonly handOver?: HandOver;
 }
 
 export class Repair {
@@ -34,15 +40,26 @@ export class Repair {
   readonly #range: TopicRange;
   readonly #target: GroupTarget;
   readonly #scan: RepairScan;
+  readonly #queue: QueueRepair | undefined;
   #state: RepairState;
 
-  private constructor(replay: Replay, range: TopicRange, saved: RepairState | undefined) {
+  private constructor(
+    replay: Replay,
+    range: TopicRange,
+    saved: RepairState | undefined,
+    queue: QueueRepair | undefined,
+  ) {
     const { spec, varve } = replay;
-    invariant("group" in spec.to, "a repair without a group");
+    this.#queue = queue;
     this.#replay = replay;
     this.#range = range;
-    this.#target = spec.to;
-    this.#scan = new RepairScan(replay, range, (record, readMs) => isSelected(replay, range, record, readMs));
+    this.#target = spec.to as GroupTarget;
+    this.#scan = new RepairScan(
+      replay,
+      range,
+      (record, readMs) => isSelected(replay, range, record, readMs),
+      queue?.isOrdered ?? true,
+    );
     this.#state = saved ?? { id: uuidToText(varve.raw.ports.entropy.bytes(16)), counts: { selected: 0, later: 0 } };
   }
 
@@ -52,8 +69,11 @@ export class Repair {
    * @throws {ReplayError} "locked" if the group is running another repair of the topic.
    */
   static async prepare(replay: Replay, range: TopicRange, saved: unknown): Promise<Repair> {
-    const repair = new Repair(replay, range, saved as RepairState | undefined);
-    if (repair.#state.seekMs === undefined) await repair.#find(await repair.#offsets());
+    invariant("group" in replay.spec.to, "a repair without a group");
+    const queue = await QueueRepair.find(replay, replay.spec.to.group, range.topic);
+    const repair = new Repair(replay, range, saved as RepairState | undefined, queue);
+    // A queue that has a part of the repair would no longer count those jobs as finished.
+    if (!repair.#state.isGiven && !repair.#state.handOver) await repair.#find(await repair.#offsets());
     return repair;
   }
 
@@ -65,28 +85,37 @@ export class Repair {
    * Resolves when the group has finished the repair's records. An abort ends only the wait for that.
    * @throws {ReplayError} "stale" if something else has ended the repair.
    */
-  async run(
-    directory: Directory | undefined,
-    onProgress: ((progress: ReplayProgress) => void) | undefined,
-  ): Promise<ReplayCounts> {
-    const { varve, signal } = this.#replay;
-    const { group, newKeys = false } = this.#target;
-    const { topic, topicId } = this.#range;
-    if (this.#state.seekMs === undefined) {
-      await this.#save(directory, false);
-      const decide = async (offsets: readonly GroupOffset[]) =>
-        (await this.#find(offsets)) ? this.#scan.commits(offsets, this.#state.id, newKeys) : [];
-      if (this.#total > 0) await varve.admin.groups.commitRepair(group, { topic, topicId, decide, signal });
-      this.#state = { ...this.#state, seekMs: await this.#lastSeekMs() };
+  async run(directory: Directory | undefined, onProgress: OnProgress): Promise<ReplayCounts> {
+    if (!this.#state.isGiven) {
+      await (this.#queue ? this.#giveToQueue(this.#queue, directory, onProgress) : this.#giveToGroup(directory));
+      this.#state = { ...this.#state, isGiven: true };
       await this.#save(directory, false);
     }
     await this.#follow(onProgress);
-    if (this.#total > 0 && ((await this.#lastSeekMs()) !== this.#state.seekMs || (await this.#offsets()).length === 0))
-      throw new ReplayError(
-        "stale",
-        `the repair may be incomplete: it was cancelled, or group ${group} was moved or restored since`,
-      );
+    if (this.#total > 0 && (await this.#mark()) !== (this.#state.mark ?? "")) {
+      const other = `${this.#target.group} was ${this.#queue ? "purged" : "moved"} or restored`;
+      throw new ReplayError("stale", `the repair may be incomplete: it was cancelled, or ${other} since`);
+    }
     return this.#save(directory, true);
+  }
+
+  async #giveToGroup(directory: Directory | undefined): Promise<void> {
+    const { varve, signal } = this.#replay;
+    const { group, newKeys = false } = this.#target;
+    const { topic, topicId } = this.#range;
+    await this.#save(directory, false);
+    const decide = async (offsets: readonly GroupOffset[]) =>
+      (await this.#find(offsets)) ? this.#scan.commits(offsets, this.#state.id, newKeys) : [];
+    if (this.#total > 0) await varve.admin.groups.commitRepair(group, { topic, topicId, decide, signal });
+    this.#state = { ...this.#state, mark: await this.#mark() };
+  }
+
+  async #giveToQueue(queue: QueueRepair, directory: Directory | undefined, onProgress: OnProgress): Promise<void> {
+    const { mark = await queue.mark(), handOver = { ends: {}, skipped: 0 } } = this.#state;
+    this.#state = { ...this.#state, mark, handOver };
+    await this.#save(directory, false);
+    for await (const mustWait of queue.handOver(this.#scan, this.#range, handOver, mark))
+      await (mustWait ? this.#follow(onProgress) : this.#save(directory, false));
   }
 
   get #total(): number {
@@ -101,29 +130,34 @@ export class Repair {
   /** Scans on to the group's position. @returns false if the group has this repair already, as after a lost response. */
   async #find(offsets: readonly GroupOffset[]): Promise<boolean> {
     if (offsets.some(({ repair }) => repair?.id === this.#state.id)) return false;
-    const running = remainingRepeats(offsets);
+    const running = (await this.#queue?.remaining()) ?? remainingRepeats(offsets);
     if (running > 0) {
       const { group } = this.#target;
       const advice = `wait for it, or run \`varve replay cancel ${this.#range.topic} --to-group ${group}\``;
-      throw new ReplayError("locked", `group ${group} has ${running} records of another repair left; ${advice}`);
+      throw new ReplayError("locked", `${group} has ${running} records of another repair left; ${advice}`);
     }
     await withoutExpired(this.#replay, this.#range, this.#replay.spec.skipExpired);
-    await this.#scan.advance(offsets);
-    this.#state = { ...this.#state, counts: this.#scan.counts(offsets) };
+    const finished = new Map(offsets.map((offset) => [offset.partition, finishedOffsetsOf(offset)]));
+    if (!this.#queue)
+      await this.#scan.advance(new Map(Array.from(finished, ([partition, { end }]) => [partition, end])));
+    const counts = (await this.#queue?.count(this.#scan, this.#range)) ?? this.#scan.counts(finished);
+    this.#state = { ...this.#state, counts };
     return true;
   }
 
   /** Polls until no record of the repair is left. */
-  async #follow(onProgress: ((progress: ReplayProgress) => void) | undefined): Promise<void> {
+  async #follow(onProgress: OnProgress): Promise<void> {
     const { varve, signal, onWait } = this.#replay;
     const { clock } = varve.raw.ports;
     const { group } = this.#target;
+    const kind = this.#queue ? "queue" : "group";
     const total = this.#total;
     const startMs = clock.monotonicMs();
     let [written, movedMs, before] = [0, startMs, Number.NaN];
     for (;;) {
-      const remaining = Math.min(total, remainingRepeats(await this.#offsets(), this.#state.id));
-      if (remaining === 0) return;
+      const left = (await this.#queue?.remaining()) ?? remainingRepeats(await this.#offsets(), this.#state.id);
+      if (left === 0) return;
+      const remaining = Math.min(total, left);
       const nowMs = clock.monotonicMs();
       if (Number.isNaN(before)) before = total - remaining;
       if (total - remaining !== written) movedMs = nowMs;
@@ -133,27 +167,30 @@ export class Repair {
       if (nowMs - movedMs >= stalledMs) {
         movedMs = nowMs;
         onWait?.(
-          `group ${group} has finished no record for ${stalledMs / 1_000} s; \`varve group desc ${group}\` may say why`,
+          `${kind} ${group} has finished no record for ${stalledMs / 1_000} s; \`varve ${kind} desc ${group}\` may say why`,
         );
       }
       await sleep(clock, Math.min(pollMsMax, Math.max(pollMsMin, (nowMs - startMs) / 20)), signal);
     }
   }
 
-  async #lastSeekMs(): Promise<number> {
+  /** A text that changes when something else ends the repair. For a group, it is the time of its latest seek. */
+  async #mark(): Promise<string | undefined> {
     const { varve, signal } = this.#replay;
+    if (this.#queue) return this.#queue.mark();
+    if ((await this.#offsets()).length === 0) return undefined;
     const entries = await varve.admin.groups.history(this.#target.group, { signal });
     // A cancel may move no offset, and then names no topic.
     const mayConcern = ({ cause, offsets }: (typeof entries)[number]) =>
       cause === "seek" && (offsets.length === 0 || offsets.some(({ topic }) => topic === this.#range.topic));
-    return entries.findLast(mayConcern)?.timeMs ?? 0;
+    return String(entries.findLast(mayConcern)?.timeMs);
   }
 
   async #save(directory: Directory | undefined, isFinished: boolean): Promise<ReplayCounts> {
     const { varve, specId, spec, target } = this.#replay;
     const range = this.#range;
-    const isRead = this.#state.seekMs !== undefined;
-    const counts = countsOf(isFinished ? this.#total : 0);
+    const filtered = Math.min(this.#total, this.#state.handOver?.skipped ?? 0);
+    const counts = { ...countsOf(isFinished ? this.#total - filtered : 0), filtered };
     if (directory === undefined) return counts;
     await saveCheckpoint(varve, directory, {
       specId,
@@ -161,7 +198,7 @@ export class Repair {
       targetLabel: target.label,
       savedAtMs: varve.raw.ports.clock.wallMs(),
       range,
-      remaining: range.partitions.map((one) => (isRead ? { ...one, from: one.until } : one)),
+      remaining: range.partitions.map((one) => (this.#state.isGiven ? { ...one, from: one.until } : one)),
       counts,
       isFinished,
       step: { state: this.#state, chunks: [] },

@@ -1,4 +1,4 @@
-// Finds the records of a repair: the selected ones, and the later ones of their keys, as far as the group has got.
+// Finds the records of a repair: the selected ones, and the later ones of their keys, as far as their reader has got.
 
 import type { ConsumerRecord, GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, OffsetSet, type RepairCommit } from "@varve/client/tooling";
@@ -24,9 +24,9 @@ type IsSelected = (record: ConsumerRecord, readMs: number) => boolean | Promise<
 
 /** What the scan has found in one partition. */
 class Found {
-  readonly all = new OffsetSet();
-  readonly selected = new OffsetSet();
-  readonly firsts = new OffsetSet();
+  readonly all: OffsetSet = new OffsetSet();
+  readonly selected: OffsetSet = new OffsetSet();
+  readonly firsts: OffsetSet = new OffsetSet();
   /** The offset up to which the partition is scanned. */
   next: number;
   leaderEpoch = 0;
@@ -42,25 +42,33 @@ export class RepairScan {
   readonly #isSelected: IsSelected;
   readonly #found = new Map<number, Found>();
   readonly #keys = new Set<number>();
+  readonly #isOrdered: boolean;
 
-  /** @param isSelected is called for the records in `range`. */
-  constructor(context: ScanContext, range: TopicRange, isSelected: IsSelected) {
+  /**
+   * @param isSelected is called for the records in `range`.
+   * @param isOrdered if false, no record has later ones.
+   */
+  constructor(context: ScanContext, range: TopicRange, isSelected: IsSelected, isOrdered: boolean) {
+    this.#isOrdered = isOrdered;
     this.#context = context;
     this.#range = range;
     this.#isSelected = isSelected;
   }
 
-  /** Reads on to the last record that the group has finished at these offsets. */
-  async advance(offsets: readonly GroupOffset[]): Promise<void> {
+  foundIn(partition: number): Readonly<Found> {
+    return this.#found.get(partition) ?? new Found(0);
+  }
+
+  /** Reads each of these partitions on to its end offset. @returns the topic's growths. */
+  async advance(ends: ReadonlyMap<number, number>): Promise<readonly Growth[]> {
     const { varve, signal } = this.#context;
     const range = this.#range;
     const { growths = [] } = await varve.admin.describeTopic(range.topic, { signal });
-    const partitions = offsets.flatMap((offset) => {
-      const { partition } = offset;
+    const partitions = [...ends].flatMap(([partition, end]) => {
       const from = this.#found.get(partition)?.next ?? firstNeeded(range, growths, partition);
       if (from === undefined) return [];
       if (!this.#found.has(partition)) this.#found.set(partition, new Found(from));
-      return { partition, from, until: Math.max(from, finishedOffsetsOf(offset).end) };
+      return { partition, from, until: Math.max(from, end) };
     });
     const selections = new Map(range.partitions.map((one) => [one.partition, one]));
     const readable = await withoutExpired(this.#context, { ...range, partitions }, true);
@@ -79,6 +87,7 @@ export class RepairScan {
       found.next = nextOffset;
       this.#checkSize();
     }
+    return growths;
   }
 
   #checkSize(): void {
@@ -92,12 +101,11 @@ export class RepairScan {
       );
   }
 
-  /** Counts what a repair from these offsets would repeat. The scan must have advanced to them. */
-  counts(offsets: readonly GroupOffset[]): RepairCounts {
+  /** Counts the found records that are among each partition's finished ones. */
+  counts(finishedOffsets: ReadonlyMap<number, OffsetSet>): RepairCounts {
     let [selected, all] = [0, 0];
-    for (const offset of offsets) {
-      const found = this.#found.get(offset.partition) ?? new Found(0);
-      const finished = finishedOffsetsOf(offset);
+    for (const [partition, finished] of finishedOffsets) {
+      const found = this.foundIn(partition);
       selected += found.selected.size - found.selected.without(finished).size;
       all += found.all.size - found.all.without(finished).size;
     }
@@ -126,7 +134,7 @@ export class RepairScan {
 
   #note(found: Found, { key, offset, leaderEpoch = 0 }: ConsumerRecord, isSelected: boolean): void {
     found.leaderEpoch = Math.max(found.leaderEpoch, leaderEpoch);
-    const hash = key === null ? undefined : hashOfKey(key);
+    const hash = key === null || !this.#isOrdered ? undefined : hashOfKey(key);
     const isFollowing = hash !== undefined && this.#keys.has(hash);
     if (!isSelected && !isFollowing) return;
     found.all.add(offset, offset + 1);

@@ -1,13 +1,20 @@
-// A running consumer group as target. It gets no copies: a `Repair` has it read the source's records again.
+// A running consumer group or queue as target. It gets no copies: a `Repair` has it read the source's records again.
 
 import { ClusterError } from "@varve/client";
 import { sinkOffsetMetadata } from "@varve/client/tooling";
 import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
+import { QueueRepair } from "../repair/queue-repair.ts";
 import type { GroupTarget, ReplaySpec } from "../spec.ts";
 import type { Target } from "./target.ts";
 
-export function groupTarget({ varve, signal }: Context, { group, newKeys }: GroupTarget, spec: ReplaySpec): Target {
+const queueNotes = [
+  "Deploy the fix first. The jobs run ahead of all others, with their idempotency keys, and without their flows.",
+  "A job that was cancelled, purged, replaced or expired may run too: a queue knows the ending of only its latest share.history.jobs jobs.",
+];
+
+export function groupTarget(context: Context, { group, newKeys }: GroupTarget, spec: ReplaySpec): Target {
+  const { varve, signal } = context;
   const { topic } = spec;
   if (spec.rate !== undefined || spec.speed !== undefined)
     throw new ReplayError("invalid", "a repair has no rate or speed: the group handles its records at its own pace");
@@ -17,9 +24,15 @@ export function groupTarget({ varve, signal }: Context, { group, newKeys }: Grou
     identity: `group ${group}${newKeys ? " with new keys" : ""}`,
     async plan({ topicId }, saved) {
       if (saved !== undefined) return { guarantee: "at least once", notes: [] };
+      const queue = await QueueRepair.find(context, group, topic);
+      if (queue !== undefined) {
+        if (newKeys) throw reject("is a queue, whose jobs keep their idempotency keys; leave out newKeys (--new-keys)");
+        await queue.check();
+        return { guarantee: "at least once", notes: queueNotes };
+      }
       const { members } = await varve.admin.groups.describe(group, { signal }).catch((cause: unknown) => {
         if (!(cause instanceof ClusterError && cause.code === "GROUP_ID_NOT_FOUND")) throw cause;
-        throw new ReplayError("not-found", `there is no group ${group}`, { cause });
+        throw new ReplayError("not-found", `there is no group ${group}, and no such queue reads ${topic}`, { cause });
       });
       const offsets = await varve.admin.groups.offsets(group, { topics: [topic], signal });
       if (offsets.length === 0)

@@ -24,7 +24,7 @@ import { rawJobs } from "./raw-jobs.ts";
 import { records } from "./records.ts";
 import { recreatedTopic } from "./recreated-topic.ts";
 import { registry } from "./registry.ts";
-import { repair } from "./repair.ts";
+import { queueRepair, repair } from "./repair.ts";
 import { resends } from "./resends.ts";
 import { restoredInput } from "./restored-input.ts";
 import { resumedReplay } from "./resumed-replay.ts";
@@ -90,6 +90,7 @@ export const operatingWorkloads: readonly Workload[] = [
   monitoring,
   keyOrder,
   repair,
+  queueRepair,
 ];
 
 /** The workloads that bound delays on the simulated clock, or whose application has faults of its own. */

@@ -1,4 +1,4 @@
-// A group's handler is wrong for some records for a while. A replay then repairs that, while the group runs on.
+// The handler of a group or queue is wrong for some records for a while. A replay then repairs that, while it runs on.
 
 import { ClusterError, type ConsumerRecord } from "@varve/client";
 import { featureLevels } from "@varve/model";
@@ -8,7 +8,7 @@ import { MemoryFiles } from "../../../../packages/replay/test/memory-files.ts";
 import { Ledger, problem } from "../ledger.ts";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
 import { asMembers } from "./members.ts";
-import { closeAtShutdown, createTopics, groupOptions, removeAll } from "./resources.ts";
+import { closeAtShutdown, createTopics, groupOptions, queuePolicy, removeAll } from "./resources.ts";
 
 const keyCount = 9;
 const incidentsMax = 4;
@@ -17,7 +17,14 @@ export const repair: Workload = {
   name: "repair",
   guarantee: "one replay has a running group handle every mishandled record again, and no key ends on an old value",
   featureLevel: featureLevels.repairs,
-  start: runOf,
+  start: (context) => runOf(context, context.random.pick(["loop", "partition", "key"] as const)),
+};
+
+export const queueRepair: Workload = {
+  name: "queue-repair",
+  guarantee: "one replay has a running queue run every mishandled job again, and no key ends on an old value",
+  featureLevel: featureLevels.repairs,
+  start: (context) => runOf(context, "queue"),
 };
 
 /** A bad version that has run, and is not repaired yet. */
@@ -27,10 +34,9 @@ interface Incident {
   files: MemoryFiles;
 }
 
-function runOf(context: RunContext): WorkloadRun {
+function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"): WorkloadRun {
   const { name, random, costs, nowMs } = context;
   const ledger = new Ledger(context);
-  const kind = random.pick(["loop", "partition", "key"] as const);
   /** The application's database. */
   const rows = new Map<string, string>();
   const mishandled = new Set<string>();
@@ -49,6 +55,11 @@ function runOf(context: RunContext): WorkloadRun {
   }
 
   function join(client: Client, member: Client): Promise<void> {
+    if (kind === "queue") {
+      const options = { ...queuePolicy, group: name, orderBy: "key", concurrency: 4, onError() {} } as const;
+      const worker = client.varve.work(name, options, (job) => handle(client, job));
+      return closeAtShutdown(member, worker, worker);
+    }
     const options = { ...groupOptions, group: name, from: "earliest" } as const;
     if (kind !== "loop") {
       const run = client.varve.run(name, { ...options, orderBy: kind, concurrency: 4 }, (one) => handle(client, one));
@@ -63,9 +74,10 @@ function runOf(context: RunContext): WorkloadRun {
 
   async function deployBadVersion({ varve, signal }: Client): Promise<void> {
     const offsets = await varve.admin.groups.offsets(name, { signal });
-    if (offsets.length === 0 || incidentsLeft === 0) return;
+    if ((offsets.length === 0 && kind !== "queue") || incidentsLeft === 0) return;
     incidentsLeft -= 1;
-    incident = { fromMs: Math.max(...offsets.map(({ commitTimeMs }) => commitTimeMs)), files: new MemoryFiles() };
+    const fromMs = kind === "queue" ? undefined : Math.max(...offsets.map(({ commitTimeMs }) => commitTimeMs));
+    incident = { fromMs, files: new MemoryFiles() };
     badUntilMs = nowMs() + random.integer(500, 4_000);
   }
 
@@ -81,6 +93,9 @@ function runOf(context: RunContext): WorkloadRun {
     };
     files.changesLeft = random.pick([random.below(20), Number.POSITIVE_INFINITY]);
     try {
+      // A repair does not repeat a job whose ack from the bad version is still on its way.
+      const started = kind === "queue" ? await varve.admin.queues.peek(name, { limit: 1_000, signal }) : [];
+      if (started.some((job) => job.deliveryCount > 0 && mishandled.has(job.record.text()))) return;
       await runReplay(varve, { ...spec, stateDirectory: "state" }, { ports: files, signal });
       incident = undefined;
     } catch (error) {
@@ -104,7 +119,10 @@ function runOf(context: RunContext): WorkloadRun {
   }
 
   return {
-    setUp: (client) => createTopics(client, [name], { "retention.ms": -1 }),
+    async setUp(client) {
+      await createTopics(client, [name], { "retention.ms": -1 });
+      if (kind === "queue") await client.varve.admin.queues.create(name, { topics: [name], orderBy: "key" });
+    },
     write: ({ varve }) =>
       ledger.write((value) => {
         const number = random.below(keyCount);

@@ -9,11 +9,13 @@ import type {
   PurgeProgress,
   PurgeRequest,
 } from "@varve/api";
+import { type NewJob, summaryOf } from "@varve/coordinators";
 import { ClusterError, changedJobsMax, type Offset } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import { isFromLaterPromotion } from "../jobs/reused-offsets.ts";
 import { peekJobsMax } from "../limits.ts";
 import type { LoadedQueue } from "../loaded/loaded-queue.ts";
+import { reopenJobs } from "./reopen-jobs.ts";
 
 /**
  * Bounds the work of one call that lists or purges jobs. A step is one log read or, for a list, one
@@ -60,8 +62,9 @@ export async function listJobs(
       found.push(...tracked.filter(isListed));
       next = tracked.length === 0 ? jobs.head.readOffset : tracked.at(-1)!.offset + 1;
     } else {
-      const unread = await source.peekUnread(next);
-      found.push(...unread.jobs.filter(isListed).slice(0, wanted + 1));
+      const unread = await source.peek(next);
+      const summaries = unread.jobs.flatMap((job) => summaryOfUnread(job, clock.wallMs()));
+      found.push(...summaries.filter(isListed).slice(0, wanted + 1));
       next = unread.nextOffset;
     }
   }
@@ -69,8 +72,13 @@ export async function listJobs(
   return { jobs: found.slice(0, wanted), nextOffset };
 }
 
+function summaryOfUnread({ isDelayed, cause, priority = 0, expiresMs = 0, ...job }: NewJob, nowMs: number) {
+  const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+  return expiresMs > 0 && expiresMs <= nowMs ? [] : summaryOf({ ...job, state, deliveryCount: 0, priority, expiresMs });
+}
+
 /**
- * Cancels the jobs at the given offsets, or makes delayed ones due now, and returns one result per
+ * Cancels or reopens the jobs at the given offsets, or makes delayed ones due now, and returns one result per
  * offset. The caller must then store the queue's state.
  * @throws {ClusterError} INVALID_REQUEST for too many offsets, or the errors of
  *   `LoadedQueue.readAhead`. INVALID_RECORD_STATE if the offsets now hold other records, because the
@@ -78,13 +86,16 @@ export async function listJobs(
  */
 export async function changeJobs(
   queue: LoadedQueue,
-  { offsets, action, leaderEpoch }: JobChangeRequest,
+  request: JobChangeRequest,
+  clock: Clock,
 ): Promise<JobChangeResult[]> {
+  const { offsets, action, leaderEpoch } = request;
   if (offsets.length > changedJobsMax)
     throw new ClusterError("INVALID_REQUEST", `a request may change at most ${changedJobsMax} jobs`);
   const { jobs, place } = queue;
   if (offsets.some((offset) => isFromLaterPromotion(place, offset, leaderEpoch)))
     throw new ClusterError("INVALID_RECORD_STATE", "the topic was promoted or restored during the call; repeat it");
+  if (action === "reopen") return reopenJobs(queue, request, clock);
   const end = place.leadership.lastStableOffset;
   await queue.readAhead(
     offsets.reduce((last: number, offset) => (offset < end ? Math.max(last, offset + 1) : last), 0),
@@ -103,7 +114,8 @@ export async function changeJobs(
  */
 export async function purgeJobs(queue: LoadedQueue, request: PurgeRequest, clock: Clock): Promise<PurgeProgress> {
   const { states } = request;
-  if (states.length === 0) throw new ClusterError("INVALID_REQUEST", "a purge needs at least one state");
+  if (states.length === 0 || (states.length > 1 && states.includes("reopened")))
+    throw new ClusterError("INVALID_REQUEST", 'a purge needs at least one state, or only "reopened"');
   const { jobs, place } = queue;
   const { lastStableOffset, leaderEpoch } = place.leadership;
   const beforeOffset = Math.min(request.beforeOffset ?? lastStableOffset, lastStableOffset) as Offset;

@@ -21,6 +21,7 @@ import {
   compileJobFilter,
   type Failure,
   failureOf,
+  featureLevels,
   type Offset,
   type PartitionId,
   partitionKey,
@@ -158,14 +159,16 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     listJobs: list,
     async changeJobs(request, signal) {
       await requireTopic(request.groupId, signal);
+      if (request.action === "reopen" && broker.metadata.image.featureLevel < featureLevels.repairs)
+        throw new ClusterError("UNSUPPORTED_VERSION", `a repair needs feature level ${featureLevels.repairs}`);
       // A deposed leader would report the latest jobs as absent.
       const logEnd = broker.partitions.get(request.id)?.log.logEnd ?? Number.POSITIVE_INFINITY;
       if (request.offsets.some((offset) => offset >= logEnd)) await confirmLeaderships(context, signal);
       const led = broker.partitions.led(request.id, undefined);
-      if (led.kind !== "failed" && request.offsets.length <= changedJobsMax)
+      if (led.kind !== "failed" && request.action !== "reopen" && request.offsets.length <= changedJobsMax)
         await awaitStableJobs(context, led, recordsAt(request.offsets));
       return registry
-        .use(request.groupId, request.id, undefined, (queue) => changeJobs(queue, request))
+        .use(request.groupId, request.id, undefined, (queue) => changeJobs(queue, request, broker.clock))
         .finally(() => revocations.notify(request.groupId));
     },
     async purgeJobs(request, signal) {

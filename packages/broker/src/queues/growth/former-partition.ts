@@ -73,7 +73,8 @@ export class FormerPartition {
   forget(keyHash: number): void {
     this.free.delete(keyHash);
     this.#forgotten?.add(keyHash);
-    if (Number.isFinite(this.#allFreeUntilMs)) this.#allFreeUntilMs = 0;
+    // Even jobs that were all finished may have been reopened.
+    this.#allFreeUntilMs = 0;
   }
 
   /** Ends the polling, and drops the response of a query in flight. */

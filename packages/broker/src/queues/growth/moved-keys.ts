@@ -132,13 +132,13 @@ export class MovedKeys {
   }
 
   /** The other partitions that may hold a job's key. */
-  #holdersFor(topic: GrownTopic, { offset, keyHash, deliveryCount }: Job, run: RecordRun): FormerPartition[] {
+  #holdersFor(topic: GrownTopic, job: Job, run: RecordRun): FormerPartition[] {
+    const { offset, keyHash, deliveryCount } = job;
     const { partition } = this.#queue.place.partition.id;
     const { key } = run.record(offset);
     if (key === null) return [];
     const places = formerPlaces(topic, partition, offset, key).filter(({ end }) => end > 0);
-    const isLate =
-      run.rules.some(({ key }) => key === queueHeaders.deliverAt) || this.#queue.jobs.mayHaveWaited(offset);
+    const isLate = run.rules.some(({ key }) => key === queueHeaders.deliverAt) || this.#queue.jobs.mayHaveWaited(job);
     const later = isLate && deliveryCount === 0 ? laterPartitions(topic, partition, offset, key) : [];
     if (later.length > 0 && !this.#askedFor.has(offset)) {
       this.#askedFor.add(offset);

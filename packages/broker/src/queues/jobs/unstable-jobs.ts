@@ -1,7 +1,7 @@
 // Makes a call about a committed job wait while its record lies above the last stable offset, where no queue reads.
 // No other record makes it wait, because the caller may be inside the transaction that holds the queue back.
 
-import type { JobState } from "@varve/api";
+import type { JobState, PurgeRequest } from "@varve/api";
 import { toJob } from "@varve/coordinators";
 import { stateTopicOf } from "@varve/metadata";
 import { ClusterError, coordinatorPartitionOf, heldBackJobText, type Offset, transactionTopicName } from "@varve/model";
@@ -93,7 +93,7 @@ export function recordsAt(offsets: readonly number[]): WantedRecords {
  * Returns the criteria that select the records below `end` whose jobs are in one of these states at `nowMs`, for a
  * wait until the last stable offset has passed them (`awaitStableJobs`).
  */
-export function jobsInStates(states: readonly JobState[], end: number, nowMs: number): WantedRecords {
+export function jobsInStates(states: PurgeRequest["states"], end: number, nowMs: number): WantedRecords {
   const stateOf = (run: RecordRun): JobState => (toJob(run, Infinity, nowMs).isDelayed ? "delayed" : "ready");
   return {
     // A delayed job that one search rules out may be ready at the next.

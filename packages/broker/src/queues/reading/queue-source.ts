@@ -1,8 +1,7 @@
 // The log side of a queue partition: turns new records into jobs, finds the records of old ones, and
 // reports the jobs whose records are gone.
 
-import type { JobSummary } from "@varve/api";
-import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
+import { type JobQueue, type NewJob, toJob } from "@varve/coordinators";
 import { compileJobFilter, failureOf, type JobPredicate, type JobTag, tagOfJobFilter } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { awaited, byteLengthOf, runTask, type Task } from "@varve/runtime";
@@ -184,18 +183,15 @@ export class QueueSource {
     return this.#start(isRanked ? this.#fetchSelected(offset, readBytes) : this.#fetch(offset));
   }
 
-  /** Previews the jobs in one read of unread records from the offset `from`, without adding them to the queue. */
-  async peekUnread(from: number): Promise<{ readonly jobs: JobSummary[]; readonly nextOffset: number }> {
+  /** Previews the jobs in one read from the offset `from`, without adding them to the queue. */
+  async peek(
+    from: number,
+    isWanted: (record: RecordRun) => boolean = () => true,
+  ): Promise<{ readonly jobs: NewJob[]; readonly nextOffset: number }> {
     const { runs, nextOffset } = await this.#readRuns(from, this.#filter.tag);
     this.#place.signal.throwIfAborted();
-    const nowMs = this.#context.broker.clock.wallMs();
-    const hasCancels = runs.some(isCancel);
-    const added = this.#toJobs(runs.flatMap((run) => (hasCancels && isCancel(run) ? [] : run.split())));
-    const jobs = added.flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
-      if (ending !== undefined || (expiresMs > 0 && expiresMs <= nowMs)) return [];
-      const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      return summaryOf({ ...job, state, deliveryCount: 0, priority, expiresMs });
-    });
+    const records = runs.flatMap((run) => (isCancel(run) ? [] : run.split())).filter(isWanted);
+    const jobs = this.#toJobs(records).filter(({ ending }) => ending === undefined);
     return { jobs, nextOffset: Math.max(nextOffset, this.#place.partition.history.logStart) };
   }
 

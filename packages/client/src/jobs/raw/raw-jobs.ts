@@ -3,9 +3,12 @@
 
 import type {
   JobAction,
+  JobChangeRequest,
+  JobChangeResult,
   JobPage,
   JobQuery,
   JobSubscription,
+  PurgeRequest,
   QueueConfig,
   QueueStart,
   SubscriptionEnded,
@@ -236,11 +239,12 @@ export class RawJobs {
   async purgeBefore(
     groupId: string,
     place: TopicPartition & PartitionId,
-    before: Offset,
+    before: Offset | undefined,
     signal: AbortSignal,
+    states: PurgeRequest["states"] = jobStates,
   ): Promise<void> {
     const id = { topicId: place.topicId, partition: place.partition };
-    const request = { groupId, id, states: jobStates, beforeOffset: before };
+    const request = { groupId, id, states, beforeOffset: before };
     for (let more = true; more; )
       ({ more } = await callQueueLeader(this.#context, place, `purging queue ${groupId}`, signal, (queues, _, within) =>
         queues.purgeJobs(request, within),
@@ -287,14 +291,26 @@ export class RawJobs {
     all: readonly Offset[],
     signal: AbortSignal,
   ): Promise<void> {
-    const id = { topicId: place.topicId, partition: place.partition };
-    const what = `cancelling jobs of queue ${groupId}`;
     for (let offsets = all; offsets.length > 0; ) {
-      const results = await callQueueLeader(this.#context, place, what, signal, (queues, _, within) =>
-        queues.changeJobs({ groupId, id, offsets, action: "cancel" }, within),
-      );
+      const results = await this.change(place, { groupId, offsets, action: "cancel" }, signal);
       offsets = offsets.filter((_, at) => results[at] === "unread");
     }
+  }
+
+  /** Calls `changeJobs` at a partition's leader, again after a transient failure. It goes by topic id. */
+  change(
+    place: TopicPartition & PartitionId,
+    request: Omit<JobChangeRequest, "id">,
+    signal: AbortSignal,
+  ): Promise<readonly JobChangeResult[]> {
+    const id = { topicId: place.topicId, partition: place.partition };
+    return callQueueLeader(
+      this.#context,
+      place,
+      `changing jobs of queue ${request.groupId}`,
+      signal,
+      (queues, _, within) => queues.changeJobs({ ...request, id }, within),
+    );
   }
 
   /**

@@ -26,7 +26,7 @@ import type * as values from "./values.gen.ts";
 import { type QueueService, queueService } from "./values.gen.ts";
 
 const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
-const jobChanges: readonly JobChangeRequest["action"][] = ["cancel", "abort", "promote"];
+const jobChanges: readonly JobChangeRequest["action"][] = ["cancel", "abort", "promote", "reopen"];
 
 export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, QueueService, keyof QueuePeerApi>(
   queueService(),
@@ -101,14 +101,14 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
         decode: (request) => [{ ...request, action: oneOf(jobChanges, request.action, "action") }],
         encode: (request) => request,
       },
-      bounds: { offsets: changedJobsMax },
+      bounds: { offsets: changedJobsMax, firstOffsets: changedJobsMax },
       result: "results",
       send: async (call, request) => onePerItem(request.offsets, await call(request)),
     },
     purgeJobs: {
       route: "leader",
       request: {
-        decode: (request) => [{ ...request, states: request.states.map(toJobState) }],
+        decode: (request) => [{ ...request, states: request.states.map(toPurgedState) }],
         encode: (request) => request,
       },
       bounds: { states: 16 },
@@ -183,6 +183,10 @@ function oneOf<Choice extends string>(choices: readonly Choice[], text: string, 
   const choice = choices.find((each) => each === text);
   if (choice === undefined) throw invalidRequest(`${field} must be one of ${choices.join(", ")}`);
   return choice;
+}
+
+function toPurgedState(text: string): JobState | "reopened" {
+  return text === "reopened" ? text : toJobState(text);
 }
 
 function toJobState(text: string): JobState {

@@ -158,7 +158,7 @@ export interface QueueService {
   readonly awaitRevocation: Rpc<ValueCodec<AwaitRevocationRequestInput, AwaitRevocationRequest, never>, ValueCodec<AwaitRevocationResponseInput, AwaitRevocationResponse, never>>;
   readonly peekQueue: Rpc<ValueCodec<PeekQueueRequestInput, PeekQueueRequest, never>, ValueCodec<PeekQueueResponseInput, PeekQueueResponse, "jobs">>;
   readonly listJobs: Rpc<ValueCodec<ListJobsRequestInput, ListJobsRequest, "states">, ValueCodec<ListJobsResponseInput, ListJobsResponse, "jobs" | "finished">>;
-  readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
+  readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets" | "firstOffsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
   readonly purgeJobs: Rpc<ValueCodec<PurgeJobsRequestInput, PurgeJobsRequest, "states">, ValueCodec<PurgeJobsResponseInput, PurgeJobsResponse, never>>;
   readonly startQueue: Rpc<ValueCodec<StartQueueRequestInput, StartQueueRequest, never>, ValueCodec<StartQueueResponseInput, StartQueueResponse, never>>;
   readonly prepareJobTopic: Rpc<ValueCodec<PrepareJobTopicRequestInput, PrepareJobTopicRequest, never>, ValueCodec<PrepareJobTopicResponseInput, PrepareJobTopicResponse, never>>;
@@ -6045,6 +6045,8 @@ export type ChangeJobsRequest = {
   readonly offsets: readonly Offset[];
   readonly action: string;
   readonly leaderEpoch: number | undefined;
+  readonly firstOffsets?: readonly Offset[];
+  readonly scannedEnd?: Offset;
 };
 export type ChangeJobsRequestInput = {
   readonly groupId?: string | undefined;
@@ -6052,6 +6054,8 @@ export type ChangeJobsRequestInput = {
   readonly offsets?: readonly number[] | undefined;
   readonly action?: string | undefined;
   readonly leaderEpoch?: number | undefined;
+  readonly firstOffsets?: readonly number[] | undefined;
+  readonly scannedEnd?: number | undefined;
 };
 export function toChangeJobsRequest(message: contract.ChangeJobsRequest, bounds: Bounds): ChangeJobsRequest {
 return {
@@ -6060,6 +6064,8 @@ return {
   offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toOffset(item, "offsets")),
   action: message.action,
   leaderEpoch: message.leaderEpoch != null ? message.leaderEpoch : undefined,
+  ...(message.firstOffsets.length > 0 && { firstOffsets: withinBound(message.firstOffsets, "first_offsets", bounds.firstOffsets).map((item) => toOffset(item, "first_offsets")) }),
+  ...(message.scannedEnd != null && { scannedEnd: toOffset(message.scannedEnd, "scanned_end") }),
 };
 }
 export function fromChangeJobsRequest(value: ChangeJobsRequestInput): contract.ChangeJobsRequestInput {
@@ -6069,6 +6075,8 @@ return {
   offsets: value.offsets,
   action: value.action,
   leaderEpoch: value.leaderEpoch,
+  firstOffsets: value.firstOffsets,
+  scannedEnd: value.scannedEnd,
 };
 }
 
@@ -6642,6 +6650,7 @@ export type QueuePartitionStatus = api.Outcome<{
   readonly failedDeliveries: number;
   readonly removedAtMs: number;
   readonly blocked?: number;
+  readonly reopened: number | undefined;
 }>;
 export type QueuePartitionStatusInput = api.Outcome<{
   readonly startOffset?: number | undefined;
@@ -6665,6 +6674,7 @@ export type QueuePartitionStatusInput = api.Outcome<{
   readonly failedDeliveries?: number | undefined;
   readonly removedAtMs?: number | undefined;
   readonly blocked?: number | undefined;
+  readonly reopened?: number | undefined;
 }>;
 export function toQueuePartitionStatus(message: contract.QueuePartitionStatus, bounds: Bounds): QueuePartitionStatus {
 return toOutcome(message, () => ({
@@ -6689,6 +6699,7 @@ return toOutcome(message, () => ({
   failedDeliveries: toSafeInteger(message.failedDeliveries, "failed_deliveries"),
   removedAtMs: toSafeInteger(message.removedAtMs, "removed_at_ms"),
   ...(message.blocked != null && { blocked: toSafeInteger(message.blocked, "blocked") }),
+  reopened: message.reopened != null ? toSafeInteger(message.reopened, "reopened") : undefined,
 }));
 }
 export function fromQueuePartitionStatus(value: QueuePartitionStatusInput): contract.QueuePartitionStatusInput {
@@ -6714,6 +6725,7 @@ return fromOutcome(value, (value) => ({
   failedDeliveries: value.failedDeliveries,
   removedAtMs: value.removedAtMs,
   blocked: value.blocked,
+  reopened: value.reopened,
 }));
 }
 

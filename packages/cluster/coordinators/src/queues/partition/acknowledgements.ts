@@ -6,7 +6,7 @@ import { afterInterruption, backoffMsOf, countsExpiries, excusedAfterExpiry, isE
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-failures.ts";
-import type { Job } from "./job-rows.ts";
+import { isReopened, type Job } from "./job-rows.ts";
 import { withRetryRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
 import { newLock, unknownOwner } from "./locks.ts";
@@ -105,7 +105,7 @@ export class Acknowledgements {
           store.finished.noteDuration(offset, action.durationMs);
       const lock = action.kind === "renew" ? store.index.locks.get(job.offset) : undefined;
       if (lock?.owner === unknownOwner) store.index.locks.add(job.offset, { ...lock, owner });
-      if (action.kind === "accept" && action.isInOrder && this.#acceptEarly(owner, job, now)) early += 1;
+      if (action.kind === "accept" && this.#acceptEarly(owner, job, action.isInOrder === true, now)) early += 1;
       else this.#applyTo(job, action, now, count);
     }
     if (action.kind === "reject" || (action.kind === "release" && !this.#isInterruption(action)))
@@ -243,12 +243,14 @@ export class Acknowledgements {
 
   /**
    * Handles a worker's accept (its ack of success) that has `isInOrder`: the job is not finished until
-   * the earlier jobs of its key are, so that the key's jobs take effect in order.
+   * the earlier jobs of its key are, so that the key's jobs take effect in order. The same holds for any job
+   * behind a reopened one, so a job that was running when its key's repair began runs again after that repair.
    * @returns false if the key has no earlier job, so that the caller finishes the job at once.
    */
-  #acceptEarly(owner: number, job: Job, now: Instant): boolean {
+  #acceptEarly(owner: number, job: Job, isInOrder: boolean, now: Instant): boolean {
     const { store } = this.#options;
-    if (!job.keepsKeyPlace) return false;
+    const followsRepair = store.index.reopenedCount > 0 && isReopened(store.index.firstOfKey(job.keyHash));
+    if (!(isInOrder && job.keepsKeyPlace) && !followsRepair) return false;
     // While the key's first job is not known, the accept waits for `resolveEarlyAccepts`.
     const first = store.index.isRebuildingKeys ? "unknown" : store.index.firstOfKey(job.keyHash);
     if (first === undefined || (first !== "unknown" && first.offset === job.offset)) return false;

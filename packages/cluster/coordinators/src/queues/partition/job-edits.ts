@@ -1,12 +1,13 @@
-// Changes to jobs that no worker makes: cancelling, replacing, purging, promoting and expiry.
+// Changes to jobs that no worker makes: cancelling, replacing, reopening, purging, promoting and expiry.
 
-import type { JobChangeRequest, JobChangeResult, JobState } from "@varve/api";
+import type { JobChangeRequest, JobChangeResult, PurgeRequest } from "@varve/api";
 import { expiredJobCause } from "@varve/model";
 import type { Acknowledgements } from "./acknowledgements.ts";
 import type { JobEndings } from "./job-endings.ts";
 import { type JobPacking, jobsIn, stepEnd } from "./job-packing.ts";
-import type { Job } from "./job-rows.ts";
+import { type Job, reopenedPriority } from "./job-rows.ts";
 import type { JobStore } from "./job-store.ts";
+import type { NewJob } from "./new-job.ts";
 
 export class JobEdits {
   readonly #store: JobStore;
@@ -26,7 +27,7 @@ export class JobEdits {
    * @param offset must be below the queue's read position.
    * @returns "changed", or the job's state if that prevented the change.
    */
-  change(offset: number, action: JobChangeRequest["action"], nowMs: number): JobChangeResult {
+  change(offset: number, action: Exclude<JobChangeRequest["action"], "reopen">, nowMs: number): JobChangeResult {
     const { index } = this.#store;
     this.#packing.unpack(offset);
     const job = index.table.get(offset);
@@ -46,6 +47,30 @@ export class JobEdits {
     return "changed";
   }
 
+  /**
+   * Makes a finished record below the read position a job again. It keeps only its retry options: an id, a
+   * deduplication id, a time or a flow could drop it or hold it back. The ledger keeps its first outcome.
+   */
+  reopen({ offset, keyHash, cause, rules }: NewJob, isFirst: boolean): void {
+    const store = this.#store;
+    const { index, head } = store;
+    const { attempts, backoffMs, backoffMsMax } = rules ?? {};
+    if ((attempts ?? backoffMs ?? backoffMsMax) !== undefined)
+      index.rules.add(offset, { attempts, backoffMs, backoffMsMax });
+    const fresh = { deliveryCount: 0, excused: 0, dueMs: Math.floor(store.nowMs), expiresMs: 0, isTracked: false };
+    const priority = reopenedPriority[isFirst ? "first" : "later"];
+    const state = cause === undefined ? "ready" : "dead";
+    index.add({ ...fresh, offset, keyHash, state, priority, keepsKeyPlace: true }, { cause: cause ?? "" });
+    store.touch(offset);
+    if (offset < head.floor) store.head = { ...head, floor: offset };
+  }
+
+  /** Whether the record at `offset` is unread, is an unfinished job, or is a cancelled one that may still be running. */
+  isOpen(offset: number): boolean {
+    const { index, packed, head } = this.#store;
+    return offset >= head.readOffset || index.table.has(offset) || packed.has(offset) || !!index.revoked.get(offset);
+  }
+
   /** Ends a waiting job, because a later one has its deduplication id. */
   replace(offset: number): void {
     this.#remove(this.#store.index.table.get(offset)!, "deduplicated");
@@ -57,7 +82,11 @@ export class JobEdits {
    * number of jobs.
    * @returns the number of jobs removed, and the offset at which to continue.
    */
-  purge(states: readonly JobState[], start: number, end: number): { readonly purged: number; readonly next: number } {
+  purge(
+    states: PurgeRequest["states"],
+    start: number,
+    end: number,
+  ): { readonly purged: number; readonly next: number } {
     const { index, head } = this.#store;
     const hasDelayed = states.includes("delayed");
     const hasBlocked = states.includes("blocked") || states.includes("ready");
@@ -71,9 +100,11 @@ export class JobEdits {
     let purged = 0;
     for (const job of index.table.from(start)) {
       if (job.offset >= next) break;
-      if (!states.includes(job.state) && !(job.state === "blocked" && states.includes("ready"))) continue;
-      this.#remove(job, "purged");
-      purged += 1;
+      if (states.includes("reopened")) purged += this.#purgeUnbegun(job);
+      else if (states.includes(job.state) || (job.state === "blocked" && states.includes("ready"))) {
+        this.#remove(job, "purged");
+        purged += 1;
+      }
     }
     this.#endings.count("purged", purged);
     index.trim();
@@ -115,6 +146,19 @@ export class JobEdits {
       else this.#remove(job, "expired");
     }
     this.#endings.count("expired", expired);
+  }
+
+  /** If a key's repair would begin with this job, removes all its reopened jobs. @returns their number. */
+  #purgeUnbegun(first: Job): number {
+    const isWaiting = (job: Job | undefined, priority: number): job is Job =>
+      job?.priority === priority && job.deliveryCount === 0 && job.keepsKeyPlace && job.state !== "dead";
+    let purged = 0;
+    let job: Job | undefined = first;
+    for (; isWaiting(job, reopenedPriority[purged === 0 ? "first" : "later"]); purged += 1) {
+      this.#remove(job, "purged");
+      job = this.#store.index.firstOfKey(first.keyHash);
+    }
+    return purged;
   }
 
   #remove(job: Job, ending: "cancelled" | "purged" | "expired" | "deduplicated"): void {

@@ -6,7 +6,7 @@ import { blockScanJobs, hotKeysMax, queueLimits, stepJobs } from "../limits.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { type JobFailure, JobFailures } from "./job-failures.ts";
-import type { Job } from "./job-rows.ts";
+import { isReopened, type Job } from "./job-rows.ts";
 import { RuleIndex } from "./job-rules.ts";
 import { JobTable } from "./job-table.ts";
 import { KeyBacklogs, type Refill } from "./key-backlogs.ts";
@@ -73,6 +73,8 @@ export class JobIndex {
   readonly #refill: Refill;
   /** The most jobs that one call moves between indexes. It is lower once each may cost a disk read. */
   stepJobs: number = stepJobs;
+  /** The number of reopened jobs. They are never packed. */
+  reopenedCount = 0;
   #delayedCount = 0;
   #blockedCount = 0;
   /** The block of offsets at which `#rebuildKeys` continues, after the rules per key have changed. */
@@ -164,6 +166,7 @@ export class JobIndex {
     this.#place(job, failure);
     this.#watchExpiry(job);
     this.keys.adopt(job);
+    if (isReopened(job)) this.reopenedCount += 1;
   }
 
   /** Adds a job that was packed. If it holds its key or waits in the key's line, it is registered there already. */
@@ -392,6 +395,7 @@ export class JobIndex {
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
     if (job.state === "dead") this.dead.delete(offset);
+    if (isReopened(job)) this.reopenedCount -= 1;
     for (let index = 0; index < count; index += 1) this.locks.delete(offset + index);
     if (this.rules.size > 0 && this.revoked.get(offset) === undefined)
       for (let index = 0; index < count; index += 1) this.#deleteRules(offset + index);

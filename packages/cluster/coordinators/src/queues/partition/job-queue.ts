@@ -17,7 +17,7 @@ import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobIndex } from "./job-index.ts";
 import { JobPacking, jobsIn } from "./job-packing.ts";
-import type { Job } from "./job-rows.ts";
+import { isReopened, type Job } from "./job-rows.ts";
 import {
   countsOf,
   type JobCounts,
@@ -50,7 +50,7 @@ const anyJob: Selection = {};
  * listed as a job counts as finished, so reading it again would deliver a finished job.
  */
 export class JobQueue {
-  /** The changes to jobs that do not come from their workers: cancelling, promoting, purging and expiry. */
+  /** The changes to jobs that do not come from their workers: cancelling, reopening, purging and others. */
   readonly edits: JobEdits;
   readonly dead: DeadJobs;
   readonly members: MemberJobs;
@@ -372,10 +372,10 @@ export class JobQueue {
     return this.#index.isRebuildingKeys || this.#index.keys.order?.isTaken(keyHash) === true;
   }
 
-  /** Whether a job has children or a deduplication id, so that it may have waited for other jobs. */
-  mayHaveWaited(offset: number): boolean {
-    const rules = this.#index.rules.get(offset);
-    return (rules?.children ?? rules?.deduplicationKey) !== undefined;
+  /** Whether a job is reopened, or has children or a deduplication id, so that later jobs may have overtaken it. */
+  mayHaveWaited(job: Job): boolean {
+    const rules = this.#index.rules.get(job.offset);
+    return isReopened(job) || (rules?.children ?? rules?.deduplicationKey) !== undefined;
   }
 
   /** See {@link visitKeyHolds}. */

@@ -1,6 +1,7 @@
 // How the job table packs the jobs of one block into an array of numbers.
 
 import type { JobState } from "@varve/api";
+import { jobPriorityMax } from "@varve/model";
 
 /** A copy of an unfinished job's row in the `JobTable`. Changes take effect only with `JobTable.put`. */
 export interface Job {
@@ -39,6 +40,20 @@ export interface Job {
  */
 export function hasPlace(job: Job | undefined): boolean {
   return job !== undefined && (job.deliveryCount > 0 || job.keepsKeyPlace);
+}
+
+/**
+ * The priorities of *reopened* jobs: finished ones that a repair runs again. No record can ask for them, so they mark
+ * such jobs, and keep the other jobs of their keys behind. A key's `first` one is marked, so that a cancel can tell
+ * whether the key is begun. Both have the same rank.
+ */
+export const reopenedPriority: Record<"first" | "later", number> = {
+  first: jobPriorityMax + 1,
+  later: jobPriorityMax + 2,
+};
+
+export function isReopened(job: Job | undefined): boolean {
+  return job !== undefined && job.priority > jobPriorityMax;
 }
 
 export const blockOffsets = 256;

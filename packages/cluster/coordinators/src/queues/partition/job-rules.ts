@@ -5,7 +5,7 @@ import type { ChildFailureRule, QueueSettings } from "@varve/model";
 import { bytesOfJson, jsonIn, memberCodec, numberCodec, numbersCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpillBlockMap, type SpillCodec, SpillMap } from "../spill/spill-map.ts";
-import type { Job } from "./job-rows.ts";
+import { type Job, reopenedPriority } from "./job-rows.ts";
 
 export interface RetryRules {
   readonly attempts?: number | undefined;
@@ -126,7 +126,7 @@ export class RuleIndex {
    * by priority.
    */
   rankOf({ offset, priority }: Job): number {
-    return (this.get(offset)?.place ?? offset) - priority * priorityFactor;
+    return (this.get(offset)?.place ?? offset) - Math.min(priority, reopenedPriority.first) * priorityFactor;
   }
 
   lineOf(deduplicationKey: string): readonly number[] {

@@ -27,6 +27,7 @@ export interface JobCounts {
   readonly blockedKeys: number;
   readonly locked: number;
   readonly dead: number;
+  readonly reopened: number;
   /** An upper bound on the number of blocks (each covering 256 offsets) in which the jobs are stored. */
   readonly blocks: number;
   /** The number of recent deliveries that still count against the rate limit per record key. */
@@ -44,6 +45,7 @@ export function countsOf({ index, packed, keyWindow }: JobStore): JobCounts {
     blockedKeys: Math.max(index.keys.order?.waitingKeys ?? 0, index.backlogs.keyCount),
     locked: index.locks.size,
     dead: index.dead.size,
+    reopened: index.reopenedCount,
     blocks: table.blockCount + packed.blockCount,
     windowDeliveries: keyWindow.log.size,
   };
@@ -104,7 +106,7 @@ function fixedBytesOf({ keyWindow, finished }: JobStore): number {
 
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {
   const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = store.bookkeeping;
-  const { table, locks, delayedCount, blockedCount } = store.index;
+  const { table, locks, delayedCount, blockedCount, reopenedCount } = store.index;
   const blocked = blockedCount + store.packed.blockedCount;
   const [first] = jobsIn(store, 0);
   return {
@@ -113,6 +115,7 @@ export function statusOf(store: JobStore, times: Timekeeper, end: number, now: I
     locked: locks.size,
     delayed: delayedCount + store.packed.size - store.packed.blockedCount,
     ...(blocked > 0 && { blocked }),
+    ...(reopenedCount > 0 && { reopened: reopenedCount }),
     oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
     ...counters,
     removedAtMs: Math.floor(counters.removedAtMs),

@@ -178,6 +178,7 @@ export class KeyOrder {
     if (holder?.offset === job.offset) return;
     if (holder !== undefined && holder.offset < job.offset) return this.#wait(job);
     if (holder !== undefined) this.#wait(holder);
+    this.#openBatches.delete(job.keyHash);
     this.#holders.set(job.keyHash, job.offset);
   }
 

@@ -2,7 +2,7 @@
 // and in the stored state. Each job is a row, which holds each field as its distance from the block's lowest value,
 // in as few bytes as the block needs. Layout: docs/formats/queue-state.md.
 
-import { blockOffsets, hasPlace, type Job } from "./job-rows.ts";
+import { blockOffsets, hasPlace, isReopened, type Job } from "./job-rows.ts";
 import type { JobRules, RetryRules } from "./job-rules.ts";
 
 export interface PackedJob {
@@ -72,7 +72,7 @@ export function isPackable(job: Job, rules: JobRules | undefined): boolean {
  * delivered or postponed. A job whose lock has expired is excluded, because its worker may still acknowledge it.
  */
 export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean {
-  if (job.excused > 0) return false;
+  if (job.excused > 0 || isReopened(job)) return false;
   if (job.dueMs < 0 || !Number.isSafeInteger(job.dueMs) || !Number.isSafeInteger(job.expiresMs)) return false;
   if (job.expiresMs > 0 && job.expiresMs <= job.dueMs) return false;
   return (rules?.deduplicationKey ?? rules?.origin ?? rules?.parent ?? rules?.children) === undefined;

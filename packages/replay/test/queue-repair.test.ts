@@ -1,0 +1,196 @@
+import type { ConsumerRecord, WorkOptions } from "@varve/client";
+import { describe, expect, test } from "vitest";
+import { cancelRepair, planReplay, type ReplaySpec } from "../src/index.ts";
+import { defaultSpec, onStage, recordsOf, type Stage } from "./stage.ts";
+
+const repair: Partial<ReplaySpec> = { where: "value.bad", to: { group: "billing" } };
+const order = (key: string | null, n: number, bad = false) => ({ key, value: JSON.stringify({ n, bad }) });
+const numberOf = (record: ConsumerRecord) => record.json<{ n: number }>().n;
+const mixed = [order("a", 0), order("a", 1, true), order("b", 2), order(null, 3, true), order("a", 4), order(null, 5)];
+const ordered = { orderBy: "key" } as const;
+const one = { partitions: 1 };
+
+/** Runs a worker that notes its jobs. */
+function start(stage: Stage, options: Partial<WorkOptions> = {}, work?: (job: ConsumerRecord) => unknown) {
+  const seen: ConsumerRecord[] = [];
+  const worker = stage.varve.work("orders", { group: "billing", from: "earliest", ...options }, async (job) => {
+    await work?.(job);
+    seen.push(job);
+  });
+  const stop = () => {
+    worker.close();
+    return worker;
+  };
+  return { seen, stop, take: () => seen.splice(0).map(numberOf), [Symbol.asyncDispose]: stop };
+}
+
+const sleep = ({ varve }: Stage, ms: number) =>
+  new Promise<void>((resolve) => varve.raw.ports.clock.setTimer(ms, resolve));
+
+async function drained(stage: Stage, queue = "billing"): Promise<void> {
+  do await sleep(stage, 2_000);
+  while ((await stage.varve.admin.queues.describe(queue)).counts.depth > 0);
+}
+
+/** Has the queue finish the records, and stops its worker. */
+async function finish(stage: Stage, options: Partial<WorkOptions> = {}): Promise<void> {
+  await using _worker = start(stage, options);
+  await drained(stage);
+}
+
+/** Starts a repair, and kills its command once the queue has jobs of it. */
+async function abandon(stage: Stage, spec = repair): Promise<void> {
+  const stop = new AbortController();
+  const onProgress = () => stop.abort(new Error("killed"));
+  await expect(stage.replay(spec, { signal: stop.signal, onProgress })).rejects.toThrow("killed");
+}
+
+test("an ordered queue gets the selected jobs and their keys' later ones, and no other reader does", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", mixed, one);
+    await using billing = start(stage, { ...ordered, concurrency: 1 });
+    await using audit = start(stage, { group: "audit" });
+    await drained(stage);
+    billing.take();
+    const plan = await planReplay(stage.varve, { ...defaultSpec, ...repair }, { ports: stage.ports });
+    expect(plan.repeats).toEqual({ selected: 2, later: 1 });
+    expect(plan.notes.join()).toContain("cancelled");
+    expect(await stage.replay(repair)).toMatchObject({ written: 3, warnings: [] });
+    expect(billing.take()).toEqual([1, 3, 4]);
+    expect((await stage.replay(repair)).plan.status).toBe("finished");
+    await drained(stage);
+    expect(billing.take()).toEqual([]);
+    expect(audit.seen).toHaveLength(6);
+    expect(await recordsOf(stage.varve, "orders")).toHaveLength(6);
+  }));
+
+test("an unordered queue gets no later jobs, and an unfinished job only once", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", mixed, one);
+    await finish(stage);
+    await stage.varve.send("orders", order("c", 6, true));
+    await abandon(stage);
+    await using billing = start(stage, { concurrency: 1 });
+    expect((await stage.replay(repair)).plan.repeats).toEqual({ selected: 2, later: 0 });
+    await drained(stage);
+    expect(billing.take()).toEqual([1, 3, 6]);
+  }));
+
+test("a key's running job runs again after the repair, and its urgent job waits", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", [order("a", 0, true), order("a", 1), order("a", 2)], one);
+    const gate = Promise.withResolvers<void>();
+    await using billing = start(stage, { ...ordered, concurrency: 4 }, (job) => numberOf(job) === 2 && gate.promise);
+    await sleep(stage, 2_000);
+    await stage.varve.send("orders", { ...order("a", 3), headers: { "varve.priority": "255" } });
+    await abandon(stage);
+    await sleep(stage, 2_000);
+    expect(billing.take()).toEqual([0, 1]);
+    gate.resolve();
+    await drained(stage);
+    const runs = billing.take();
+    expect(runs.slice(0, 3)).toEqual([2, 0, 1]);
+    expect(runs.slice(3).sort()).toEqual([2, 3]);
+  }));
+
+test("the leader adds the later jobs that were finished after the scan", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", mixed, one);
+    await finish(stage, ordered);
+    const [place] = (await stage.varve.admin.queues.describe("billing")).partitions;
+    const request = { groupId: "billing", action: "reopen", offsets: [0], firstOffsets: [0], scannedEnd: 2 };
+    await stage.varve.raw.jobs.change(place!, request as never, new AbortController().signal);
+    await using billing = start(stage, ordered);
+    await drained(stage);
+    expect(billing.take()).toEqual([0, 4]);
+  }));
+
+test("keys end on their newest values under load, across a growth and in several calls", () =>
+  onStage(async (stage) => {
+    let sent = 0;
+    const next = (count: number, bad = false) =>
+      Array.from({ length: count }, () => order(`k${sent % 200}`, sent++, bad));
+    await stage.create("orders", next(10_500, true), one);
+    const rows = new Map<string, number>();
+    await using billing = start(stage, { ...ordered, concurrency: 100 }, async (job) => {
+      rows.set(job.keyText()!, numberOf(job));
+      if (numberOf(job) >= 10_500) await sleep(stage, 20);
+    });
+    await stage.varve.admin.createPartitions("orders", 3);
+    await stage.varve.send("orders", next(400));
+    await drained(stage);
+    billing.take();
+    let isRepaired = false;
+    const repairing = stage.replay(repair).finally(() => (isRepaired = true));
+    for (; !isRepaired; await sleep(stage, 20)) await stage.varve.send("orders", next(3));
+    await repairing;
+    await drained(stage);
+    expect(billing.take().filter((n) => n < 10_500)).toHaveLength(10_500);
+    expect([...rows.values()].filter((n) => n < sent - 200)).toEqual([]);
+  }));
+
+test("a repair survives a broker's crash, also below a purge, and holds back retention", () =>
+  onStage(
+    async (stage) => {
+      await stage.create("orders", mixed, one);
+      await finish(stage, ordered);
+      await stage.varve.admin.queues.purge("billing");
+      await abandon(stage);
+      const { partitions } = await stage.varve.admin.describeTopic("orders");
+      stage.cluster.kill(partitions[0]!.leader!);
+      await sleep(stage, 30_000);
+      const { status } = (await stage.varve.admin.queues.describe("billing")).partitions[0]!;
+      expect(status).toMatchObject({ reopened: 3, startOffset: 1 });
+      await using billing = start(stage, { ...ordered, concurrency: 1 });
+      expect((await stage.replay(repair)).written).toBe(3);
+      expect(billing.take()).toEqual([1, 3, 4]);
+    },
+    { brokers: 3 },
+  ));
+
+test("a cancel drops the keys that are not begun, and completes the others", () =>
+  onStage(async (stage) => {
+    const records = [order("a", 0, true), order("a", 1), order("b", 2, true), order("b", 3), order(null, 4, true)];
+    await stage.create("orders", [...records, order("a", 5)], one);
+    await finish(stage, ordered);
+    await abandon(stage);
+    const { jobs } = stage.varve.raw;
+    await expect(stage.replay({ ...repair, where: "true" })).rejects.toMatchObject({ kind: "locked" });
+    const taken = await jobs.take("billing", "orders", { limit: 1, waitMs: 1_000, lockMs: 1_000, from: "earliest" });
+    expect(taken).toHaveLength(1);
+    const cancel = () => cancelRepair(stage.varve, { topic: "orders", group: "billing" });
+    expect(await cancel()).toEqual({ dropped: 3, remaining: 3 });
+    await using billing = start(stage, ordered);
+    await expect(stage.replay(repair)).rejects.toMatchObject({ kind: "stale" });
+    expect(billing.take()).toEqual([0, 1, 5]);
+    await expect(cancel()).rejects.toThrow("queue billing is running no repair");
+  }));
+
+test("a queue object repeats jobs with ids and deduplication, but no cancelled job", () =>
+  onStage(async (stage) => {
+    const queue = stage.varve.queue("mails", { jobs: { send: {} } });
+    await queue.add("send", 1, { id: "one" });
+    await queue.add("send", 2, { deduplication: { id: "same" } });
+    await (await queue.add("send", 3)).cancel();
+    const seen: unknown[] = [];
+    const worker = queue.work({ send: (job) => void seen.push(job.data) });
+    await drained(stage, "mails");
+    const result = await stage.replay({ topic: "mails", to: { group: "mails" } });
+    expect(result).toMatchObject({ written: 2, filtered: 1 });
+    expect(seen.sort()).toEqual([1, 1, 2, 2]);
+    worker.close();
+    await worker;
+  }));
+
+describe("a queue's repair is rejected", () => {
+  test.each([
+    ["with new keys", { to: { group: "billing", newKeys: true } }, "keep their idempotency keys"],
+    ["with handledBy", { handledBy: "billing" }, "a queue has no history"],
+  ])("%s", (_, spec, message) =>
+    onStage(async (stage) => {
+      await stage.create("orders", mixed, one);
+      await finish(stage);
+      await expect(stage.replay({ ...repair, ...spec })).rejects.toThrow(message);
+    }),
+  );
+});
