@@ -29,7 +29,7 @@ export const groupFlags = {
   "to-group": {
     kind: "text",
     value: "group",
-    about: "Have this running group handle the records again, with the later records of their keys",
+    about: "Have this running group or queue handle the records again, with the later records of their keys",
   },
 } as const;
 
