@@ -257,6 +257,27 @@ test("a pipeline keeps to the repair's records when a transaction is aborted", (
     expect((await recordsOf(varve, "out")).map(numberOf)).toEqual([0, 1, 2, 3, 4, 5, 1, 3, 4]);
   }));
 
+test.each(["a member", "an operator"])("a repair that %s seeks past fails, and the plan of a seek says so", (seeker) =>
+  onStage(async (stage) => {
+    const { groups } = stage.varve.admin;
+    await stage.create("orders", mixed, { partitions: 1 });
+    const consume = () => stage.varve.consume("orders", { group: "billing", from: "earliest", until: "end" });
+    await Array.fromAsync(consume());
+    const running = expect(stage.replay(repair)).rejects.toThrow("may be incomplete");
+    await sleep(stage, 1_000);
+    const plan = await groups.planSeek("billing", "latest");
+    expect(plan.partitions).toMatchObject([{ rereads: 0, skips: 3 }]);
+    expect(plan.warnings).toEqual([expect.stringContaining("ends a repair")]);
+    expect((await groups.planSeek("billing", { shift: 0 })).partitions).toMatchObject([{ rereads: 2, skips: 0 }]);
+    if (seeker === "an operator") await groups.applySeek(plan);
+    else {
+      const seeking = consume();
+      for await (const { offset } of seeking) if (offset === 1) await seeking.seek(0, 5);
+    }
+    await running;
+  }),
+);
+
 test("after a member's own seek, the next member skips nothing", () =>
   onStage(async (stage) => {
     await stage.create("orders", [order("a", 0, true), order("b", 1), order("b", 2), order("c", 3, true)], {
@@ -264,7 +285,7 @@ test("after a member's own seek, the next member skips nothing", () =>
     });
     const consume = () => stage.varve.consume("orders", { group: "billing", from: "earliest", until: "end" });
     await Array.fromAsync(consume());
-    const running = stage.replay(repair);
+    const running = expect(stage.replay(repair)).rejects.toThrow("may be incomplete");
     await sleep(stage, 1_000);
     const seeking = consume();
     for await (const { offset } of seeking) {

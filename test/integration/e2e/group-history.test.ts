@@ -115,7 +115,8 @@ async function finishAllBut20(varve: Varve, cluster: TestCluster): Promise<void>
     },
   );
   await cluster.pass(5_000);
-  await run.close();
+  run.close();
+  await run;
 }
 
 test("records that finished ahead of the commit count as handled", () =>
@@ -136,6 +137,15 @@ test("the lag and a seek's plan count the records that finished ahead of the com
     expect(await effectOf({ shift: -5 })).toMatchObject({ rereads: 184, skips: 0 });
     expect(await effectOf({ offset: 100 })).toMatchObject({ rereads: 100, skips: 1 });
     expect(await effectOf({ offsets: await groups.offsets(group) })).toMatchObject({ rereads: 0, skips: 0 });
+  }));
+
+test("an undo warns that the records which had finished ahead of the commit are repeated", () =>
+  withOrders(async (varve, cluster) => {
+    const { groups } = varve.admin;
+    await finishAllBut20(varve, cluster);
+    await groups.seek(group, "earliest");
+    expect((await groups.seek(group, { undo: true })).warnings).toEqual([expect.stringContaining("orders-0")]);
+    expect((await groups.planSeek(group, { undo: true })).warnings).toBeUndefined();
   }));
 
 test("a seek goes back to a time of handling, is listed, and can be undone", () =>

@@ -45,6 +45,22 @@ test.each(
   expect(await count(stage, options)).toEqual(after);
 });
 
+test.each(
+  [{ from: { offset: 3 } }, { from: "earliest" }, { from: "-2h" }].flatMap((row) =>
+    [false, true].map((repartition) => ({ ...row, repartition })),
+  ),
+)("a rebuild from an offset, or from a start that has moved, sends only whole windows: %j", async (row) => {
+  const stage = await startStage({ events: 1 });
+  const { cluster, varve } = stage;
+  const options = { window: { sizeMs: 60_000 }, graceMs: 5_000, closeAtEnd: true, repartition: row.repartition };
+  await sendAt(stage, "events", 10, 20, 65, 80, 95, 130, 170);
+  expect(await count(stage, options)).toEqual([2, 3, 2]);
+  if (typeof row.from === "string")
+    await cluster.run(varve.admin.deleteRecords("events", [{ partition: 0, before: 3 }]));
+  await cluster.run(rebuildState(varve, "p", { from: row.from }));
+  expect(await count(stage, options)).toEqual([2]);
+});
+
 test("a pipeline's offsets outlast their retention time, until its changelog is deleted", async () => {
   const stage = await startStage({ events: 1 }, { config: { "offsets.retention.minutes": 1 } });
   const { cluster, varve } = stage;

@@ -1,6 +1,6 @@
 // `rebuildState`: discards a pipeline's state, and moves its group back so that it replays its input.
 
-import { ClusterError, type LogPlaceInput } from "@varve/model";
+import { ClusterError, errorOf, type LogPlaceInput } from "@varve/model";
 import { checkBooleans, invalidConfig } from "../base/errors/state-errors.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
 import type { Varve } from "../facade/varve.ts";
@@ -63,22 +63,40 @@ export async function rebuildState(
     throw invalidConfig(`${problem}; to accept that, pass { from: "earliest" }, or --from start`);
   }
   // Planned first, so that a wrong position deletes nothing.
+  const seek = { topics, skipUnread: true, isRebuild: true, signal };
   const plan =
-    topics.length === 0
-      ? undefined
-      : await admin.groups.planSeek(id, from, { topics, skipUnread: true, isRebuild: true, signal });
+    topics.length === 0 ? undefined : await withStartTime(varve, await admin.groups.planSeek(id, from, seek), signal);
   if (dryRun) return plan;
   for (const outcome of await admin.deleteTopics([changelogOf(id), repartitionOf(id)], { warn: false, signal })) {
-    if (outcome.kind !== "ok" && outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION")
-      throw new ClusterError(outcome.failure.code, outcome.failure.message);
+    if (outcome.kind !== "ok" && outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION") throw errorOf(outcome.failure);
   }
   if (plan === undefined) return undefined;
-  const partitions = plan.partitions.map((one) => ({
-    ...one,
-    metadata: formatNote({ fromMs: plan.timeMs || undefined }),
-  }));
+  const metadata = formatNote({ fromMs: plan.timeMs || undefined });
+  const partitions = plan.partitions.map((one) => ({ ...one, metadata }));
   await admin.groups.applySeek({ ...plan, partitions }, { signal });
   return plan;
+}
+
+/**
+ * Sets the plan's time to one from which the rebuild gets every record, since an earlier window would be partial.
+ * That is just after the last record that it leaves out. If that one is deleted, the next one's time stands in.
+ */
+async function withStartTime(varve: Varve, plan: SeekPlan, signal: AbortSignal | undefined): Promise<SeekPlan> {
+  const cuts = plan.partitions.filter(
+    ({ offset, start }) => offset > 0 && (plan.timeMs === undefined || offset === start),
+  );
+  if (cuts.length === 0) return plan;
+  let { timeMs } = plan;
+  for (const { topic, partition, start, offset, recordsEnd = offset } of cuts) {
+    const from = { offset: Math.max(start, Math.min(offset, recordsEnd) - 1) };
+    const options = { until: "end", isolation: "read-uncommitted", onOutOfRange: "earliest", signal } as const;
+    for await (const { timestamp } of varve.consume([{ topic, partition, from }], options)) {
+      timeMs = Math.max(timeMs ?? 0, timestamp + 1);
+      break;
+    }
+  }
+  const nowMs = varve.raw.ports.clock.wallMs();
+  return { ...plan, timeMs: Math.min(timeMs ?? nowMs, nowMs) };
 }
 
 /**

@@ -117,5 +117,5 @@ export const seekResultSchema = object(
       }),
     ),
   },
-  { warnings: array(text("On redriven records that the seek repeats or skips.")) },
+  { warnings: array(text("On records that the seek repeats or skips unexpectedly, and on a repair that it ends.")) },
 );

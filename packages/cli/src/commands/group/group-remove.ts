@@ -3,9 +3,9 @@
 import { type Admin, ClusterError, type Failure } from "@varve/client";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
-import { exitCodes } from "../../failures/exit-codes.ts";
 import { exitOfItems } from "../../failures/failure.ts";
 import { counted, printable } from "../../terminal/table.ts";
+import { exitOfPlan, isApproved } from "../plan.ts";
 import type { ChangeFlags } from "./flags.ts";
 import { activeGroupError } from "./run-seek.ts";
 
@@ -27,14 +27,12 @@ export async function run(invocation: Invocation<ChangeFlags>): Promise<number> 
   await output.flush();
   const errors = results.flatMap(({ error }) => error ?? []);
   if (errors.length > 0) return exitOfItems(errors, results.length, say);
-  if (flags.yes || flags["dry-run"]) return exitCodes.ok.code;
-  say("varve: nothing was deleted; add --yes to delete");
-  return exitCodes.conditionNotMet.code;
+  return exitOfPlan(invocation, "nothing was deleted; add --yes to delete");
 }
 
 async function remove({ groups }: Admin, groupId: string, { flags, signal }: Invocation<ChangeFlags>): Promise<Result> {
   const topics = flags.topic.length === 0 ? undefined : flags.topic;
-  const deleted = flags.yes && !flags["dry-run"];
+  const deleted = isApproved(flags);
   try {
     const [{ members }, offsets] = await Promise.all([
       groups.describe(groupId, { signal }),

@@ -6,23 +6,18 @@ import { parsePartitions } from "../../parsing/ids.ts";
 import { parsePath } from "../../parsing/paths.ts";
 import { parsePosition } from "../../parsing/positions.ts";
 import type { ChangeFlags, seekFlags } from "./flags.ts";
-import { readOffsetsFile } from "./offsets-file.ts";
-import { runSeek } from "./run-seek.ts";
+import { runSeek, seekToFile } from "./run-seek.ts";
 
 type Flags = ChangeFlags & typeof seekFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
-  const { flags, signal, environment, say } = invocation;
+  const { flags } = invocation;
   const { to, shift, undo, "handled-at": handledAt, "skip-unread": skipUnread } = flags;
   if ([to, shift, handledAt, undo || undefined].filter((given) => given !== undefined).length !== 1)
     throw new UsageError(["give either --to or --shift or --handled-at or --undo"]);
   const partitions = parsePartitions(flags.partition);
   if (!to?.startsWith("file:")) return runSeek(invocation, targetOf(invocation), { partitions, skipUnread });
-  const path = parsePath("--to file:", to.slice("file:".length), { environment, say });
-  const { offsets, subscription } = await readOffsetsFile(path, signal);
-  // A seek of some topics or partitions says nothing about the others.
-  const isWhole = partitions === undefined && flags.topic.length === 0;
-  return runSeek(invocation, { offsets }, isWhole ? { subscription } : { partitions });
+  return seekToFile(invocation, parsePath("--to file:", to.slice("file:".length), invocation), partitions);
 }
 
 function targetOf({ flags: { to, shift, "handled-at": handledAt } }: Invocation<Flags>): SeekTarget {

@@ -3,9 +3,10 @@
 import { ClusterError, type PartitionSeek, type SeekOptions, type SeekPlan, type SeekTarget } from "@varve/client";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
-import { exitCodes } from "../../failures/exit-codes.ts";
 import { counted, printable, table } from "../../terminal/table.ts";
+import { exitOfPlan, isApproved } from "../plan.ts";
 import type { ChangeFlags } from "./flags.ts";
+import { readOffsetsFile } from "./offsets-file.ts";
 
 export async function runSeek(
   invocation: Invocation<ChangeFlags>,
@@ -14,7 +15,7 @@ export async function runSeek(
 ): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const groupId = args[0]!;
-  const applied = flags.yes && !flags["dry-run"];
+  const applied = isApproved(flags);
   const options = { topics: flags.topic.length === 0 ? undefined : flags.topic, ...scope, signal };
   const { history: _notShown, ...plan } = await withCluster(invocation, ({ admin: { groups } }) =>
     applied ? groups.seek(groupId, to, options) : groups.planSeek(groupId, to, options),
@@ -32,12 +33,20 @@ export async function runSeek(
   } else {
     output.print(planText(plan, applied));
   }
-  if (applied) return exitCodes.ok.code;
   await output.flush();
-  if (plan.memberCount > 0) throw activeGroupError(groupId, plan.memberCount);
-  if (flags["dry-run"]) return exitCodes.ok.code;
-  say("varve: nothing was changed; add --yes to commit these offsets");
-  return exitCodes.conditionNotMet.code;
+  if (!applied && plan.memberCount > 0) throw activeGroupError(groupId, plan.memberCount);
+  return exitOfPlan(invocation, "nothing was changed; add --yes to commit these offsets");
+}
+
+export async function seekToFile(
+  invocation: Invocation<ChangeFlags>,
+  path: string,
+  partitions?: readonly number[],
+): Promise<number> {
+  const { offsets, subscription } = await readOffsetsFile(path, invocation.signal);
+  // A seek of some topics or partitions says nothing about the others.
+  const isWhole = partitions === undefined && invocation.flags.topic.length === 0;
+  return runSeek(invocation, { offsets }, isWhole ? { subscription } : { partitions });
 }
 
 /**

@@ -1,4 +1,4 @@
-// Formats a member's partitions for tables and messages.
+// Formats partitions for tables and messages.
 
 import type { AssignedTopic } from "@varve/api";
 
@@ -7,6 +7,11 @@ export function assignmentText(topics: readonly AssignedTopic[]): string {
   return (
     topics.map(({ topicName, partitions }) => `${topicName || "(deleted)"}[${ranges(partitions)}]`).join(" ") || "-"
   );
+}
+
+/** Lists the first five names, and counts the rest. */
+export function firstNames(names: readonly string[]): string {
+  return names.slice(0, 5).join(", ") + (names.length > 5 ? ` and ${names.length - 5} more` : "");
 }
 
 function ranges(partitions: readonly number[]): string {

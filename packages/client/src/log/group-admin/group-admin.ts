@@ -168,12 +168,7 @@ export class GroupAdmin {
 
   /** Deletes a group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
   delete(groupId: string, options: CallOptions = {}): Promise<void> {
-    return this.#delete(
-      groupId,
-      `deleting group ${groupId}`,
-      (groups, signal) => groups.deleteGroup(groupId, signal),
-      options,
-    );
+    return this.#delete(groupId, "group", (groups, signal) => groups.deleteGroup(groupId, signal), options);
   }
 
   /**
@@ -187,12 +182,8 @@ export class GroupAdmin {
       topicId,
       partitions: partitions.map(({ partition }) => partition),
     }));
-    await this.#delete(
-      groupId,
-      `deleting offsets of group ${groupId}`,
-      (groups, signal) => groups.deleteOffsets(groupId, named, signal),
-      options,
-    );
+    const call: CoordinatorCall<void> = (groups, signal) => groups.deleteOffsets(groupId, named, signal);
+    await this.#delete(groupId, "offsets of group", call, options);
   }
 
   /**
@@ -201,6 +192,8 @@ export class GroupAdmin {
    */
   async #delete(groupId: string, what: string, call: CoordinatorCall<void>, options: CallOptions): Promise<void> {
     await this.describe(groupId, options);
-    await this.#context.coordinators.call(groupId, what, call, options).catch(ignoreMissingGroup);
+    await this.#context.coordinators
+      .call(groupId, `deleting ${what} ${groupId}`, call, options)
+      .catch(ignoreMissingGroup);
   }
 }

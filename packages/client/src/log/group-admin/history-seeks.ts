@@ -33,12 +33,22 @@ export function eventsOf(entries: readonly OffsetHistoryEntry[]): GroupEvent[] {
     });
 }
 
-/** Returns the offsets that undo the group's last seek. */
-export function offsetsBeforeSeek(groupId: string, entries: readonly OffsetHistoryEntry[]): SeekOffset[] {
-  const seek = eventsOf(entries).findLast(({ cause, offsets }) => cause === "seek" && offsets.length > 0);
-  const offsets = seek?.offsets.flatMap(({ before, ...moved }) =>
-    before === undefined ? [] : { ...moved, offset: before },
-  );
+/**
+ * Returns the offsets that undo the group's last seek. The history does not hold which records had finished ahead
+ * of them, so `mayRepeat` marks those that had any.
+ */
+export function offsetsBeforeSeek(
+  groupId: string,
+  entries: readonly OffsetHistoryEntry[],
+): (SeekOffset & { readonly mayRepeat: boolean })[] {
+  const movesOf = ({ topics }: OffsetHistoryEntry) =>
+    topics.flatMap(({ topicName: topic, positions }) =>
+      positions.flatMap(({ partition, offset, before, until }) =>
+        offset === before ? [] : { topic, partition, offset: before, mayRepeat: until > before },
+      ),
+    );
+  const seek = entries.findLast((entry) => entry.cause === "seek" && movesOf(entry).length > 0);
+  const offsets = seek && movesOf(seek).filter(({ offset }) => offset >= 0);
   if (offsets?.length) return offsets;
   throw new ClusterError("INVALID_CONFIG", `the history of group ${groupId} has no seek that replaced an offset`);
 }

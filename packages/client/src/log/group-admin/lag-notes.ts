@@ -7,6 +7,7 @@ import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
+import { firstNames } from "./assignment-text.ts";
 import type { GroupOffset } from "./queries.ts";
 
 const lookupMsMax = 2_000;
@@ -49,8 +50,7 @@ export function deletedRecordNotes(
   const passed = partitions.filter(({ committed, start }) => committed !== undefined && committed < start);
   if (passed.length === 0) return [];
   const count = passed.reduce((sum, { committed, start }) => sum + start - committed!, 0);
-  const names = passed.slice(0, namedPartitionsMax).map((item) => `${keyOf(item)} from offset ${item.committed}`);
-  const list = `${names.join(", ")}${passed.length > names.length ? ", …" : ""}`;
+  const list = firstNames(passed.map((item) => `${keyOf(item)} from offset ${item.committed}`));
   return [
     `${count} unread ${count === 1 ? "record was" : "records were"} deleted (${list}); the lag does not count deleted records`,
   ];

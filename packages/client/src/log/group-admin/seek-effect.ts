@@ -1,7 +1,10 @@
-// Counts the records that a seek repeats or skips, and rejects the seeks that would do so by accident.
+// Counts the records that a seek repeats or skips, and rejects or warns of the seeks that would do so by accident.
 
-import { ClusterError, finishedOffsets, notePrefix } from "@varve/model";
+import { ClusterError, notePrefix } from "@varve/model";
+import { finishedOffsetsOf, remainingRepeats } from "../../base/records/finished-set.ts";
 import { byPartition, keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
+import { firstNames } from "./assignment-text.ts";
+import type { GroupOffset } from "./queries.ts";
 import type { SeekOffset } from "./seek-target.ts";
 
 export interface SeekEffect {
@@ -11,7 +14,7 @@ export interface SeekEffect {
   readonly skips: number;
 }
 
-type Commit = Pick<SeekOffset, "offset" | "metadata">;
+type Commit = Parameters<typeof finishedOffsetsOf>[0];
 type Move = PartitionRange & SeekOffset & SeekEffect;
 
 export function seekEffect(
@@ -19,15 +22,19 @@ export function seekEffect(
   before: Commit,
   after: Commit,
 ): SeekEffect {
-  const [old, next] = [before, after].map(({ offset, metadata = "" }) => ({
-    offset: Math.max(start, Math.min(offset, recordsEnd)),
-    ahead: new Set(finishedOffsets(offset, metadata, start, recordsEnd)),
-  }));
-  const finishedOnlyIn = (one: NonNullable<typeof old>, other: NonNullable<typeof old>) =>
-    Math.max(0, one.offset - other.offset) -
-    [...other.ahead].filter((offset) => offset < one.offset).length +
-    [...one.ahead].filter((offset) => offset >= other.offset && !other.ahead.has(offset)).length;
-  return { rereads: finishedOnlyIn(old!, next!), skips: finishedOnlyIn(next!, old!) };
+  const [old, next] = [finishedOffsetsOf(before), finishedOffsetsOf(after)];
+  const inNeither = old.with(next).countAbsent(start, recordsEnd);
+  return {
+    rereads: next.countAbsent(start, recordsEnd) - inNeither,
+    skips: old.countAbsent(start, recordsEnd) - inNeither,
+  };
+}
+
+/** Warns if a seek replaces these commits while they have a repair. */
+export function endedRepairWarnings(groupId: string, replaced: readonly GroupOffset[]): string[] {
+  if (remainingRepeats(replaced) === 0) return [];
+  const problem = `the seek ends a repair of group ${groupId}, so a key that it has begun may stay on an old value`;
+  return [`${problem}; \`varve replay cancel\` stops a repair safely`];
 }
 
 /** A seek to a past time is meant as a rewind, but moves a partition ahead whose lag is older than that time. */
@@ -35,7 +42,7 @@ export function rejectSkips(groupId: string, moves: readonly Move[]): void {
   const skipping = moves.filter(({ skips }) => skips > 0);
   if (skipping.length === 0) return;
   const count = skipping.reduce((sum, { skips }) => sum + skips, 0);
-  const names = `${skipping.slice(0, 5).map(keyOf).join(", ")}${skipping.length > 5 ? ", …" : ""}`;
+  const names = firstNames(skipping.map(keyOf));
   throw new ClusterError(
     "INVALID_CONFIG",
     `group ${groupId} is behind that time in ${names}, so the seek would skip ${count} unread ${count === 1 ? "record" : "records"}; ` +

@@ -14,14 +14,34 @@ import {
   partitionsOf,
   rangesOf,
 } from "../../connection/routing/partition-ranges.ts";
-import { addedPartitions, readCopiedGroup } from "./copied-group.ts";
-import { type GroupProgress, type GroupSubscription, readProgress } from "./group-progress.ts";
+import { firstNames } from "./assignment-text.ts";
+import {
+  addedPartitions,
+  type GroupProgress,
+  type GroupSubscription,
+  readCopiedGroup,
+  readProgress,
+} from "./group-progress.ts";
 import { offsetsBeforeSeek, offsetsHandledAt } from "./history-seeks.ts";
 import { readOffsetHistory } from "./offset-history.ts";
 import { describeGroup, ignoreMissingGroup } from "./queries.ts";
 import { repeatedCopyWarnings, skippedCopyWarnings } from "./redrive-warnings.ts";
-import { rejectSkips, rejectStateRewind, rejectUndoneRebuild, type SeekEffect, seekEffect } from "./seek-effect.ts";
-import { futureTime, handledAtMs, type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
+import {
+  endedRepairWarnings,
+  rejectSkips,
+  rejectStateRewind,
+  rejectUndoneRebuild,
+  type SeekEffect,
+  seekEffect,
+} from "./seek-effect.ts";
+import {
+  futureTime,
+  handledAtMs,
+  isTarget,
+  type SeekOffset,
+  type SeekTarget,
+  validateSeekTarget,
+} from "./seek-target.ts";
 
 export interface SeekOptions {
   /**
@@ -64,7 +84,7 @@ export interface SeekPlan {
   /** The number of the consumer group's members. Its offsets can only be moved while there are none. */
   readonly memberCount: number;
   readonly partitions: readonly PartitionSeek[];
-  /** For a seek to a record's time: that time, in Unix milliseconds. */
+  /** For a seek to a record's time, that time in Unix milliseconds. For a rebuild, the time from which windows are whole. */
   readonly timeMs?: number | undefined;
   /**
    * The subscriptions that are stored for the group along with its new offsets. They make it read partitions and
@@ -72,13 +92,13 @@ export interface SeekPlan {
    */
   readonly history?: GroupHistory | undefined;
   /**
-   * Warnings about the seek: requeued dead letters that it makes the group repeat or skip, and partitions that it
-   * leaves without an offset. Absent if there are none. They also go to `onWarning`.
+   * Warnings about the seek: records that it makes the group repeat or skip unexpectedly, a repair that it ends, and
+   * partitions that it leaves without an offset. Absent if there are none. They also go to `onWarning`.
    */
   readonly warnings?: readonly string[] | undefined;
 }
 
-const namedPartitionsMax = 5;
+type Target = SeekOffset & { readonly mayRepeat?: boolean };
 
 export async function planSeek(
   context: ClientContext,
@@ -88,7 +108,7 @@ export async function planSeek(
 ): Promise<SeekPlan> {
   const { signal } = options;
   validateSeekTarget(to);
-  const isImport = typeof to === "object" && "offsets" in to && options.partitions === undefined;
+  const isImport = isTarget(to, "offsets") && options.partitions === undefined;
   const saved = options.subscription;
   if (saved !== undefined && (!isImport || options.topics !== undefined))
     throw new ClusterError("INVALID_CONFIG", "subscription needs a seek to { offsets }, without topics or partitions");
@@ -103,10 +123,7 @@ export async function planSeek(
       `group ${groupId} is a sink, whose positions are in its database, so a seek would have no effect; ` +
         "to move it, call `rewindSink` of @varve/postgres, and to drop the record that it is stuck on, run `varve group skip`",
     );
-  const copied =
-    typeof to === "object" && "group" in to
-      ? await readCopiedGroup(context, to.group, options.topics, signal)
-      : undefined;
+  const copied = isTarget(to, "group") ? await readCopiedGroup(context, to.group, options.topics, signal) : undefined;
   const listed = copied?.offsets ?? (await listedOffsets(context, groupId, to, committed, signal));
   const topics = options.topics ?? listed?.map(({ topic }) => topic) ?? topicsOf(progress, options.partitions);
   if (topics.length === 0 && listed === undefined) {
@@ -134,15 +151,14 @@ export async function planSeek(
       : [];
   const selected = select(all, listed && [...listed, ...added], options.partitions);
   const ranges = await rangesOf(context, selected, signal, { allowPendingEnd: to === "earliest" });
-  const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
+  const targets = byPartition<Target>(listed ?? (await positionOffsets(context, to, ranges, signal)));
   const overshot = ranges.filter((range) => (targets.get(keyOf(range))?.offset ?? 0) > range.end);
   const ends = byPartition(overshot.length === 0 ? [] : await positionOffsets(context, "latest", overshot, signal));
-  const isShift = typeof to === "object" && "shift" in to;
   const readsWhole = byPartition(addedPartitions(all, progress));
   const partitions = ranges.map((range) => {
     const { offset: requested, metadata = "" } = targets.get(keyOf(range)) ?? { offset: range.start };
     // A group that reads uncommitted records may be past an open transaction, and a shift forward must not move it back.
-    const lowest = isShift && ends.has(keyOf(range)) ? commits.get(keyOf(range))!.offset : 0;
+    const lowest = isTarget(to, "shift") && ends.has(keyOf(range)) ? commits.get(keyOf(range))!.offset : 0;
     const offset = Math.min(
       range.end,
       Math.max(range.start, lowest, ends.get(keyOf(range))?.offset ?? requested),
@@ -150,21 +166,28 @@ export async function planSeek(
     // Metadata describes one position, so it does not follow a clamped offset. A copy of a sink's group is no sink.
     const after = { offset, metadata: offset === requested && metadata !== sinkOffsetMetadata ? metadata : "" };
     const commit = commits.get(keyOf(range));
-    const effect = seekEffect(range, commit ?? (readsWhole.has(keyOf(range)) ? { offset: 0 } : after), after);
+    const effect = seekEffect(
+      range,
+      commit ?? (readsWhole.has(keyOf(range)) ? { offset: 0, metadata: "" } : after),
+      after,
+    );
     return { ...range, committed: commit?.offset, requested, ...after, ...effect };
   });
   rejectPastEnd(to, partitions);
   if (group?.pipeline && !options.isRebuild) rejectStateRewind(groupId, partitions, committed);
-  if (typeof to === "object" && "undo" in to) rejectUndoneRebuild(groupId, partitions, committed);
-  const timestamp = typeof to === "object" && "timestamp" in to ? to.timestamp : undefined;
+  if (isTarget(to, "undo")) rejectUndoneRebuild(groupId, partitions, committed);
+  const timestamp = isTarget(to, "timestamp") ? to.timestamp : undefined;
   const timeMs = to === "latest" && options.isRebuild ? context.ports.clock.wallMs() : timestamp;
   if (timeMs !== undefined && !options.skipUnread) rejectSkips(groupId, partitions);
   // A pipeline with state knows which redriven records it has counted.
   const rewound = group?.pipeline ? [] : partitions.filter(({ offset, committed }) => offset < (committed ?? offset));
   const warnings = [
-    ...(isImport
-      ? unplacedWarnings(groupId, all, [...partitions, ...committed, ...addedPartitions(all, progress)])
-      : []),
+    ...(isImport ? unplacedWarnings(groupId, all, [...partitions, ...committed, ...readsWhole.values()]) : []),
+    ...endedRepairWarnings(
+      groupId,
+      partitions.flatMap((one) => commits.get(keyOf(one)) ?? []),
+    ),
+    ...undoWarnings(partitions.filter((one) => targets.get(keyOf(one))?.mayRepeat)),
     ...(await repeatedCopyWarnings(context, groupId, rewound, signal)),
     ...(copied ? await skippedCopyWarnings(context, { groupId, sourceId: copied.groupId }, partitions, signal) : []),
   ];
@@ -201,13 +224,17 @@ function unplacedWarnings(
   placed: readonly TopicPartition[],
 ): string[] {
   const isPlaced = byPartition(placed);
-  const names = all.map(keyOf).filter((name) => !isPlaced.has(name));
-  if (names.length === 0) return [];
-  const more = names.length > namedPartitionsMax ? ` and ${names.length - namedPartitionsMax} more` : "";
+  const unplaced = all.filter((item) => !isPlaced.has(keyOf(item)));
+  if (unplaced.length === 0) return [];
   return [
-    `group ${groupId} has no offset for ${names.slice(0, namedPartitionsMax).join(", ")}${more}, so its members start there ` +
+    `group ${groupId} has no offset for ${firstNames(unplaced.map(keyOf))}, so its members start there ` +
       "at their `from` option, by default the end; to read those partitions whole, list them with offset 0",
   ];
+}
+
+function undoWarnings(repeating: readonly TopicPartition[]): string[] {
+  if (repeating.length === 0) return [];
+  return [`the group repeats any records that had finished ahead of its commit in ${firstNames(repeating.map(keyOf))}`];
 }
 
 /**
@@ -238,7 +265,7 @@ async function listedOffsets(
   to: SeekTarget,
   committed: readonly SeekOffset[],
   signal: AbortSignal | undefined,
-): Promise<readonly SeekOffset[] | undefined> {
+): Promise<readonly Target[] | undefined> {
   if (typeof to === "string") return undefined;
   if ("offsets" in to) return to.offsets;
   if ("undo" in to) return offsetsBeforeSeek(groupId, await readOffsetHistory(context, groupId, signal));
@@ -260,24 +287,19 @@ async function positionOffsets(
   ranges: readonly PartitionRange[],
   signal: AbortSignal | undefined,
 ): Promise<readonly SeekOffset[]> {
-  if (typeof to === "object" && "offset" in to) return ranges.map((range) => ({ ...range, offset: to.offset }));
+  if (isTarget(to, "offset")) return ranges.map((range) => ({ ...range, offset: to.offset }));
   if (to === "earliest") return ranges.map((range) => ({ ...range, offset: range.start }));
   // Past the first record of an open transaction, the group would get only a part of it.
-  const ends = await listPositions(
-    context,
-    ranges.map((range) => ({ ...range, position: "latest", isolation: "read-committed" })),
-    signal,
-  );
+  const list = (position: "latest" | { readonly timestamp: number }) =>
+    listPositions(
+      context,
+      ranges.map((range) => ({ ...range, position, isolation: "read-committed" })),
+      signal,
+    );
+  const ends = await list("latest");
   // The ends are read before this search, so falling back to them skips no newer record.
-  const found =
-    typeof to === "object" && "timestamp" in to
-      ? await listPositions(
-          context,
-          ranges.map((range) => ({ ...range, position: to, isolation: "read-committed" })),
-          signal,
-        )
-      : [];
-  const isFuture = typeof to === "object" && "timestamp" in to && to.timestamp > context.ports.clock.wallMs();
+  const found = isTarget(to, "timestamp") ? await list(to) : [];
+  const isFuture = isTarget(to, "timestamp") && to.timestamp > context.ports.clock.wallMs();
   if (isFuture && found.every(({ offset }) => offset === undefined)) throw futureTime();
   return ranges.map((range, at) => ({ ...range, offset: found[at]?.offset ?? Math.min(ends[at]!.offset!, range.end) }));
 }

@@ -30,6 +30,13 @@ export type SeekTarget =
   | { readonly group: string }
   | { readonly offsets: readonly SeekOffset[] };
 
+export function isTarget<Key extends string>(
+  to: SeekTarget,
+  key: Key,
+): to is Extract<SeekTarget, Record<Key, unknown>> {
+  return typeof to === "object" && key in to;
+}
+
 /**
  * Checks that a seek target is well formed.
  * @throws {ClusterError} INVALID_CONFIG

@@ -69,13 +69,9 @@ export function seekRoute(app: App, { gateway }: AppContext): void {
     const to =
       typeof body.to === "string" ? parsePlace("to", body.to, gateway.ports.clock.wallMs()) : (body.to as SeekTarget);
     const { groups } = (await caller.client()).admin;
-    const plan = await groups.planSeek(params.group, to, {
-      topics: body.topics,
-      partitions: body.partitions,
-      skipUnread: body.skipUnread,
-      signal,
-    });
-    if (!body.dryRun) await groups.applySeek(plan, { signal });
+    const { topics, skipUnread, dryRun } = body;
+    const plan = await groups.planSeek(params.group, to, { topics, partitions: body.partitions, skipUnread, signal });
+    if (!dryRun) await groups.applySeek(plan, { signal });
     const partitions = plan.partitions.map(
       ({ topic, partition, start, end, committed = null, requested, offset, rereads, skips }) => ({
         topic,
@@ -90,13 +86,6 @@ export function seekRoute(app: App, { gateway }: AppContext): void {
       }),
     );
     const { groupId, isNewGroup, memberCount, warnings } = plan;
-    return {
-      groupId,
-      isNewGroup,
-      memberCount,
-      applied: !body.dryRun,
-      partitions,
-      ...(warnings && { warnings: [...warnings] }),
-    };
+    return { groupId, isNewGroup, memberCount, applied: !dryRun, partitions, warnings };
   });
 }

@@ -110,12 +110,13 @@ function commitEntry(
   context: DecisionContext,
 ): HistoryEntry | undefined {
   let isProgress = false;
-  // A member's own seek, or a Kafka tool's, shows only in that the offset goes back.
+  // A member's own seek, or a Kafka tool's, shows only in that the offset goes back, or in that it ends a repair.
   const moves = changes.filter(({ topicName, partition, value, move }) => {
     const stored = group.offsets.get(topicName, partition);
     if (value === undefined) return stored !== undefined && context.topics.get(stored.id.topicId) !== undefined;
     isProgress ||= value.offset !== stored?.offset || value.metadata !== stored.metadata;
-    return move !== undefined || (stored?.id.topicId === value.topicId && value.offset < stored.offset);
+    const endsRepair = value.repairId === undefined && group.repairs.has(offsetKey(topicName, partition));
+    return move !== undefined || endsRepair || (stored?.id.topicId === value.topicId && value.offset < stored.offset);
   });
   const newest = group.offsetHistory?.newest;
   const isDue = isProgress && (newest === undefined || Math.abs(context.nowMs - newest.timeMs) >= intervalMs);
@@ -141,10 +142,12 @@ function entryOf(
     rows.set(offsetKey(topicName, id.partition), { ...id, offset, before: offset, from: undefined, until });
     sinceMs = Math.max(sinceMs, commitTimeMs);
   }
-  for (const { topicName, partition, value } of moves) {
+  for (const { topicName, partition, value, move } of moves) {
     const key = offsetKey(topicName, partition);
     const row = rows.get(key) ?? { topicId: value!.topicId, partition, before: -1, from: undefined, until: 0 };
-    rows.set(key, { ...row, offset: clamped(value?.offset) });
+    const offset = clamped(value?.offset);
+    // A client may have handled the records that its commit passes.
+    rows.set(key, { ...row, offset, until: move === undefined ? Math.max(row.until, offset) : row.until });
   }
   if (moves.length > 0 || rows.size === 0) sinceMs = nowMs;
   const sequence = (group.offsetHistory?.newest?.sequence ?? 0) + 1;

@@ -10,7 +10,7 @@ import { plural } from "../text/format.ts";
 import { Segmented, SelectField, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Card } from "../ui/page.tsx";
-import { Empty, Notice } from "../ui/states.tsx";
+import { Empty, Notes, Notice } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 import { withZone } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
@@ -115,6 +115,7 @@ export function ResetOffsets({
           <Table columns={columns} rows={seek.partitions} empty={<Empty title="No offsets to reset" />} />
         </Card>
       )}
+      <Notes notes={seek?.warnings ?? []} />
       {seek && seek.memberCount > 0 && (
         <Notice tone="warn">The group has {plural(seek.memberCount, "member")}. Stop its consumers first.</Notice>
       )}
