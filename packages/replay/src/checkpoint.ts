@@ -3,8 +3,7 @@
 
 import type { Varve } from "@varve/client";
 import { byteLengthOf } from "@varve/runtime";
-import { type Directory, openExisting, openOrCreate, writeAt } from "./context.ts";
-import type { RejectedRecord, UnsentRecords } from "./deliveries.ts";
+import { type Directory, openExisting, openOrCreate, type ReplayPorts, writeAt } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { cleanUpExchange, exchange } from "./exchange.ts";
 import { Hash } from "./hash.ts";
@@ -24,7 +23,40 @@ export interface ReplayCounts {
   expired: number;
 }
 
-export interface Checkpoint {
+/** A record that a URL has rejected, and that the replay has set aside. It stays in the source topic. */
+export interface RejectedRecord {
+  readonly partition: number;
+  readonly offset: number;
+  /** The HTTP status of the last attempt. */
+  readonly status: number;
+}
+
+/** A partition's progress beyond its first unsent record. Below `readUntil`, only `offsets` are left to send. */
+export interface UnsentRecords {
+  readonly partition: number;
+  readonly readUntil: number;
+  readonly offsets: readonly number[];
+}
+
+/** How far a replay has got, after the records that it has given to its sink. */
+export interface Progress {
+  /** The source offsets to replay, as the first run has fixed them. */
+  readonly range: TopicRange;
+  /** The offsets that are left to read. */
+  readonly remaining: readonly PartitionRange[];
+  /** The progress beyond the start of `remaining`, where records have finished out of order. */
+  readonly unsent?: readonly UnsentRecords[];
+  readonly rejected?: readonly RejectedRecord[];
+  readonly counts: ReplayCounts;
+  /** The warnings about the records that have been copied so far. A rerun and a verification repeat them. */
+  readonly warnings?: readonly string[] | undefined;
+}
+
+export function startOf(range: TopicRange): Progress {
+  return { range, remaining: range.partitions, counts: { written: 0, bytes: 0, filtered: 0, expired: 0 } };
+}
+
+export interface Checkpoint extends Progress {
   /**
    * Identifies the replay independently of its cluster, so that a restored or mirrored cluster finds it. Older
    * versions did not write it.
@@ -34,18 +66,8 @@ export interface Checkpoint {
   readonly selection?: Selection;
   readonly targetLabel?: string;
   readonly savedAtMs?: number;
-  /** The source offsets to replay, as the first run has fixed them. */
-  readonly range: TopicRange;
-  /** The offsets that are left to read after the records in `step`. */
-  readonly remaining: readonly PartitionRange[];
-  /** The progress beyond the start of `remaining`, where records have finished out of order. */
-  readonly unsent?: readonly UnsentRecords[];
-  readonly rejected?: readonly RejectedRecord[];
-  readonly counts: ReplayCounts;
   readonly isFinished: boolean;
-  /** The warnings about the records that have been copied so far. A rerun and a verification repeat them. */
-  readonly warnings?: readonly string[] | undefined;
-  /** The last group of records that was prepared for the target. The target may hold all, part or none of it. */
+  /** The last step that was prepared for the target. The target may hold all, part or none of it. */
   readonly step: Step;
 }
 
@@ -134,25 +156,15 @@ export async function saveCheckpoint(varve: Varve, directory: Directory, checkpo
 }
 
 /**
- * Reads a replay's checkpoint, if the directory has one.
- * @param path names the directory in errors.
+ * Reads the checkpoint in a directory, if both exist.
+ * @param varve verifies the step's chunks. A caller that needs none of them may leave it out.
  * @throws {ReplayError} "stale" if it is unusable.
  */
-export function loadCheckpoint(varve: Varve, directory: Directory, path: string): Promise<Checkpoint | undefined> {
-  return load(directory, path, (bytes, crc) => varve.raw.ports.compression.crc32c(bytes) === crc);
-}
-
-/** Like `loadCheckpoint`, for a caller that needs none of the checkpoint's records. */
-export function loadProgress(directory: Directory, path: string): Promise<Omit<Checkpoint, "step"> | undefined> {
-  return load(directory, path, () => true);
-}
-
-type ChunkCheck = (chunk: Uint8Array, crc: number) => boolean;
-
-async function load(directory: Directory, path: string, isIntact: ChunkCheck): Promise<Checkpoint | undefined> {
+export async function loadCheckpoint(ports: ReplayPorts, path: string, varve?: Varve): Promise<Checkpoint | undefined> {
+  const directory = ports.findDirectory(path);
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await readCheckpoint(directory, path, isIntact);
+      return directory && (await readCheckpoint(directory, path, varve));
     } catch (error) {
       // A plan holds no lock, so a running replay may replace and overwrite the file while it is read.
       if (!(error instanceof ReplayError) || attempt === loadAttemptsMax) throw error;
@@ -160,11 +172,7 @@ async function load(directory: Directory, path: string, isIntact: ChunkCheck): P
   }
 }
 
-async function readCheckpoint(
-  directory: Directory,
-  path: string,
-  isIntact: ChunkCheck,
-): Promise<Checkpoint | undefined> {
+async function readCheckpoint(directory: Directory, path: string, varve?: Varve): Promise<Checkpoint | undefined> {
   const file = await openExisting(directory, fileName, "read");
   if (file === undefined) return undefined;
   const bytes = new Uint8Array(file.size);
@@ -178,11 +186,9 @@ async function readCheckpoint(
   const chunks = entries.map(({ length, crc }) => {
     const chunk = bytes.subarray(position, position + length);
     position += length;
-    if (!isIntact(chunk, crc)) throw unusable("is corrupt");
+    if (varve !== undefined && varve.raw.ports.compression.crc32c(chunk) !== crc) throw unusable("is corrupt");
     return chunk;
   });
-  const step = { state: target, chunks };
-  if (reducedFrom === undefined)
-    return { ...rest, range: { ...rest.range, topic: timedFrom ?? rest.range.topic }, step };
-  return { ...rest, range: { ...rest.range, topic: reducedFrom }, step: { ...step, needsSource: true } };
+  const range = { ...rest.range, topic: reducedFrom ?? timedFrom ?? rest.range.topic };
+  return { ...rest, range, step: { state: target, chunks, needsSource: reducedFrom !== undefined } };
 }

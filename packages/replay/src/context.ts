@@ -74,21 +74,3 @@ export function writeAt(file: DiskFile, bytes: Uint8Array, position: number): vo
   for (let at = 0; at < bytes.length; at += syncWriteBytesMax)
     file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), position + at);
 }
-
-/** Runs `work` with a signal that also aborts, with `timeoutError()`, after `timeoutMs`. */
-export async function withTimeout<T>(
-  { varve, signal }: Context,
-  timeoutMs: number,
-  timeoutError: () => Error,
-  work: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  signal.throwIfAborted();
-  const call = new AbortController();
-  const forward = () => call.abort(signal.reason);
-  const timer = varve.raw.ports.clock.setTimer(timeoutMs, () => call.abort(timeoutError()));
-  signal.addEventListener("abort", forward);
-  return work(call.signal).finally(() => {
-    signal.removeEventListener("abort", forward);
-    timer.cancel();
-  });
-}

@@ -2,34 +2,16 @@
 // lists those that are unsent, and a resume repeats no other.
 
 import type { ConsumerRecord } from "@varve/client";
+import type { Progress, RejectedRecord, UnsentRecords } from "./checkpoint.ts";
 import { Hash } from "./hash.ts";
 import { copyOf, memoryOf } from "./merge-input.ts";
 import type { PartitionRange } from "./range.ts";
 import { type ConcurrentDelivery, RecordRejection, type Sink } from "./targets/target.ts";
 
-/** A record that a URL has rejected, and that the replay has set aside. It stays in the source topic. */
-export interface RejectedRecord {
-  readonly partition: number;
-  readonly offset: number;
-  /** The HTTP status of the last attempt. */
-  readonly status: number;
-}
-
-/** A partition's progress beyond its first unsent record. Below `readUntil`, only `offsets` are left to send. */
-export interface UnsentRecords {
-  readonly partition: number;
-  readonly readUntil: number;
-  readonly offsets: readonly number[];
-}
-
 interface DeliveriesOptions extends ConcurrentDelivery {
   readonly sink: Sink;
   /** Whether records may wait here. Those of a paced replay may not, since they would leave in a burst. */
   readonly readsAhead: boolean;
-  /** What the checkpoint of an earlier run lists. */
-  readonly unsent: readonly UnsentRecords[];
-  /** The records that all runs have set aside, to which this one adds. */
-  readonly rejected: RejectedRecord[];
   readonly onDelivered: (record: ConsumerRecord) => void;
 }
 
@@ -40,6 +22,8 @@ const pendingBytesMax = 8 * 1024 * 1024;
 export class Deliveries {
   readonly #options: DeliveriesOptions;
   readonly #resumed: ReadonlyMap<number, UnsentRecords>;
+  /** The records that all runs have set aside. */
+  readonly #rejected: RejectedRecord[];
   /** The lane of each record that is waiting, in flight or has failed, in the order of reading. */
   readonly #pending = new Map<ConsumerRecord, number>();
   #pendingBytes = 0;
@@ -49,9 +33,10 @@ export class Deliveries {
   #failure: { readonly error: unknown } | undefined;
   #onSettled: (() => void) | undefined;
 
-  constructor(options: DeliveriesOptions) {
+  constructor({ unsent = [], rejected = [] }: Progress, options: DeliveriesOptions) {
     this.#options = options;
-    this.#resumed = new Map(options.unsent.map((each) => [each.partition, each]));
+    this.#resumed = new Map(unsent.map((each) => [each.partition, each]));
+    this.#rejected = [...rejected];
   }
 
   get isEmpty(): boolean {
@@ -94,7 +79,7 @@ export class Deliveries {
    * Returns the progress for a checkpoint.
    * @param unread the offsets that this run has yet to read.
    */
-  progress(unread: readonly PartitionRange[]): { remaining: PartitionRange[]; unsent: UnsentRecords[] } {
+  progress(unread: readonly PartitionRange[]): Pick<Progress, "remaining" | "unsent" | "rejected"> {
     const pending = Map.groupBy(this.#pending.keys(), ({ partition }) => partition);
     const unsent: UnsentRecords[] = [];
     const remaining = unread.map((range) => {
@@ -106,7 +91,7 @@ export class Deliveries {
       if (from < readUntil) unsent.push({ partition, readUntil, offsets });
       return { ...range, from };
     });
-    return { remaining, unsent };
+    return { remaining, unsent, rejected: [...this.#rejected] };
   }
 
   #nextSettled(): Promise<void> {
@@ -135,10 +120,9 @@ export class Deliveries {
       this.#options.onDelivered(record);
       this.#remove(record);
     } catch (error) {
-      const { rejected, skipRejected } = this.#options;
       const { cause } = Object(error) as Error;
-      if (cause instanceof RecordRejection && rejected.length < skipRejected) {
-        rejected.push({ partition: record.partition, offset: record.offset, status: cause.status });
+      if (cause instanceof RecordRejection && this.#rejected.length < this.#options.skipRejected) {
+        this.#rejected.push({ partition: record.partition, offset: record.offset, status: cause.status });
         this.#remove(record);
       } else this.#failure ??= { error };
     }

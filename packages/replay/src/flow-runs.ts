@@ -7,10 +7,7 @@ import { flowNodeOf, orphanedHeaders } from "@varve/record";
 import { copyOf, memoryOf } from "./merge-input.ts";
 import { withHeaders } from "./redriven.ts";
 
-/**
- * The most bytes that a replay collects of one flow (a tree of dependent jobs). The SDK writes a flow of at most 1
- * MB.
- */
+/** The most bytes that a replay collects of one flow. The SDK writes a flow of at most 1 MB. */
 const runBytesMax = 4 * 1024 * 1024;
 
 interface Run {
@@ -25,7 +22,7 @@ export interface EndedRun {
 }
 
 export class FlowRuns {
-  /** By source partition, the jobs collected so far of its current flow (a tree of dependent jobs). */
+  /** By source partition, the jobs collected so far of its current flow. */
   readonly #runs = new Map<number, Run>();
 
   /** The offset of the first collected job of the partition's current flow, if there is one. */
@@ -46,7 +43,7 @@ export class FlowRuns {
   }
 
   /**
-   * Keeps a copy of a record if it is a job in a flow (a tree of dependent jobs).
+   * Keeps a copy of a record if it is a job in a flow.
    * @returns false for any other record.
    */
   hold(record: ConsumerRecord): boolean {

@@ -1,8 +1,7 @@
 // Finds the range with which a finished replay goes on, so that repeating an open-ended command sends what is new.
 
 import { isPartitionOffsets } from "@varve/model";
-import { rangeOfPlan } from "./planned-range.ts";
-import { logBounds, offsetCount, resolveRange, type TopicRange } from "./range.ts";
+import { offsetCount, offsetsAfter, resolveRange, type TopicRange } from "./range.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource } from "./source-loss.ts";
 
@@ -11,8 +10,12 @@ import { checkSource } from "./source-loss.ts";
  * new offsets. With a plan, it returns only the plan's own range, if that is such a range.
  * @throws {ReplayError} "stale" if the source has lost part of the finished range.
  */
-export async function followingRange(replay: Replay, finished: TopicRange): Promise<TopicRange | undefined> {
-  const { varve, spec, specId, source } = replay;
+export async function followingRange(
+  replay: Replay,
+  finished: TopicRange,
+  planned: TopicRange | undefined,
+): Promise<TopicRange | undefined> {
+  const { varve, spec, source } = replay;
   const { topic, until = "latest", handledBy, to } = spec;
   // A replay into its source would take its own copies for new records.
   const isIntoSource = "topic" in to && to.topic === topic;
@@ -20,16 +23,15 @@ export async function followingRange(replay: Replay, finished: TopicRange): Prom
   if ("group" in to) return undefined;
   if ((until !== "latest" && until !== "end") || handledBy !== undefined || isIntoSource) return undefined;
   const ends = new Map(finished.partitions.map(({ partition, until }) => [partition, until]));
-  if (spec.plan !== undefined) {
-    const planned = rangeOfPlan(spec.plan, specId, source);
+  if (planned !== undefined) {
     const follows = planned.partitions.every(({ partition, from }) => from === (ends.get(partition) ?? 0));
-    return follows && spec.plan.status === "new" && offsetCount(planned.partitions) > 0 ? planned : undefined;
+    return follows && spec.plan!.status === "new" && offsetCount(planned.partitions) > 0 ? planned : undefined;
   }
   const isWholeTopic = spec.partitions === undefined && !isPartitionOffsets(spec.from);
   const partitions = [...(isWholeTopic ? source.partitions : ends).keys()];
-  const logEnds = await logBounds(replay, topic, "latest", partitions, spec.isolation ?? "read-committed");
-  if (partitions.every((partition, at) => logEnds[at]! <= (ends.get(partition) ?? 0))) return undefined;
+  const replayed = partitions.map((partition) => ({ partition, until: ends.get(partition) ?? 0 }));
+  if ((await offsetsAfter(replay, topic, replayed, spec.isolation ?? "read-committed")).length === 0) return undefined;
   await checkSource(replay, finished, finished.partitions);
-  const offsets = Object.fromEntries(partitions.map((partition) => [partition, ends.get(partition) ?? 0]));
+  const offsets = Object.fromEntries(replayed.map(({ partition, until }) => [partition, until]));
   return resolveRange(replay, { ...spec, from: { offsets } }, source, varve.raw.ports.clock.wallMs());
 }

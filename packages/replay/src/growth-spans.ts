@@ -3,13 +3,12 @@
 
 import type { Growth } from "@varve/model";
 import type { Context } from "./context.ts";
-import { offsetCount, type TopicRange } from "./range.ts";
+import { type LogRange, nonEmpty, offsetCount, type TopicRange } from "./range.ts";
 
 /** Returns the parts of a range that were written under one partition count, oldest first, without empty ones. */
-export async function growthSpans(context: Context, range: TopicRange): Promise<TopicRange[]> {
-  const isSpread = range.partitions.filter(({ from, until }) => from < until).length > 1;
-  const growths = isSpread ? await growthsOf(context, range) : [];
-  const spans: TopicRange[] = [];
+export async function growthSpans(context: Context, range: LogRange): Promise<LogRange[]> {
+  const growths = nonEmpty(range.partitions).length > 1 ? await growthsOf(context, range) : [];
+  const spans: LogRange[] = [];
   let rest = range.partitions;
   for (const { points } of growths) {
     const partitions = rest.map(({ partition, from, until }) => {
@@ -28,6 +27,6 @@ export async function precedesGrowth(context: Context, range: TopicRange): Promi
   return range.partitions.some(({ partition, from, until }) => from < Math.min(until, points[partition] ?? 0));
 }
 
-async function growthsOf({ varve, signal }: Context, { topic }: TopicRange): Promise<readonly Growth[]> {
+async function growthsOf({ varve, signal }: Context, { topic }: LogRange): Promise<readonly Growth[]> {
   return (await varve.admin.describeTopic(topic, { signal })).growths ?? [];
 }

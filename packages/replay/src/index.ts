@@ -1,9 +1,7 @@
 // Replays and compares ranges of topics. See docs/replay.md.
 
-export type { ReplayCounts } from "./checkpoint.ts";
+export type { RejectedRecord, ReplayCounts } from "./checkpoint.ts";
 export type { ReplayOptions, ReplayPorts } from "./context.ts";
-export type { ReplayProgress } from "./copy-loop.ts";
-export type { RejectedRecord } from "./deliveries.ts";
 export { type DiffOptions, diffTopics } from "./diff/compare.ts";
 export type { Difference, DiffReport, FieldDifference, RecordLocation } from "./diff/report.ts";
 export { ReplayError, type ReplayErrorKind } from "./error.ts";
@@ -16,5 +14,6 @@ export type { RepairCounts } from "./repair/scan.ts";
 export { type ReplayResult, type RunOptions, runReplay } from "./run.ts";
 export type { Bound, Selection } from "./selection.ts";
 export type { Handler, ReplaySpec, ReplayTarget } from "./spec.ts";
+export type { ReplayProgress } from "./step-writer.ts";
 export type { TypedReplaySpec, TypedSelection } from "./typed.ts";
 export { verifyReplay } from "./verify.ts";

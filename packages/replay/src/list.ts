@@ -1,9 +1,8 @@
 // Lists the replays of a state directory from their checkpoints. It needs no cluster.
 
 import { DiskError } from "@varve/runtime";
-import { loadProgress, type ReplayCounts } from "./checkpoint.ts";
+import { loadCheckpoint, type RejectedRecord, type ReplayCounts } from "./checkpoint.ts";
 import type { ReplayOptions } from "./context.ts";
-import type { RejectedRecord } from "./deliveries.ts";
 import { ReplayError } from "./error.ts";
 import { nodePorts } from "./node/ports.ts";
 import type { Selection } from "./selection.ts";
@@ -39,8 +38,7 @@ export async function listReplays(
     signal?.throwIfAborted();
     const checkpoint = `${stateDirectory}/${name}`;
     try {
-      const directory = ports.findDirectory(checkpoint);
-      const saved = directory && (await loadProgress(directory, checkpoint));
+      const saved = await loadCheckpoint(ports, checkpoint);
       if (saved === undefined) continue;
       const { selection, targetLabel: target, savedAtMs, rejected = [], warnings = [] } = saved;
       const status = saved.isFinished ? "finished" : "unfinished";

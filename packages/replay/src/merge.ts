@@ -7,7 +7,7 @@ import { batchSize, recordsBytesBound } from "@varve/record";
 import type { Context } from "./context.ts";
 import { growthSpans } from "./growth-spans.ts";
 import { MergeInput, memoryOf } from "./merge-input.ts";
-import type { TopicRange } from "./range.ts";
+import type { LogRange } from "./range.ts";
 import { checkTopicId, consume, endsOf, type Slice, take } from "./reader.ts";
 
 const mergeBytes = 64 * 1024 * 1024;
@@ -27,13 +27,13 @@ const runBytesMax = 128 * 1024;
  */
 export async function* readByTimestamp(
   context: Context,
-  range: TopicRange,
+  range: LogRange,
   bytesMax: number = mergeBytes,
 ): AsyncGenerator<Slice> {
   for (const span of await growthSpans(context, range)) yield* mergeSpan(context, span, bytesMax);
 }
 
-async function* mergeSpan(context: Context, range: TopicRange, bytesMax: number): AsyncGenerator<Slice> {
+async function* mergeSpan(context: Context, range: LogRange, bytesMax: number): AsyncGenerator<Slice> {
   const heap = [...endsOf(range)].map(([partition, until]) => new MergeInput(partition, until));
   await using fetcher = new MergeFetcher(context, range, heap, bytesMax);
   await fetcher.start();
@@ -80,7 +80,7 @@ function siftDown(heap: MergeInput[]): void {
 /** Fetches records for a merge by timestamp, within its memory limit. Between calls, all partitions are paused. */
 class MergeFetcher implements AsyncDisposable {
   readonly #context: Context;
-  readonly #range: TopicRange;
+  readonly #range: LogRange;
   readonly #consumer: Consumer;
   readonly #bytesMax: number;
   readonly #trimmedBytesMax: number;
@@ -93,7 +93,7 @@ class MergeFetcher implements AsyncDisposable {
    */
   #overflow: MergeInput | undefined;
 
-  constructor(context: Context, range: TopicRange, inputs: readonly MergeInput[], bytesMax: number) {
+  constructor(context: Context, range: LogRange, inputs: readonly MergeInput[], bytesMax: number) {
     this.#context = context;
     this.#range = range;
     this.#bytesMax = bytesMax;

@@ -2,8 +2,10 @@
 // an HTTP request, so nothing in it is trusted.
 
 import type { TopicDescription } from "@varve/client";
+import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import type { PartitionRange, TopicRange } from "./range.ts";
+import { checkSource } from "./source-loss.ts";
 
 /** What a run takes from a `ReplayPlan`. It survives `JSON.stringify`. */
 export interface PlannedRange {
@@ -30,7 +32,7 @@ export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescrip
   if (typeof plan?.id !== "string" || typeof plan.resolved?.topicId !== "string") throw malformed;
   if (!["new", "unfinished", "finished"].includes(plan.status)) throw malformed;
   if (plan.id !== id) throw new ReplayError("invalid", "the plan was made for another source, range, filter or target");
-  const { topicId, partitionCount, withheld, timeRange } = plan.resolved;
+  const { topicId, partitionCount, withheld, timeRange, eras = {}, isolation = "read-committed" } = plan.resolved;
   if (topicId !== source.topicId)
     throw new ReplayError(
       "outdated-plan",
@@ -43,6 +45,7 @@ export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescrip
   const hasCount = Number.isInteger(partitionCount) && partitionCount <= source.partitions.length;
   if (!hasCount || !areValid(plan.partitions) || (withheld !== undefined && !areValid(withheld))) throw malformed;
   if (timeRange !== undefined && ![timeRange?.fromMs, timeRange?.untilMs].every(Number.isSafeInteger)) throw malformed;
+  if (Object(eras) !== eras || !["read-committed", "read-uncommitted"].includes(isolation)) throw malformed;
   const partitions = plan.partitions.map(({ partition, from, until }) => ({ partition, from, until }));
   return { ...plan.resolved, topic: source.name, partitions };
 }
@@ -73,4 +76,16 @@ export function checkProgress({ status }: PlannedRange, planned: TopicRange, sav
     ]);
   if (saved !== undefined && textOf(saved) !== textOf(planned))
     throw new ReplayError("stale", "an earlier run of this replay has fixed another range than the plan's");
+}
+
+/**
+ * Checks that the source still has the records of a plan's range.
+ * @throws {ReplayError} "outdated-plan"
+ */
+export async function checkPlannedSource(context: Context, planned: TopicRange): Promise<void> {
+  await checkSource(context, planned, planned.partitions).catch((cause: unknown) => {
+    if (!(cause instanceof ReplayError)) throw cause;
+    const message = `${planned.topic} has lost records of the plan's range, as after a forced promotion or a restore`;
+    throw new ReplayError("outdated-plan", message, { cause });
+  });
 }

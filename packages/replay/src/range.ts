@@ -23,22 +23,24 @@ export interface PartitionRange {
   readonly until: number;
 }
 
-export interface TopicRange {
+/** Offsets to read from a topic. */
+export interface LogRange {
   readonly topic: string;
   readonly topicId: TopicId;
+  readonly partitions: readonly PartitionRange[];
+  /** Which transactional records are read. Default "read-committed". */
+  readonly isolation?: Isolation | undefined;
+}
+
+/** A selection's bounds, resolved to offsets. */
+export interface TopicRange extends LogRange {
   /** The number of partitions of the whole topic, whether selected or not. */
   readonly partitionCount: number;
-  readonly partitions: readonly PartitionRange[];
   /** Set if both bounds were times. Only the records of this time range are selected: see `isSelected`. */
   readonly timeRange?: TimeRange | undefined;
   /** With a `timeRange`: where each of `partitions` ended when the range was resolved. */
   readonly logEnds?: readonly number[] | undefined;
-  /** Which transactional records are read. Default "read-committed". */
-  readonly isolation?: Isolation | undefined;
-  /**
-   * By partition, the era of the range's last batch when the replay fixed the range. An era is a span of leader
-   * epochs between mirror failovers or restores.
-   */
+  /** By partition, the era (see `eraOf`) of the range's last batch when the replay fixed the range. */
   readonly eras?: Readonly<Record<number, number>>;
   /** The selected offsets that the range leaves out because they lay behind an open transaction, if any. */
   readonly withheld?: readonly PartitionRange[] | undefined;
@@ -46,14 +48,25 @@ export interface TopicRange {
   readonly resolvedAtMs?: number;
 }
 
-const listedPartitionsMax = 8;
+const listedItemsMax = 8;
+
+/** Joins the first items of a list for a message, and counts the others. */
+export function listFirst<Item>(items: readonly Item[], format: (item: Item) => string): string {
+  const more = items.length > listedItemsMax ? ` and ${items.length - listedItemsMax} more` : "";
+  return items.slice(0, listedItemsMax).map(format).join(", ") + more;
+}
 
 /** Formats the start offsets of partition ranges for a message, such as "orders-0 from offset 7". */
 export function listStarts(topic: string, ranges: readonly PartitionRange[]): string {
-  const listed = ranges
-    .slice(0, listedPartitionsMax)
-    .map(({ partition, from }) => `${topic}-${partition} from offset ${from}`);
-  return listed.join(", ") + (ranges.length > listed.length ? ` and ${ranges.length - listed.length} more` : "");
+  return listFirst(ranges, ({ partition, from }) => `${topic}-${partition} from offset ${from}`);
+}
+
+export function nonEmpty(partitions: readonly PartitionRange[]): PartitionRange[] {
+  return partitions.filter(({ from, until }) => from < until);
+}
+
+export function indexesOf(partitions: readonly { readonly partition: number }[]): number[] {
+  return partitions.map(({ partition }) => partition);
 }
 
 export function offsetCount(partitions: readonly PartitionRange[]): number {
@@ -69,6 +82,17 @@ export async function logBounds(
   isolation: Isolation = "read-uncommitted",
 ): Promise<number[]> {
   return (await varve.admin.listOffsets(topic, end, { partitions, isolation, signal })).map(({ offset }) => offset!);
+}
+
+/** Returns the offsets from each partition's `until` to the end of its log, for the partitions that have any. */
+export async function offsetsAfter(
+  context: Context,
+  topic: string,
+  ranges: readonly Omit<PartitionRange, "from">[],
+  isolation?: Isolation,
+): Promise<PartitionRange[]> {
+  const ends = await logBounds(context, topic, "latest", indexesOf(ranges), isolation);
+  return nonEmpty(ranges.map(({ partition, until }, at) => ({ partition, from: until, until: ends[at]! })));
 }
 
 /**
@@ -146,13 +170,13 @@ async function findWithheld(
   bounds: Bounds,
 ): Promise<PartitionRange[] | undefined> {
   const [froms, untils] = await locateBounds(context, log, bounds);
-  const withheld = log.partitions
-    .map((partition, at) => ({
+  const withheld = nonEmpty(
+    log.partitions.map((partition, at) => ({
       partition,
       from: Math.max(froms[at]!, stableEnds[at]!),
       until: Math.min(untils[at]!, log.ends[at]!),
-    }))
-    .filter(({ from, until }) => from < until);
+    })),
+  );
   return withheld.length === 0 ? undefined : withheld;
 }
 
@@ -160,17 +184,12 @@ async function findWithheld(
  * Moves each partition's start past what retention has deleted.
  * @throws {ReplayError} "expired" if that skips anything and `maySkip` is not set.
  */
-export async function withoutExpired(
+export async function withoutExpired<Range extends LogRange>(
   context: Context,
-  range: TopicRange,
+  range: Range,
   maySkip: boolean | undefined,
-): Promise<TopicRange> {
-  const starts = await logBounds(
-    context,
-    range.topic,
-    "earliest",
-    range.partitions.map(({ partition }) => partition),
-  );
+): Promise<Range> {
+  const starts = await logBounds(context, range.topic, "earliest", indexesOf(range.partitions));
   const partitions = range.partitions.map(({ partition, from, until }, at) => {
     const start = Math.min(Math.max(from, starts[at]!), until);
     if (start === from || maySkip) return { partition, from: start, until };

@@ -2,10 +2,11 @@
 
 import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerRecord } from "@varve/client";
 import { batchSize, producerIdOf } from "@varve/record";
-import { type Context, withTimeout } from "./context.ts";
+import { withTimeout } from "@varve/runtime";
+import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { growthSpans } from "./growth-spans.ts";
-import type { TopicRange } from "./range.ts";
+import { type LogRange, nonEmpty } from "./range.ts";
 
 /** Consecutive records of one partition. */
 export interface Slice {
@@ -28,7 +29,7 @@ interface ReadOptions {
 
 export async function* readRange(
   context: Context,
-  range: TopicRange,
+  range: LogRange,
   { partitionMaxBytes, reusesBuffers }: ReadOptions = {},
 ): AsyncGenerator<FetchedSlice> {
   for (const span of await growthSpans(context, range)) {
@@ -40,26 +41,34 @@ export async function* readRange(
   }
 }
 
+/** Reads the record at an offset within the log. Undefined if there is none, as after compaction. */
+export async function readRecord(
+  context: Context,
+  log: Omit<LogRange, "partitions">,
+  { partition, offset }: { readonly partition: number; readonly offset: number },
+): Promise<ConsumerRecord | undefined> {
+  const partitions = [{ partition, from: offset, until: offset + 1 }];
+  for await (const { records } of readRange(context, { ...log, partitions }, { partitionMaxBytes: 1 }))
+    for (const record of records) if (record.offset === offset) return record;
+  return undefined;
+}
+
 /** The byte positions, in `bytes`, of the batches that one producer wrote. */
 export function* batchesOfProducer(bytes: Uint8Array, producerId: number): Generator<number> {
   for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) if (producerIdOf(bytes, at) === producerId) yield at;
 }
 
 /** End offsets of the partitions that have something to read. */
-export function endsOf({ partitions }: TopicRange): Map<number, number> {
-  return new Map(
-    partitions.filter(({ from, until }) => from < until).map(({ partition, until }) => [partition, until]),
-  );
+export function endsOf({ partitions }: LogRange): Map<number, number> {
+  return new Map(nonEmpty(partitions).map(({ partition, until }) => [partition, until]));
 }
 
 export function consume(
   { varve }: Context,
-  { topic, partitions, isolation }: TopicRange,
+  { topic, partitions, isolation }: LogRange,
   partitionMaxBytes?: number,
 ): Consumer {
-  const assignments = partitions.flatMap(({ partition, from, until }) =>
-    from < until ? { topic, partition, from: { offset: from } } : [],
-  );
+  const assignments = nonEmpty(partitions).map(({ partition, from }) => ({ topic, partition, from: { offset: from } }));
   // The range is already committed, so a long poll would only delay a resumed partition.
   return varve.consume(assignments, { isolation, partitionMaxBytes, maxWaitMs: 20, includeRedriven: true });
 }
@@ -68,7 +77,7 @@ export function consume(
  * Checks that the source topic has not been recreated. A started consumer detects that itself; this covers the
  * time before it started.
  */
-export async function checkTopicId(context: Context, range: TopicRange, consumer: Consumer): Promise<void> {
+export async function checkTopicId(context: Context, range: LogRange, consumer: Consumer): Promise<void> {
   await unlessStalled(context, range, (signal) => consumer.ready({ signal }));
   const { topicId } = await context.varve.admin.describeTopic(range.topic, { signal: context.signal });
   if (topicId !== range.topicId) throw new ReplayError("stale", `topic ${range.topic} was deleted and created again`);
@@ -77,7 +86,7 @@ export async function checkTopicId(context: Context, range: TopicRange, consumer
 /** Takes the next fetch, and removes its partition from `ends` if that completes it. */
 export async function take(
   context: Context,
-  range: TopicRange,
+  range: LogRange,
   consumer: Consumer,
   ends: Map<number, number>,
 ): Promise<FetchedSlice> {
@@ -97,15 +106,11 @@ export async function take(
 }
 
 function unlessStalled<T>(
-  context: Context,
-  { topic }: TopicRange,
+  { varve, signal }: Context,
+  range: LogRange,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const { requestTimeoutMs } = context.varve.raw;
-  const stalled = () =>
-    new ClusterError(
-      "REQUEST_TIMED_OUT",
-      `no records of ${topic} arrived for ${requestTimeoutMs} ms; \`varve cluster health\` may say why`,
-    );
-  return withTimeout(context, requestTimeoutMs, stalled, work);
+  const { requestTimeoutMs, ports } = varve.raw;
+  const stalled = `no records of ${range.topic} arrived for ${requestTimeoutMs} ms; \`varve cluster health\` may say why`;
+  return withTimeout(ports.clock, requestTimeoutMs, stalled, signal, work);
 }

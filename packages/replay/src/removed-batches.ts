@@ -10,7 +10,7 @@ import type { Checkpoint } from "./checkpoint.ts";
 import type { PartitionRange } from "./range.ts";
 import type { Replay } from "./replay.ts";
 import { isReduced, readFirstRecord } from "./targets/batch-origins.ts";
-import { expectedSequenceOf, findNextSequence } from "./targets/pending-batches.ts";
+import { expectedSequenceOf, findStored } from "./targets/pending-batches.ts";
 import type { Step, Target } from "./targets/target.ts";
 import type { BatchOrigin, TopicState } from "./targets/topic-state.ts";
 
@@ -99,7 +99,7 @@ async function send(replay: Replay, { range, step }: TopicCheckpoint, { partitio
 async function unstoredEntries(replay: Replay, saved: TopicCheckpoint, partition: number): Promise<readonly Entry[]> {
   const { to } = replay.spec;
   invariant("topic" in to, "a checkpoint omits records of a target that is not a topic");
-  const next = await findNextSequence(replay, to.topic, saved.step.state, partition);
+  const next = (await findStored(replay, to.topic, saved.step.state, [partition])).get(partition)?.sequence;
   return next === undefined ? entriesOf(saved, partition) : entriesFrom(entriesOf(saved, partition), next);
 }
 

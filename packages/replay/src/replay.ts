@@ -38,33 +38,18 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   if (spec.isolation !== undefined && spec.isolation !== "read-committed") identity.push(spec.isolation);
   if (spec.handledBy !== undefined) identity.push({ group: spec.handledBy });
   const idOf = (parts: readonly unknown[]) => new Hash().text(JSON.stringify(parts)).value.toString(16);
-  const replay = {
-    ...context,
-    repairSizeMax: options.repairSizeMax,
-    spec,
-    ports,
-    source,
-    filter,
-    target,
-    specId: idOf(identity),
-  };
-  return { ...replay, ...(await locateState(replay, idOf([clusterId, ...identity]))) };
+  const lookup = { ...context, spec, ports, source, target, specId: idOf(identity) };
+  const location = await locateState(lookup, idOf([clusterId, ...identity]));
+  return { ...lookup, ...location, filter, repairSizeMax: options.repairSizeMax };
 }
 
 /**
  * Loads a replay's checkpoint. A finished replay whose source or target has been deleted counts as never run.
  * @throws {ReplayError} "stale" for an unfinished one.
  */
-export async function findCheckpoint({
-  varve,
-  ports,
-  statePath,
-  source,
-  target,
-}: Replay): Promise<Checkpoint | undefined> {
-  if (statePath === undefined) return undefined;
-  const directory = ports.findDirectory(statePath);
-  const saved = directory && (await loadCheckpoint(varve, directory, statePath));
+export async function findCheckpoint(replay: Replay): Promise<Checkpoint | undefined> {
+  const { varve, ports, statePath, source, target } = replay;
+  const saved = statePath === undefined ? undefined : await loadCheckpoint(ports, statePath, varve);
   if (saved === undefined) return undefined;
   const isSourceGone = saved.range.topicId !== source.topicId;
   if (!isSourceGone && !(await target.isGone?.(saved.step))) return saved;

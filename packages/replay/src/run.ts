@@ -2,19 +2,27 @@
 
 import type { TopicRef, Varve } from "@varve/client";
 import { anySignal, DiskError, type DiskLock } from "@varve/runtime";
-import { type Checkpoint, type ReplayCounts, recoverDirectory, saveCheckpoint } from "./checkpoint.ts";
+import {
+  type Checkpoint,
+  type Progress,
+  type RejectedRecord,
+  type ReplayCounts,
+  recoverDirectory,
+  saveCheckpoint,
+  startOf,
+} from "./checkpoint.ts";
 import type { Directory, ReplayOptions } from "./context.ts";
-import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
-import type { RejectedRecord } from "./deliveries.ts";
+import { CopyLoop } from "./copy-loop.ts";
 import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
-import { prepare, type ReplayPlan, withRepeats } from "./plan.ts";
+import { prepare, type ReplayPlan, withFindings } from "./plan.ts";
 import { settleRemoved, type TopicCheckpoint } from "./removed-batches.ts";
 import { Repair } from "./repair/repair.ts";
 import { identifyReplay, type Replay } from "./replay.ts";
 import { withEras } from "./source-loss.ts";
-import type { ReplaySpec } from "./spec.ts";
+import { type ReplayProgress, StepWriter } from "./step-writer.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
+import { compactionWarnings, rejectionWarnings } from "./warnings.ts";
 
 export interface RunOptions extends ReplayOptions {
   /** Called once with the replay's plan, before the target is changed. */
@@ -49,15 +57,9 @@ export interface ReplayResult extends Readonly<ReplayCounts> {
  * finished, it sends the newer records if the spec has no `until`, and otherwise nothing.
  * @throws {ReplayError | ClusterError} or the signal's reason.
  */
-export function runReplay<T extends TopicRef>(
-  varve: Varve,
-  spec: TypedReplaySpec<T>,
-  options?: RunOptions,
-): Promise<ReplayResult>;
-export function runReplay(varve: Varve, spec: ReplaySpec, options?: RunOptions): Promise<ReplayResult>;
 export async function runReplay<T extends TopicRef>(
   varve: Varve,
-  given: ReplaySpec | TypedReplaySpec<T>,
+  given: TypedReplaySpec<T>,
   options: RunOptions = {},
 ): Promise<ReplayResult> {
   const spec = untypedSpec(given);
@@ -77,34 +79,35 @@ export async function runReplay<T extends TopicRef>(
   }
   const { plan: prepared, range, saved: found, isRebuilt } = await prepare(replay);
   const repair = "group" in spec.to ? await Repair.prepare(replay, range, found?.step.state) : undefined;
-  const plan = repair === undefined ? prepared : withRepeats(replay, prepared, repair);
+  const plan = repair === undefined ? prepared : withFindings(replay, prepared, { repeats: repair.counts });
   options.onPlan?.(plan);
   const saved = isRebuilt ? await completeCheckpoint(replay, directory!, found as TopicCheckpoint) : found;
-  const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
-  const rejected = [...(saved?.rejected ?? [])];
-  const warnings = [...(plan.warnings ?? [])];
+  let progress = saved ?? startOf(range);
   if (plan.status !== "finished" && repair !== undefined) {
-    Object.assign(counts, await repair.run(directory, options.onProgress));
+    progress = { ...progress, counts: await repair.run(directory, options.onProgress) };
   } else if (plan.status !== "finished") {
-    const frozen = range.eras === undefined ? await withEras(replay, range) : range;
+    const start = { ...progress, range: await withEras(replay, range) };
     const sink = await target.open(range, saved?.step);
     await using _close = { [Symbol.asyncDispose]: async () => sink.close?.() };
-    const remaining = saved?.remaining ?? range.partitions;
-    const loop = new CopyLoop(replay, {
-      range: frozen,
-      remaining,
-      counts,
-      rejected,
-      unsent: saved?.unsent ?? [],
-      sink,
-      directory,
-      failure,
-      warnings: saved?.warnings ?? [],
-      onProgress: options.onProgress,
-    });
-    warnings.push(...(await loop.run()).filter((warning) => !warnings.includes(warning)));
+    const steps = new StepWriter(replay, sink, { directory, failure, onProgress: options.onProgress });
+    progress = await finish(replay, await new CopyLoop(replay, start, steps).run(), steps);
   }
+  const { counts, rejected = [] } = progress;
+  const warnings = [...new Set([...(plan.warnings ?? []), ...(progress.warnings ?? [])])];
   return { ...counts, plan, rejected, filterFailures: filter?.failures, filterWarning: filter?.warning(), warnings };
+}
+
+/** Checks a replay that has copied its whole range, and saves it as finished, with its last warnings. */
+async function finish(replay: Replay, copied: Progress, steps: StepWriter): Promise<Progress> {
+  await replay.target.checkWritten?.(steps.sink.seal(), false);
+  const warnings = [
+    ...(copied.warnings ?? []),
+    ...(await compactionWarnings(replay, copied)),
+    ...((await steps.sink.finalWarnings?.(copied.range)) ?? []),
+    ...rejectionWarnings(copied),
+  ];
+  await steps.flush({ ...copied, warnings }, true);
+  return { ...copied, warnings };
 }
 
 /** Replaces a checkpoint that omits records by one that holds every pending batch whole. */

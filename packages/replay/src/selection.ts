@@ -1,7 +1,7 @@
 // Which records a replay or a comparison reads.
 
 import type { Isolation, LogPlaceInput, Topic } from "@varve/client";
-import type { PartitionOffsets } from "@varve/model";
+import { type PartitionOffsets, resolveLogPlace } from "@varve/model";
 
 /**
  * The start or end of a replay's range. A relative time counts back from the first run. `{ group }`
@@ -9,6 +9,12 @@ import type { PartitionOffsets } from "@varve/model";
  * ahead of them. `{ offsets }` has an offset by partition, and selects those partitions.
  */
 export type Bound = LogPlaceInput | PartitionOffsets | { readonly group: string };
+
+/** Returns the time that a bound stood for at `nowMs`. Undefined if it is no time, or if that needs an unknown `nowMs`. */
+export function timeOfBound(bound: Bound | undefined, nowMs: number = Number.NaN): number | undefined {
+  const { timestamp } = Object(resolveLogPlace(bound, nowMs)) as { timestamp?: number };
+  return Number.isNaN(timestamp) ? undefined : timestamp;
+}
 
 /** Selects the records of one topic to replay or compare. */
 export interface Selection {

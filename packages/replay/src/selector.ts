@@ -22,6 +22,12 @@ export async function filterOf(
   return typedTopic === undefined || filter.needs?.value === undefined ? filter : { ...filter, typedTopic };
 }
 
+/** Warns if the filter has skipped records that it could not evaluate. */
+export function filterWarnings({ filter }: { readonly filter?: RecordFilter | undefined }): string[] {
+  const warning = filter?.warning();
+  return warning === undefined ? [] : [warning];
+}
+
 /**
  * Whether a record is in the range's time range and passes the filter. The caller checks its offset.
  * @param readMs when the record was fetched (monotonic).

@@ -5,7 +5,7 @@ import { baseOffsetOf, batchSize, leaderEpochOf } from "@varve/record";
 import type { Context } from "./context.ts";
 import { eraOf } from "./era.ts";
 import { ReplayError } from "./error.ts";
-import { logBounds, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
+import { indexesOf, logBounds, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
 import { readRange } from "./reader.ts";
 
 /** The last stored batch of a partition's range. */
@@ -21,11 +21,9 @@ interface LastBatch {
 /** The factor by which the search for a range's last batch widens in each attempt, backwards from the range's end. */
 const windowGrowth = 256;
 
-/**
- * Adds to a range the era of each partition's last batch. An era is a span of leader epochs between mirror
- * failovers or restores, by which `checkSource` later detects lost records.
- */
+/** Adds `eras` to a range that lacks them. `checkSource` later detects lost records by them. */
 export async function withEras(context: Context, range: TopicRange): Promise<TopicRange> {
+  if (range.eras !== undefined) return range;
   const found = await findLastBatches(context, range);
   return { ...range, eras: Object.fromEntries([...found].map(([partition, { era }]) => [partition, era])) };
 }
@@ -41,8 +39,7 @@ export async function checkSource(
 ): Promise<void> {
   const partitions = range.partitions.filter(({ until }, at) => remaining[at]!.from < until);
   if (partitions.length === 0) return;
-  const indexes = partitions.map(({ partition }) => partition);
-  const ends = await logBounds(context, range.topic, "latest", indexes);
+  const ends = await logBounds(context, range.topic, "latest", indexesOf(partitions));
   const truncated = partitions.find(({ until }, at) => ends[at]! < until);
   if (truncated !== undefined) throw sourceLossError(range.topic, truncated.partition);
   if (range.eras === undefined) return;
@@ -65,8 +62,10 @@ export function sourceLossError(topic: string, partition: number): ReplayError {
 async function findLastBatches(context: Context, range: TopicRange): Promise<Map<number, LastBatch>> {
   const { varve, signal } = context;
   const found = new Map<number, LastBatch>();
-  const partitions = range.partitions.map(({ partition }) => partition);
-  const ends = await varve.admin.listOffsets(range.topic, "latest", { partitions, signal });
+  const ends = await varve.admin.listOffsets(range.topic, "latest", {
+    partitions: indexesOf(range.partitions),
+    signal,
+  });
   // A leader in era 0 has no record of another era, so its log need not be read.
   for (const { partition, leaderEpoch } of ends)
     if (eraOf(leaderEpoch) === 0) found.set(partition, { era: 0, isAtEnd: true });

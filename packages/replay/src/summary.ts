@@ -1,8 +1,7 @@
 // Describes a replay's selection, range and progress, for its plan and for the list of replays.
 
-import { resolveLogPlace } from "@varve/client/tooling";
 import { offsetCount, type PartitionRange, type TopicRange } from "./range.ts";
-import type { Bound, Selection } from "./selection.ts";
+import { type Selection, timeOfBound } from "./selection.ts";
 
 export interface RangeSummary {
   readonly source: string;
@@ -32,15 +31,10 @@ export function summarize(
   range: TopicRange,
   remaining: readonly PartitionRange[],
 ): RangeSummary {
-  function timeOf(bound: Bound | undefined): number | undefined {
-    // An old checkpoint does not say when its relative times were resolved.
-    const { timestamp } = Object(resolveLogPlace(bound, range.resolvedAtMs ?? Number.NaN)) as { timestamp?: number };
-    return Number.isNaN(timestamp) ? undefined : timestamp;
-  }
   return {
     source: range.topic,
-    fromMs: timeOf(selection?.from),
-    untilMs: timeOf(selection?.until),
+    fromMs: timeOfBound(selection?.from, range.resolvedAtMs),
+    untilMs: timeOfBound(selection?.until, range.resolvedAtMs),
     partitions: range.partitions.map((partition, at) => ({ ...partition, next: remaining[at]!.from })),
     total: offsetCount(range.partitions),
     remaining: offsetCount(remaining),

@@ -37,7 +37,7 @@ export function untypedSelection(selection: TypedSelection): Selection {
   return { ...selection, topic: topicName(topic), typedTopic: typeof topic === "object" ? topic : undefined };
 }
 
-export function untypedSpec<T extends TopicRef>(spec: ReplaySpec | TypedReplaySpec<T>): ReplaySpec {
+export function untypedSpec<T extends TopicRef>(spec: TypedReplaySpec<T>): ReplaySpec {
   const untyped = untypedSelection(spec) as ReplaySpec;
   // The replay itself reports a malformed target.
   const target: object = Object(spec.to);

@@ -1,19 +1,25 @@
 // Checks a replay into a topic: its frozen range against the records with its producer id.
 
 import type { TopicRef, Varve } from "@varve/client";
-import { resolveLogPlace } from "@varve/client/tooling";
-import { timeRangeOf } from "@varve/model";
 import { createContext, type ReplayOptions } from "./context.ts";
 import { compare, type DiffOptions } from "./diff/compare.ts";
 import { commonTails, expiredCount, isExplainedByRetention } from "./diff/expired.ts";
 import type { DiffReport } from "./diff/report.ts";
 import { ReplayError } from "./error.ts";
-import { listStarts, logBounds, offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
+import {
+  indexesOf,
+  listStarts,
+  logBounds,
+  offsetCount,
+  type PartitionRange,
+  type TopicRange,
+  withoutExpired,
+} from "./range.ts";
 import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
+import { timeOfBound } from "./selection.ts";
 import { filterOf } from "./selector.ts";
-import type { ReplaySpec } from "./spec.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
-import type { TopicState } from "./targets/topic-state.ts";
+import { outputRange, type TopicState } from "./targets/topic-state.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 type VerifyOptions = ReplayOptions & Omit<DiffOptions, "timestamps">;
@@ -25,15 +31,9 @@ type VerifyOptions = ReplayOptions & Omit<DiffOptions, "timestamps">;
  * @param spec as given to `runReplay`.
  * @throws {ReplayError} "not-found" if it has no checkpoint.
  */
-export function verifyReplay<T extends TopicRef>(
-  varve: Varve,
-  spec: TypedReplaySpec<T>,
-  options?: VerifyOptions,
-): Promise<DiffReport>;
-export function verifyReplay(varve: Varve, spec: ReplaySpec, options?: VerifyOptions): Promise<DiffReport>;
 export async function verifyReplay<T extends TopicRef>(
   varve: Varve,
-  given: ReplaySpec | TypedReplaySpec<T>,
+  given: TypedReplaySpec<T>,
   options: VerifyOptions = {},
 ): Promise<DiffReport> {
   const spec = untypedSpec(given);
@@ -58,21 +58,14 @@ export async function verifyReplay<T extends TopicRef>(
     );
     return { range: kept, expired: new Map(lost) };
   };
-  const { topicId, producerId, joinsKeys, partitions: states } = saved.step.state as TopicState;
+  const state = saved.step.state as TopicState;
+  const { topicId, producerId, joinsKeys, partitions: states } = state;
   const ends = await logBounds(replay, topic, "latest", [...states.keys()]);
   const partitions = states.map(({ start }, partition) => ({ partition, from: start, until: ends[partition]! }));
   const copiesFrom = topicId === saved.range.topicId ? states.map(({ start }) => start) : [];
   const range = await withWholeTimeRange(replay, saved.range, copiesFrom, notes);
   const source = { ...(await readable(range)), filter: replay.filter };
-  // The replay's records are in no transaction, but may lie behind another writer's open one.
-  const written: TopicRange = {
-    topic,
-    topicId,
-    partitionCount: states.length,
-    partitions,
-    isolation: "read-uncommitted",
-  };
-  const target = { ...(await readable(written)), producerId, joinsKeys };
+  const target = { ...(await readable(outputRange(topic, state, partitions))), producerId, joinsKeys };
   const canSkip = saved.isFinished && expiredCount(source) + expiredCount(target) > 0;
   if (canSkip && spec.skipExpired && states.length === saved.range.partitionCount && !joinsKeys) {
     // A filter counts the records that it cannot evaluate, so this extra pass needs its own.
@@ -90,16 +83,8 @@ export async function verifyReplay<T extends TopicRef>(
       notes.push("To compare only the records that both topics retain, add --skip-expired (skipExpired in code).");
     else if (!report.orderChecked && isExplainedByRetention(report, source, target, saved.counts.written)) {
       const compared = report.sourceRecords - report.missing;
-      return {
-        ...report,
-        equal: true,
-        sourceRecords: compared,
-        targetRecords: compared,
-        missing: 0,
-        extra: 0,
-        differences: [],
-        notes,
-      };
+      const counts = { sourceRecords: compared, targetRecords: compared, missing: 0, extra: 0 };
+      return { ...report, ...counts, equal: true, differences: [], notes };
     }
   }
   return { ...report, notes };
@@ -117,10 +102,11 @@ async function withWholeTimeRange(
   notes: string[],
 ): Promise<TopicRange> {
   const { topic, resolvedAtMs, logEnds, isolation = "read-committed" } = range;
-  const [from, until] = [spec.from, spec.until].map((bound) => resolveLogPlace(bound, resolvedAtMs ?? Number.NaN));
-  const timeRange = range.timeRange ?? (resolvedAtMs === undefined ? undefined : timeRangeOf(from, until));
+  const [fromMs, untilMs] = [spec.from, spec.until].map((bound) => timeOfBound(bound, resolvedAtMs));
+  const hasTimes = fromMs !== undefined && untilMs !== undefined && resolvedAtMs !== undefined;
+  const timeRange = range.timeRange ?? (hasTimes ? { fromMs, untilMs } : undefined);
   if (timeRange === undefined || spec.handledBy !== undefined) return range;
-  const selected = range.partitions.map(({ partition }) => partition);
+  const selected = indexesOf(range.partitions);
   const spans = await varve.raw.locateTimeRange(topic, timeRange, { partitions: selected, isolation, signal });
   const later: PartitionRange[] = [];
   const partitions = range.partitions.map((run, at) => {

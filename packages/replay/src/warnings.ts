@@ -1,11 +1,9 @@
 // Words the warnings for a replay that succeeds, but whose target may not hold what the caller expects.
 
 import { ClusterError } from "@varve/client";
-import type { ReplayCounts } from "./checkpoint.ts";
+import type { Progress } from "./checkpoint.ts";
 import type { Context } from "./context.ts";
-import type { RejectedRecord } from "./deliveries.ts";
-import { listStarts, logBounds, offsetCount, type TopicRange } from "./range.ts";
-import type { Sibling, StateLocation, StateLookup } from "./state-path.ts";
+import { listFirst, listStarts, offsetCount, offsetsAfter, type TopicRange } from "./range.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
 
 export const orphanWarning: string =
@@ -16,16 +14,14 @@ export const splitFlowWarning: string =
   "A flow did not fit one batch of the target, so a queue may dead-letter its parent. " +
   "Redrive such parents, and raise the target's max.message.bytes for later replays.";
 
-const listedRejectionsMax = 8;
-
 /** Warns if records have been set aside. */
-export function rejectionWarnings(topic: string, rejected: readonly RejectedRecord[]): string[] {
+export function rejectionWarnings({ range: { topic }, rejected = [] }: Progress): string[] {
   if (rejected.length === 0) return [];
-  const listed = rejected
-    .slice(0, listedRejectionsMax)
-    .map(({ partition, offset, status }) => `offset ${offset} of ${topic}-${partition} (status ${status})`);
-  const more = rejected.length > listed.length ? ` and ${rejected.length - listed.length} more` : "";
-  return [`The target lacks records that it rejected and that were set aside: ${listed.join(", ")}${more}.`];
+  const listed = listFirst(
+    rejected,
+    (each) => `offset ${each.offset} of ${topic}-${each.partition} (status ${each.status})`,
+  );
+  return [`The target lacks records that it rejected and that were set aside: ${listed}.`];
 }
 
 /** Warns if an open transaction ended the range before the requested end. */
@@ -37,40 +33,10 @@ export function transactionWarnings({ topic, withheld }: TopicRange): string[] {
   ];
 }
 
-/** Warns if an unfinished replay with the same source and target has already read part of a new replay's range. */
-export function overlapWarnings(
-  { spec, statePath }: StateLookup & StateLocation,
-  { topic, partitions }: TopicRange,
-  { path, range, remaining }: Sibling,
-): string[] {
-  const selected = new Map(partitions.map((each) => [each.partition, each]));
-  const overlaps = range.partitions.some(({ partition, from }, at) => {
-    const own = selected.get(partition);
-    return own !== undefined && Math.max(own.from, from) < Math.min(own.until, remaining[at]!.from);
-  });
-  if (!overlaps) return [];
-  const unread = remaining.filter(({ from, until }) => from < until);
-  const isToUrl = "url" in spec.to;
-  const other = isToUrl
-    ? "to the same URL, with another query, range or filter"
-    : "between the same topics, with another range or filter";
-  return [
-    `A replay ${other}, is unfinished (${path}). ` +
-      "This one does not continue it, so records that both select are written twice." +
-      (unread.length === 0 ? "" : ` The other has yet to read ${listStarts(topic, unread)}.`) +
-      (isToUrl
-        ? ` If only the query differs, continue it by renaming its directory to ${statePath} before a run.`
-        : ""),
-  ];
-}
-
 /** Warns if compaction of the source may have left a finished replay's target with other keys than the source. */
-export async function compactionWarnings(
-  context: Context,
-  { topic, partitions, resolvedAtMs = 0 }: TopicRange,
-  { written, filtered, expired }: ReplayCounts,
-): Promise<string[]> {
-  if (written + filtered + expired === offsetCount(partitions)) return [];
+export async function compactionWarnings(context: Context, { range, counts }: Progress): Promise<string[]> {
+  const { topic, partitions, resolvedAtMs = 0 } = range;
+  if (counts.written + counts.filtered + counts.expired === offsetCount(partitions)) return [];
   const warnings: string[] = [];
   try {
     const config = await readConfig(context, topic);
@@ -81,15 +47,7 @@ export async function compactionWarnings(
           "and this replay may have missed some. To rule that out, replay into an empty target within that time.",
       );
     }
-    const ends = await logBounds(
-      context,
-      topic,
-      "latest",
-      partitions.map(({ partition }) => partition),
-    );
-    const newer = partitions
-      .map(({ partition, until }, at) => ({ partition, from: until, until: ends[at]! }))
-      .filter(({ from, until }) => from < until);
+    const newer = await offsetsAfter(context, topic, partitions);
     if (newer.length > 0) {
       warnings.push(
         "The target may lack keys that were written again after the range, since compaction removes their older records. " +

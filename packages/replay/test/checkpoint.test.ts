@@ -26,7 +26,7 @@ function openState() {
     directory,
     stage,
     save: async (state, bytes) => commitCheckpoint(directory, await stage(state, bytes)),
-    load: async (from = directory) => (await loadCheckpoint(varve, from, path)).step.state,
+    load: async (from = directory) => (await loadCheckpoint({ findDirectory: () => from }, path, varve)).step.state,
   };
 }
 
@@ -82,7 +82,7 @@ test.each(["kill", "power failure", "power failure that keeps unsynced writes"])
     for (let at = 0, committed = 0; committed < 3; at += 1) {
       const ports = new MemoryFiles();
       const directory = ports.makeDirectory("state");
-      const load = async () => (await loadCheckpoint(varve, directory, "state")).step.state;
+      const load = async () => (await loadCheckpoint(ports, "state", varve)).step.state;
       const save = async (...states) => {
         for (const state of states) {
           await stageCheckpoint(varve, directory, steps[state]);

@@ -113,6 +113,8 @@ test("a plan is rejected for another replay, or if it is malformed", () =>
       { plan: { ...plan, resolved: undefined } },
       { plan: { ...plan, resolved: { ...plan.resolved, partitionCount: 1e9 } } },
       { plan: { ...plan, resolved: { ...plan.resolved, withheld: [null] } } },
+      { plan: { ...plan, resolved: { ...plan.resolved, eras: null } } },
+      { plan: { ...plan, resolved: { ...plan.resolved, isolation: "none" } } },
       withPartitions(),
       withPartitions(null),
       withPartitions(first, first),

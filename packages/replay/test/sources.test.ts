@@ -120,6 +120,14 @@ test("a typed replay filters the values that readers get, and an untyped one war
     expect(await replay({ where })).toMatchObject({ warnings });
   }));
 
+test("a resumed replay warns of the records that the filter could not evaluate before the interruption", () =>
+  onStage(async ({ create, replay, interrupt }) => {
+    await create("orders", [{ value: "not JSON" }, ...orders(10)], { partitions: 1 });
+    const where = "value.total >= 0";
+    await interrupt({ where });
+    expect(await replay({ where })).toMatchObject({ written: 10, warnings: [expect.stringContaining("1 not JSON")] });
+  }));
+
 test("handledBy selects what a group that was behind handled between two times", () =>
   onStage(async ({ varve, cluster, ports, create, replay }) => {
     await create("orders", orders(160), { partitions: 1 });

@@ -2,10 +2,10 @@
 // or a share of the keys if the partition counts differ. Only buckets that differ are read again.
 
 import type { Varve } from "@varve/client";
-import { resolveLogPlace } from "@varve/client/tooling";
 import { type Context, createContext, type ReplayOptions } from "../context.ts";
 import { Hash } from "../hash.ts";
 import { resolveRange, withoutExpired } from "../range.ts";
+import { timeOfBound } from "../selection.ts";
 import { filterOf } from "../selector.ts";
 import { checkPositive } from "../spec.ts";
 import { type TypedSelection, untypedSelection } from "../typed.ts";
@@ -50,9 +50,7 @@ export async function diffTopics(
     return { range: await withoutExpired(context, range, selection.skipExpired), filter };
   };
   const [left, right] = [await resolve(source), await resolve(target)];
-  const [sourceMs, targetMs] = [source, target].map(
-    ({ from = "earliest" }) => (resolveLogPlace(from, nowMs) as { readonly timestamp?: number }).timestamp,
-  );
+  const [sourceMs, targetMs] = [source, target].map(({ from }) => timeOfBound(from, nowMs));
   const sharesStart =
     sourceMs === targetMs && (right.range.timeRange ?? source.handledBy ?? target.handledBy) === undefined;
   return compare(context, left, right, { ...options, sharedStartMs: sharesStart ? sourceMs : undefined });
@@ -96,13 +94,9 @@ export async function compare(
 
   async function* reread(side: Side, buckets: ReadonlySet<number>): AsyncGenerator<Fingerprint[]> {
     const partitions = side.range.partitions.filter(({ partition }) => !orderChecked || buckets.has(partition));
-    for await (const records of readFingerprints(
-      context,
-      { ...side, range: { ...side.range, partitions } },
-      timestamps,
-    )) {
+    const narrowed = { ...side, range: { ...side.range, partitions } };
+    for await (const records of readFingerprints(context, narrowed, timestamps))
       yield records.filter((record) => buckets.has(bucketOf(record)));
-    }
   }
 
   const early = options.sharedStartMs === undefined ? undefined : new EarlyRecords(options.sharedStartMs, window);

@@ -4,7 +4,7 @@ import { ClusterError, type DecodedField, type DecodedRecord } from "@varve/clie
 import { membersOf, partsOf } from "@varve/record";
 import type { Context } from "../context.ts";
 import type { TopicRange } from "../range.ts";
-import { readRange } from "../reader.ts";
+import { readRecord } from "../reader.ts";
 import type { DiffReport, FieldDifference, RecordLocation } from "./report.ts";
 
 /** The most examples of a diff report that are decoded with their schemas. Each costs a fetch per topic. */
@@ -48,16 +48,9 @@ async function readDecoded(
   range: TopicRange,
   at: RecordLocation | undefined,
 ): Promise<DecodedRecord> {
-  if (at === undefined) return {};
   const { admin, raw } = context.varve;
-  const partitions = [{ partition: at.partition, from: at.offset, until: at.offset + 1 }];
-  for await (const { records } of readRange(context, { ...range, partitions }, { partitionMaxBytes: 1 })) {
-    for (const record of records) {
-      if (record.offset !== at.offset) continue;
-      return admin.schemas.decoder.decode(record, needs, raw.ports.clock.monotonicMs(), context.signal);
-    }
-  }
-  return {};
+  const record = at && (await readRecord(context, range, at));
+  return record ? admin.schemas.decoder.decode(record, needs, raw.ports.clock.monotonicMs(), context.signal) : {};
 }
 
 function jsonOf(field: DecodedField | undefined): string | undefined {

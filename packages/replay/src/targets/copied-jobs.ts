@@ -4,7 +4,7 @@ import { ClusterError } from "@varve/client";
 import { queueHeaders } from "@varve/model";
 import { murmur2, type RecordHeader } from "@varve/record";
 import type { Context } from "../context.ts";
-import { listStarts, logBounds, type TopicRange } from "../range.ts";
+import { listStarts, offsetsAfter, type TopicRange } from "../range.ts";
 import { readRange } from "../reader.ts";
 
 const idsMax = 200_000;
@@ -56,9 +56,7 @@ export class CopiedJobs {
     const unchecked = (why: string) =>
       `Records after the range may cancel copied jobs, which a queue would run; ${why}. ${advice} ${listStarts(range.topic, rest)}.`;
     try {
-      const numbers = rest.map(({ partition }) => partition);
-      const ends = await logBounds(context, range.topic, "latest", numbers, range.isolation ?? "read-committed");
-      rest = rest.map((each, at) => ({ ...each, until: ends[at]! })).filter(({ from, until }) => from < until);
+      rest = await offsetsAfter(context, range.topic, range.partitions, range.isolation ?? "read-committed");
       const found = await this.#search(context, { ...range, partitions: rest });
       if (found === "too long") return [unchecked("there are too many to check")];
       if (found === "none") return [];

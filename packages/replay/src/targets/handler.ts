@@ -2,7 +2,7 @@
 
 import type { Context } from "../context.ts";
 import type { Handler } from "../spec.ts";
-import { rejected, type Target } from "./target.ts";
+import { type ConcurrentDelivery, rejected, type Target } from "./target.ts";
 
 /** @param state what each checkpoint stores about the target. */
 export function handlerTarget<State>(
@@ -10,6 +10,7 @@ export function handlerTarget<State>(
   label: string,
   handler: Handler,
   state: State,
+  concurrent?: ConcurrentDelivery,
 ): Target<State> {
   return {
     label,
@@ -18,6 +19,7 @@ export function handlerTarget<State>(
     plan: async () => ({ guarantee: "at least once", notes: [] }),
     open: async () => ({
       isFull: false,
+      concurrent,
       async add(record) {
         let hasReadSignal = false;
         const context = {

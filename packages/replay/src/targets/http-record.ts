@@ -4,8 +4,8 @@ import type { ConsumerRecord, TopicId } from "@varve/client";
 import { successorEpochMin } from "@varve/client/tooling";
 import { redrivenFrom } from "@varve/record";
 import type { Context } from "../context.ts";
-import { logBounds, withoutExpired } from "../range.ts";
-import { readRange } from "../reader.ts";
+import { logBounds } from "../range.ts";
+import { readRecord } from "../reader.ts";
 
 /**
  * Builds the HTTP headers for a record's POST. Record headers are prefixed and percent-encoded, so a record cannot
@@ -41,16 +41,11 @@ async function idempotencyKey(context: Context, record: ConsumerRecord, topicId:
   const keyIn = (leaderEpoch = 0) => (leaderEpoch < successorEpochMin ? place : `${place}:${leaderEpoch}`);
   if (origin === undefined || keyIn(record.leaderEpoch) === place) return keyIn(record.leaderEpoch);
   // The original may be from before the failover, and only its batch has its epoch.
+  const [start] = await logBounds(context, record.topic, "earliest", [partition]);
   const [end] = await logBounds(context, record.topic, "latest", [partition]);
-  const partitions = [{ partition, from: offset, until: offset < end! ? offset + 1 : offset }];
-  const range = { topic: record.topic, topicId, partitionCount: 0, partitions, isolation: "read-uncommitted" } as const;
-  for await (const { records } of readRange(context, await withoutExpired(context, range, true), {
-    partitionMaxBytes: 1,
-  })) {
-    for (const each of records)
-      if (each.offset === offset && each.timestamp === timestamp) return keyIn(each.leaderEpoch);
-  }
-  return `${place}:t${timestamp}`;
+  const log = { topic: record.topic, topicId, isolation: "read-uncommitted" } as const;
+  const original = start! <= offset && offset < end! ? await readRecord(context, log, origin) : undefined;
+  return original?.timestamp === timestamp ? keyIn(original.leaderEpoch) : `${place}:t${timestamp}`;
 }
 
 function percentEncode(bytes: Iterable<number>): string {

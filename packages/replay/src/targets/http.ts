@@ -2,8 +2,8 @@
 
 import type { ConsumerRecord, TopicId } from "@varve/client";
 import { printableUrl, roundedDuration } from "@varve/model";
-import { exactBackoff, parseRetryAfterMs, sleep } from "@varve/runtime";
-import { type Context, type ReplayPorts, withTimeout } from "../context.ts";
+import { exactBackoff, parseRetryAfterMs, sleep, withTimeout } from "@varve/runtime";
+import type { Context, ReplayPorts } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { Hash } from "../hash.ts";
 import { checkPositive, type HttpTarget } from "../spec.ts";
@@ -56,7 +56,7 @@ export function httpTarget(
   const secrets = secretsOf(url, fixed);
   const label = `POST ${printableUrl(url.href)}`;
   const { clock } = context.varve.raw.ports;
-  const timedOut = () => new Error(`no response within ${timeoutMs} ms`);
+  const timedOut = `no response within ${timeoutMs} ms`;
   let reportedMs = Number.NEGATIVE_INFINITY;
 
   async function post(
@@ -91,7 +91,9 @@ export function httpTarget(
     let wasThrottled = false;
     let waitedMs = 0;
     for (let attempt = 1; ; attempt += 1) {
-      const failure = await withTimeout(context, timeoutMs, timedOut, (signal) => post(headers, record.value, signal));
+      const failure = await withTimeout(clock, timeoutMs, timedOut, context.signal, (signal) =>
+        post(headers, record.value, signal),
+      );
       if (failure === undefined) return;
       context.signal.throwIfAborted();
       wasThrottled ||= failure.isThrottled;
@@ -110,10 +112,9 @@ export function httpTarget(
 
   const endpointId = new Hash().text(`POST ${url.origin}${url.pathname}`).value;
   return {
-    ...handlerTarget<HttpState | null>(context, label, deliver, { endpointId }),
+    ...handlerTarget<HttpState | null>(context, label, deliver, { endpointId }, { concurrency, skipRejected }),
     identity: url.href,
-    concurrent: { concurrency, skipRejected },
-    isSameEndpoint: ({ state }) => state?.endpointId === endpointId,
+    isLike: ({ state }) => state?.endpointId === endpointId,
     plan: async () => ({ guarantee: "at least once", notes: [], warnings: headerWarnings(fixed, url) }),
   };
 }

@@ -2,7 +2,7 @@
 // the target's size limit has been lowered. Each record keeps its sequence number, so the leader
 // never stores both a batch and a piece of it.
 
-import { ClusterError, type RawBatch } from "@varve/client";
+import type { RawBatch } from "@varve/client";
 import { expectedSequenceIn } from "@varve/model";
 import {
   attributesOf,
@@ -20,10 +20,11 @@ import {
   sequencePlus,
 } from "@varve/record";
 import type { Context } from "../context.ts";
-import { logBounds, type TopicRange, withoutExpired } from "../range.ts";
+import { hasCode, ignoring } from "../error.ts";
+import { type LogRange, nonEmpty, offsetsAfter, withoutExpired } from "../range.ts";
 import { batchesOfProducer, readRange } from "../reader.ts";
 import type { BatchSender } from "./batch-sender.ts";
-import type { TopicState } from "./topic-state.ts";
+import { outputRange, type TopicState } from "./topic-state.ts";
 
 interface PendingBatch extends RawBatch {
   /** The number of the batch's leading records that an earlier run has already stored in smaller batches. Default 0. */
@@ -52,9 +53,9 @@ export async function completeStep(
   queues: ReadonlyMap<number, PendingBatch[]>,
   sender: BatchSender,
 ): Promise<void> {
-  for (const range of await unconfirmedRanges(context, topic, state, [...queues.keys()])) {
-    const { partition } = range.partitions[0]!;
-    await dropReadable(context, range, state, queues.get(partition)!).catch(ignoreDenial);
+  for (const [partition, { end, sequence }] of await findStored(context, topic, state, [...queues.keys()])) {
+    dropUpTo(queues.get(partition)!, sequenceMinus(sequence, 1));
+    state.partitions[partition]!.end = end;
   }
   const piecesOf = (queue: readonly PendingBatch[]) =>
     queue.flatMap((pending) => splitToFit(context, pending, batchBytesMax));
@@ -83,76 +84,53 @@ export async function canReadPending(context: Context, topic: string, state: Top
     if (range !== undefined) for await (const _ of readRange(context, range, { partitionMaxBytes: 1 })) break;
     return true;
   } catch (error) {
-    ignoreDenial(error);
-    return false;
+    if (hasCode(error, "TOPIC_AUTHORIZATION_FAILED")) return false;
+    throw error;
   }
 }
 
 /**
- * Reads a target partition for the sequence that follows the replay's last stored batch. Undefined if none is found
- * after the last acknowledged one, or if the user may not read the target.
+ * Reads partitions of the target for the offset and the sequence that follow the replay's last stored batch. It leaves
+ * out those with no batch after the last acknowledged one, and all if the user may not read the target.
  */
-export async function findNextSequence(
+export async function findStored(
   context: Context,
   topic: string,
   state: TopicState,
-  partition: number,
-): Promise<number | undefined> {
-  const [range] = await unconfirmedRanges(context, topic, state, [partition]);
-  if (range === undefined) return undefined;
-  let next: number | undefined;
-  try {
-    for await (const { records } of readRange(context, range))
-      for (const at of batchesOfProducer(records.bytes, state.producerId))
-        next = sequencePlus(baseSequenceOf(records.bytes, at), lastOffsetDeltaOf(records.bytes, at) + 1);
-  } catch (error) {
-    ignoreDenial(error);
+  partitions: readonly number[],
+): Promise<ReadonlyMap<number, { readonly end: number; readonly sequence: number }>> {
+  const found = new Map<number, { end: number; sequence: number }>();
+  async function search(range: LogRange): Promise<void> {
+    for await (const { partition, records } of readRange(context, range)) {
+      const { bytes } = records;
+      for (const at of batchesOfProducer(bytes, state.producerId)) {
+        const sequence = sequencePlus(baseSequenceOf(bytes, at), lastOffsetDeltaOf(bytes, at) + 1);
+        found.set(partition, { end: lastOffsetOf(bytes, at) + 1, sequence });
+        if (sequence === state.partitions[partition]!.sequence) return;
+      }
+    }
   }
-  return next;
+  for (const range of await unconfirmedRanges(context, topic, state, partitions))
+    await search(range).catch(ignoring("TOPIC_AUTHORIZATION_FAILED"));
+  return found;
 }
 
-/**
- * Returns the offset ranges of the target topic that follow the replay's last acknowledged batch and are still
- * retained. Partitions without such offsets are left out.
- */
+/** Returns a range for each partition of the target that retains offsets after the replay's last acknowledged batch. */
 async function unconfirmedRanges(
   context: Context,
   topic: string,
-  { topicId, partitions: states }: TopicState,
-  touched: readonly number[],
-): Promise<TopicRange[]> {
-  const ends = await logBounds(context, topic, "latest", touched);
-  const partitions = touched.map((partition, at) => ({ partition, from: states[partition]!.end, until: ends[at]! }));
-  // Stored batches may lie behind another writer's open transaction.
-  const whole = { topic, topicId, partitionCount: states.length, partitions, isolation: "read-uncommitted" } as const;
-  const retained = (await withoutExpired(context, whole, true)).partitions;
-  return retained.filter(({ from, until }) => from < until).map((each) => ({ ...whole, partitions: [each] }));
-}
-
-async function dropReadable(
-  context: Context,
-  range: TopicRange,
   state: TopicState,
-  queue: PendingBatch[],
-): Promise<void> {
-  for await (const { partition, records } of readRange(context, range)) {
-    const { bytes } = records;
-    for (const at of batchesOfProducer(bytes, state.producerId)) {
-      dropUpTo(queue, sequencePlus(baseSequenceOf(bytes, at), lastOffsetDeltaOf(bytes, at)));
-      state.partitions[partition]!.end = lastOffsetOf(bytes, at) + 1;
-    }
-    if (queue.length === 0) return;
-  }
-}
-
-function ignoreDenial(error: unknown): void {
-  if (!(error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED")) throw error;
+  partitions: readonly number[],
+): Promise<LogRange[]> {
+  const confirmed = partitions.map((partition) => ({ partition, until: state.partitions[partition]!.end }));
+  const unconfirmed = outputRange(topic, state, await offsetsAfter(context, topic, confirmed));
+  const retained = await withoutExpired(context, unconfirmed, true);
+  return nonEmpty(retained.partitions).map((each) => ({ ...retained, partitions: [each] }));
 }
 
 /** The sequence that the leader expects next, if `error` says that a batch was out of order. */
 export function expectedSequenceOf(error: unknown): number | undefined {
-  const isOutOfOrder = error instanceof ClusterError && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER";
-  return isOutOfOrder ? expectedSequenceIn(error.message) : undefined;
+  return hasCode(error, "OUT_OF_ORDER_SEQUENCE_NUMBER") ? expectedSequenceIn(error.message) : undefined;
 }
 
 /**

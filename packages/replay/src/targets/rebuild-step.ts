@@ -1,10 +1,9 @@
 // Builds the batches that a checkpoint has reduced again from the source, and checks them against their checksums.
 
-import { ClusterError } from "@varve/client";
 import { BatchBuilder, baseSequenceOf, crcOf, encodedContentAt } from "@varve/record";
 import type { Context } from "../context.ts";
 import { EncodedRecords } from "../encoded-records.ts";
-import { ReplayError } from "../error.ts";
+import { hasCode, ReplayError } from "../error.ts";
 import { offsetCount, type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
 import { isReduced } from "./batch-origins.ts";
@@ -17,7 +16,7 @@ import type { BatchOrigin, TopicState } from "./topic-state.ts";
 interface ReducedBatch extends BatchOrigin {
   readonly at: number;
   readonly partition: number;
-  builder: BatchBuilder;
+  readonly builder: BatchBuilder;
 }
 
 /**
@@ -42,11 +41,17 @@ export async function rebuildStep(
     from: batches[0]!.from,
     until: batches.at(-1)!.until,
   }));
-  const starts = await readRetained(context, { ...range, partitions }, async (retained) => {
-    for (const batch of reduced) batch.builder = newBuilder();
+  const retained = await withoutExpired(context, { ...range, partitions }, true);
+  const starts = new Map(retained.partitions.map(({ partition, from }) => [partition, from]));
+  try {
     await readInto(context, retained, byPartition);
-    return new Map(retained.partitions.map(({ partition, from }) => [partition, from]));
-  });
+  } catch (error) {
+    if (!hasCode(error, "OFFSET_OUT_OF_RANGE")) throw error;
+    // Retention may have overtaken the read.
+    const left = await withoutExpired(context, retained, true);
+    if (offsetCount(left.partitions) === offsetCount(retained.partitions)) throw error;
+    return rebuildStep(context, range, step);
+  }
   const isSourceCompacted =
     reduced.some(({ builder, count }) => builder.recordCount < count) &&
     isCompacted(await readConfigIfAllowed(context, range.topic));
@@ -59,24 +64,6 @@ export async function rebuildStep(
   }
   const isComplete = !chunks.some((chunk, at) => isReduced(chunk, origins[at]));
   return isComplete ? { state, chunks } : { state: step.state, chunks, needsSource: true };
-}
-
-/** Calls `read` with the part of a range that the source retains, and again if retention overtakes it. */
-async function readRetained<T>(
-  context: Context,
-  range: TopicRange,
-  read: (retained: TopicRange) => Promise<T>,
-): Promise<T> {
-  for (let retained = await withoutExpired(context, range, true); ; ) {
-    try {
-      return await read(retained);
-    } catch (error) {
-      if (!(error instanceof ClusterError && error.code === "OFFSET_OUT_OF_RANGE")) throw error;
-      const countBefore = offsetCount(retained.partitions);
-      retained = await withoutExpired(context, range, true);
-      if (offsetCount(retained.partitions) >= countBefore) throw error;
-    }
-  }
 }
 
 /** Appends each record of a range to the builder of the batch whose offsets include it. */

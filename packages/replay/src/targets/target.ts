@@ -9,6 +9,7 @@ import type { PartitionRange, TopicRange } from "../range.ts";
 /** How often a replay's target gets each record, also if the replay is interrupted and resumed. */
 export type Guarantee = "exactly once" | "at least once";
 
+/** A group of records that is saved in a checkpoint, and then written to the target. */
 export interface Step<State = unknown> {
   /** What the target needs to finish writing these records in another process. It is stored as JSON. */
   readonly state: State;
@@ -43,15 +44,13 @@ export interface Target<State = unknown> {
   readonly identity: string;
   /** Whether the target acts on each record, so that it must not get both a record and its redriven copy. */
   readonly isConsumer?: boolean;
-  readonly concurrent?: ConcurrentDelivery;
   /** Whether the target's topic or file has been deleted since the checkpoint `saved`. */
   isGone?(saved: Step<State>): Promise<boolean>;
-  /** Whether `saved`, the checkpoint of another replay, is for a URL with this target's origin and path. */
-  isSameEndpoint?(saved: Step<State>): boolean;
+  /** Whether another replay's checkpoint is for a topic too, or for a URL with this target's origin and path. */
+  isLike?(saved: Step<State>): boolean;
   /**
-   * Checks that the replay's target still has what was written before `step`, the checkpoint's last group of
-   * records.
-   * @returns the state with which to resume writing that group, and notes for the plan.
+   * Checks that the replay's target still has what was written before `step`.
+   * @returns the state with which to resume writing that step, and notes for the plan.
    * @throws {ReplayError} "stale" if the target has lost some of the earlier records.
    */
   checkWritten?(step: Step<State>, isFinished: boolean): Promise<{ state: State; notes: readonly string[] }>;
@@ -64,8 +63,7 @@ export interface Target<State = unknown> {
 export interface Sink<State = unknown> {
   /**
    * Buffers or delivers a record, possibly during a `write`. If it throws, the record was not taken.
-   * @param root for a job in a flow (a tree of dependent jobs), the flow's first record, whose partition in the
-   * target it shares.
+   * @param root for a job in a flow, the flow's first record, whose partition in the target it shares.
    */
   add(record: ConsumerRecord, root?: ConsumerRecord): Promise<void> | void;
   /** Returns the record to add for a redriven copy whose original the replay does not select. */
@@ -90,13 +88,13 @@ export interface Sink<State = unknown> {
    * @returns false if they do not fit. The sink has then taken none.
    */
   addTogether?(records: readonly ConsumerRecord[]): boolean;
+  readonly concurrent?: ConcurrentDelivery | undefined;
   /** Whether records of one key from several source partitions end up in one target partition. */
   readonly repartitions?: boolean;
   /** Whether the sink's buffer is full, so that `seal` must be called before the next `add`. */
   readonly isFull: boolean;
   /**
-   * Turns the buffered records into a `Step`: a group that is saved in a checkpoint and then written to the
-   * target. It may be called while the previous group is being written.
+   * Turns the buffered records into a step. It may be called while the previous one is being written.
    * @param remaining the source offsets after these records. Without it, the step has no reduced form.
    */
   seal(remaining?: readonly PartitionRange[]): Step<State>;

@@ -1,7 +1,7 @@
 // Detects that a target topic has lost batches which it had acknowledged. The replay's sequence
 // numbers are consecutive, so a loss is a gap in them. The target is read only after a failover.
 
-import { ClusterError, type PartitionOffset } from "@varve/client";
+import type { PartitionOffset } from "@varve/client";
 import {
   baseOffsetOf,
   baseSequenceOf,
@@ -14,11 +14,11 @@ import {
 } from "@varve/record";
 import type { Context } from "../context.ts";
 import { eraOf } from "../era.ts";
-import { ReplayError } from "../error.ts";
-import { type TopicRange, withoutExpired } from "../range.ts";
+import { ignoring, ReplayError } from "../error.ts";
+import { withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
 import type { Step } from "./target.ts";
-import type { TopicState } from "./topic-state.ts";
+import { outputRange, type TopicState } from "./topic-state.ts";
 
 interface Output {
   readonly topic: string;
@@ -32,7 +32,7 @@ interface Output {
  * The result of looking for a replay's acknowledged batches in the target. "removed" means that the last are
  * absent, but retention or compaction can explain that.
  */
-type Finding = "present" | "lost" | "removed" | "unauthorized";
+type Finding = "present" | "lost" | "removed";
 
 /**
  * Returns a text that identifies a topic's cluster and its span of leader epochs. It changes with a failover to a
@@ -64,13 +64,14 @@ export async function checkOutput(
   let doubt: string | undefined;
   for (const [partition, { start, end }] of state.partitions.entries()) {
     const logEnd = ends[partition]!.offset!;
-    let finding: Finding = "present";
+    let finding: Finding | undefined = "present";
     if (end > start && end > logEnd) finding = "lost";
-    else if (hasFailedOver) finding = await findBatches(context, output, partition, logEnd).catch(ifUnauthorized);
+    else if (hasFailedOver)
+      finding = await findBatches(context, output, partition, logEnd).catch(ignoring("TOPIC_AUTHORIZATION_FAILED"));
     const loss = "lost records that this replay wrote, as after a forced promotion or a restore";
     if (finding === "lost") throw new ReplayError("stale", `${topic}-${partition} has ${loss}. ${remedy}`);
     if (finding === "removed") doubt = `${topic} may have ${loss}; retention or compaction prevents the check.`;
-    if (finding === "unauthorized") doubt = `${topic} may have ${loss}; allow this user to read it, and try again.`;
+    if (finding === undefined) doubt = `${topic} may have ${loss}; allow this user to read it, and try again.`;
   }
   // A checkpoint without a history may well have been written after the failover.
   if (doubt !== undefined && !isFinished && state.history !== undefined)
@@ -81,11 +82,6 @@ export async function checkOutput(
     return { start: Math.min(start, logEnd), end: Math.min(end, logEnd), sequence };
   });
   return { state: { ...state, history, partitions }, notes: doubt === undefined ? [] : [doubt] };
-}
-
-function ifUnauthorized(error: unknown): Finding {
-  if (error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED") return "unauthorized";
-  throw error;
 }
 
 /**
@@ -104,14 +100,8 @@ async function findBatches(
   // A complete log may end at any record of the step, since a resumed run may split its batches.
   const isComplete = (next: number) => sequenceMinus(next, firstPending) <= sequenceMinus(sequence, firstPending);
   if (firstPending === 0 && end === start) return "present";
-  const written: TopicRange = {
-    topic,
-    topicId: state.topicId,
-    partitionCount: state.partitions.length,
-    partitions: [{ partition, from: start, until: logEnd }],
-    isolation: "read-uncommitted",
-  };
-  const stored = await withoutExpired(context, written, true);
+  const partitions = [{ partition, from: start, until: logEnd }];
+  const stored = await withoutExpired(context, outputRange(topic, state, partitions), true);
   let nextOffset = stored.partitions[0]!.from;
   let nextSequence = 0;
   /** The number of offsets since the replay's previous batch that retention or compaction may have emptied. */

@@ -20,7 +20,7 @@ import {
   unmarkedHeaders,
 } from "@varve/record";
 import type { Context } from "../context.ts";
-import type { PartitionRange, TopicRange } from "../range.ts";
+import { indexesOf, nonEmpty, type PartitionRange, type TopicRange } from "../range.ts";
 import { withHeaders } from "../redriven.ts";
 import { OriginTracker, reduceStep } from "./batch-origins.ts";
 import { BatchSender } from "./batch-sender.ts";
@@ -186,7 +186,7 @@ export class TopicSink implements Sink<TopicState> {
 
   seal(remaining: readonly PartitionRange[] = []): Step<TopicState> {
     // The last records of a partition stay in the checkpoint, so that a replay which has read its range needs no source.
-    const unfinished = new Set(remaining.filter(({ from, until }) => from < until).map(({ partition }) => partition));
+    const unfinished = new Set(indexesOf(nonEmpty(remaining)));
     const { omittedAgeMsMax } = this.#options;
     const timestampMin = this.#context.varve.raw.ports.clock.wallMs() - (omittedAgeMsMax ?? 0);
     const origins: (BatchOrigin | null)[] = [];

@@ -1,6 +1,7 @@
 // What a checkpoint stores about a target topic.
 
 import type { TopicId } from "@varve/client";
+import type { PartitionRange, TopicRange } from "../range.ts";
 
 interface PartitionState {
   /** The target partition's end offset before the replay wrote anything. */
@@ -49,4 +50,10 @@ export interface TopicState {
    * batches have an origin or none has.
    */
   readonly origins?: readonly (BatchOrigin | null)[];
+}
+
+/** Returns a range of the target. The replay's batches are in no transaction, but may lie behind another's open one. */
+export function outputRange(topic: string, state: TopicState, partitions: readonly PartitionRange[]): TopicRange {
+  const { topicId } = state;
+  return { topic, topicId, partitionCount: state.partitions.length, partitions, isolation: "read-uncommitted" };
 }

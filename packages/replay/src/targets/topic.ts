@@ -1,8 +1,8 @@
 // A topic as target: checks or creates it, and works out the guarantee. Writing is in topic-sink.ts.
 
-import { ClusterError, type TopicDescription, type TopicSpec } from "@varve/client";
+import type { TopicDescription, TopicSpec } from "@varve/client";
 import type { Context } from "../context.ts";
-import { ReplayError } from "../error.ts";
+import { ignoring, ReplayError } from "../error.ts";
 import { precedesGrowth } from "../growth-spans.ts";
 import { logBounds, type TopicRange } from "../range.ts";
 import type { TopicTarget } from "../spec.ts";
@@ -28,6 +28,7 @@ export function topicTarget(
     label: `topic ${topic}`,
     identity: `topic ${topic}`,
     isGone: async ({ state }) => (await findTopic(context, topic))?.topicId !== state.topicId,
+    isLike: ({ state }) => state?.topicId !== undefined,
 
     async checkWritten(step, isFinished) {
       const config = await readConfig(context, topic);
@@ -63,10 +64,11 @@ export function topicTarget(
           `This user may not read ${topic}, so the last batches repeat if the replay's producer id has expired.`,
         );
       }
+      const mayOverwrite = saved === undefined && existing !== undefined && isCompacted(config);
       return {
         guarantee: risks.length === 0 ? "exactly once" : "at least once",
         notes: [...notes, ...risks],
-        warnings: saved === undefined ? await warningsOf(context, source, topic, existing, config) : [],
+        warnings: mayOverwrite ? await overwriteWarnings(context, source, topic) : [],
       };
     },
 
@@ -101,24 +103,16 @@ export async function readConfig({ varve, signal }: Context, topic: string): Pro
 }
 
 /** Like `readConfig`, but returns no settings to a user who may not see them. */
-export function readConfigIfAllowed(context: Context, topic: string): Promise<Config> {
-  return readConfig(context, topic).catch((error: unknown) => {
-    if (error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED") return {};
-    throw error;
-  });
+export async function readConfigIfAllowed(context: Context, topic: string): Promise<Config> {
+  return (await readConfig(context, topic).catch(ignoring("TOPIC_AUTHORIZATION_FAILED"))) ?? {};
 }
 
 export function isCompacted(config: Config): boolean {
   return config["cleanup.policy"]?.includes("compact") === true;
 }
 
-async function findTopic({ varve, signal }: Context, topic: string): Promise<TopicDescription | undefined> {
-  try {
-    return await varve.admin.describeTopic(topic, { signal });
-  } catch (error) {
-    if (error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION") return undefined;
-    throw error;
-  }
+function findTopic({ varve, signal }: Context, topic: string): Promise<TopicDescription | undefined> {
+  return varve.admin.describeTopic(topic, { signal }).catch(ignoring("UNKNOWN_TOPIC_OR_PARTITION"));
 }
 
 /**
@@ -153,10 +147,9 @@ async function initialState(
 ): Promise<TopicState> {
   const { varve, signal } = context;
   if ((await findTopic(context, topic)) === undefined) {
-    await varve.admin.createTopic(await likeSource(context, source, topic), { signal }).catch((error: unknown) => {
-      // The request of a killed run may have created it meanwhile.
-      if (!(error instanceof ClusterError && error.code === "TOPIC_ALREADY_EXISTS")) throw error;
-    });
+    const spec = await likeSource(context, source, topic);
+    // The request of a killed run may have created it meanwhile.
+    await varve.admin.createTopic(spec, { signal }).catch(ignoring("TOPIC_ALREADY_EXISTS"));
   }
   const ends = await varve.admin.listOffsets(topic, "latest", { signal });
   const { topicId } = await varve.admin.describeTopic(topic, { signal });
@@ -193,20 +186,6 @@ async function describeExisting(
     );
   }
   return notes;
-}
-
-/**
- * Returns the warnings about a replay into this topic.
- * @param config that of the target, or of the source if the target will be created like it.
- */
-async function warningsOf(
-  context: Context,
-  source: TopicRange,
-  topic: string,
-  existing: TopicDescription | undefined,
-  config: Config,
-): Promise<string[]> {
-  return existing !== undefined && isCompacted(config) ? overwriteWarnings(context, source, topic) : [];
 }
 
 function retentionMs(config: Config): number {

@@ -2,12 +2,11 @@
 
 import { ClusterError, type Varve } from "@varve/client";
 import { heldPartitionNotes } from "@varve/client/tooling";
-import { boundIn } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { grouped, printable } from "../../terminal/table.ts";
-import { type ConsumeFlags, describeLog, parseRange, planPasses, type Range } from "./range.ts";
+import { type ConsumeFlags, describeLog, offsetIn, parseRange, planPasses, type Range } from "./range.ts";
 import { TopicPrinter } from "./topic-printer.ts";
 
 export async function run(invocation: Invocation<ConsumeFlags>): Promise<number> {
@@ -72,15 +71,9 @@ async function sayHeld(
     const ends =
       spans?.map(({ partition, from, until }) => ({ partition, offset: from < until ? until : 0 })) ??
       (typeof until === "object" && "timestamp" in until ? await admin.listOffsets(args[0]!, until, options) : []);
-    const endOf = (partition: number) => {
-      const bound = boundIn(until, partition);
-      return typeof bound === "object" && "offset" in bound
-        ? bound.offset
-        : ends.find((end) => end.partition === partition)?.offset;
-    };
-    for (const note of heldPartitionNotes(
-      held.filter(({ partition, stableEnd }) => stableEnd < (endOf(partition) ?? Infinity)),
-    ))
+    const endOf = (partition: number) =>
+      offsetIn(until, partition) ?? ends.find((end) => end.partition === partition)?.offset ?? Infinity;
+    for (const note of heldPartitionNotes(held.filter(({ partition, stableEnd }) => stableEnd < endOf(partition))))
       say(`varve: later records were left out: ${printable(note)}`);
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;

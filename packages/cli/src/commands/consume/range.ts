@@ -29,8 +29,8 @@ export interface Range {
 
 /** One stage of `varve consume`: a range of the topic that a single consumer reads. */
 export interface Pass extends Range {
-  /** If set, reading also stops before this offset in each partition. */
-  readonly belowOffset?: number;
+  /** If set, reading also stops before this bound's offset in each partition. */
+  readonly below?: Range["until"];
   /**
    * If set, reading ends at this wall-clock time, and without a `timeRange` each partition stops at its first record
    * with this timestamp or a later one.
@@ -52,12 +52,10 @@ export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Rang
   if ("problem" in selected) throw new UsageError([selected.problem]);
   const { partitions } = selected;
   if (flags.until === undefined) return { partitions, from, until: flags.follow ? "never" : "end" };
-  const isReversed = (partitions ?? [0]).some((partition) =>
-    [offsetOf, timeOf].some(
-      (numberOf) =>
-        (numberOf(boundIn(from, partition)) ?? -Infinity) > (numberOf(boundIn(until, partition)) ?? Infinity),
-    ),
-  );
+  const isAfter = (start = -Infinity, end = Infinity) => start > end;
+  const isReversed =
+    isAfter(timeOf(from), timeOf(until)) ||
+    (partitions ?? [0]).some((partition) => isAfter(offsetIn(from, partition), offsetIn(until, partition)));
   if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);
   const timeRange = flags.group === undefined ? timeRangeOf(from, until) : undefined;
   return { partitions, from, until: until === "latest" ? "end" : until, timeRange };
@@ -78,9 +76,8 @@ export async function planPasses(
   const listEnds = (isolation: Isolation) =>
     varve.admin.listOffsets(topic, "latest", { partitions, isolation, allowPendingEnd: true, signal });
   const isPastEnd = ({ partition, offset, pendingEnd }: PartitionOffset) =>
-    (pendingEnd?.logEnd ?? offset!) < offsetOf(boundIn(range.from, partition))!;
-  const hasOffsets = offsetOf(range.from) !== undefined || isPartitionOffsets(range.from);
-  const logEnds = hasOffsets ? await listEnds("read-uncommitted") : [];
+    (pendingEnd?.logEnd ?? offset!) < offsetIn(range.from, partition)!;
+  const logEnds = hasOffsets(range.from) ? await listEnds("read-uncommitted") : [];
   const pastEnd = logEnds.filter(isPastEnd).map(({ partition }) => partition);
   if (pastEnd.length > 0 && (isPartitionOffsets(range.from) || pastEnd.length === logEnds.length)) {
     throw new ClusterError(
@@ -98,22 +95,13 @@ export async function planPasses(
     const options = { partitions: all, isolation: flags.isolation, allowPendingEnd: true, signal };
     await varve.raw.locateTimeRange(topic, timeRange, options);
   }
-  if (!flags.follow && isPartitionOffsets(range.until)) {
-    const { offsets } = range.until;
-    const ends = (await listEnds(flags.isolation)).map(({ partition, offset, pendingEnd }) => [
-      partition,
-      Math.min(offsets[partition]!, pendingEnd?.logEnd ?? offset!),
-    ]);
-    return [{ ...range, until: { offsets: Object.fromEntries(ends) } }];
-  }
-  const belowOffset = offsetOf(range.until);
-  if (flags.follow || belowOffset === undefined) return [range];
+  if (flags.follow || !hasOffsets(range.until)) return [range];
   // A consumer would wait for an offset past the end, so shorter partitions stop at their end.
-  const { short, long } = Object.groupBy(await listEnds(flags.isolation), ({ offset }) =>
-    offset! < belowOffset ? "short" : "long",
+  const { short, long } = Object.groupBy(await listEnds(flags.isolation), ({ partition, offset }) =>
+    offset! < offsetIn(range.until, partition)! ? "short" : "long",
   );
   if (short === undefined) return [range];
-  const toEnd: Pass = { ...range, until: "end", belowOffset };
+  const toEnd: Pass = { ...range, until: "end", below: range.until };
   if (long === undefined || flags.group !== undefined) return [toEnd];
   return [
     { ...range, partitions: long.map(({ partition }) => partition) },
@@ -135,8 +123,14 @@ export async function describeLog(
   return `${name} starts at offset ${Math.min(...(await list("earliest")))} and ends at ${Math.max(...(await list("latest")))}`;
 }
 
-function offsetOf(place: Range["from" | "until"]): number | undefined {
-  return typeof place === "object" && "offset" in place ? place.offset : undefined;
+function hasOffsets(place: Range["from" | "until"]): boolean {
+  return typeof place === "object" && ("offset" in place || "offsets" in place);
+}
+
+/** Returns a bound's offset in a partition, unless the bound is a time or an end of the log. */
+export function offsetIn(place: Range["from" | "until"] | undefined, partition: number): number | undefined {
+  const bound = boundIn(place, partition);
+  return typeof bound === "object" && "offset" in bound ? bound.offset : undefined;
 }
 
 function timeOf(place: Range["from" | "until"]): number | undefined {

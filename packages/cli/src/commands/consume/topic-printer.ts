@@ -19,7 +19,7 @@ import type { RecordFilter } from "@varve/replay";
 import type { Invocation } from "../../definition/command.ts";
 import { pollUntil } from "../../queries/polling.ts";
 import { counted, printable } from "../../terminal/table.ts";
-import type { ConsumeFlags, Pass } from "./range.ts";
+import { type ConsumeFlags, offsetIn, type Pass } from "./range.ts";
 import { recordWriter, type WriteRecord } from "./record-writer.ts";
 
 const stopCheckMs = 100;
@@ -221,9 +221,10 @@ export class TopicPrinter {
   async #printBatch(
     varve: Varve,
     batch: ConsumedBatch,
-    { belowOffset = Infinity, stopAtMs = Infinity, timeRange }: Pass,
+    { below, stopAtMs = Infinity, timeRange }: Pass,
   ): Promise<number> {
     const { totals } = this;
+    const belowOffset = offsetIn(below, batch.partition) ?? Infinity;
     let stoppedAt: number | undefined;
     const print = (record: RecordView, decoded?: DecodedRecord) => {
       // A range that ends in the future is followed with an unbounded consumer, which delivers other records too.
@@ -257,6 +258,6 @@ export class TopicPrinter {
 }
 
 /** Whether the consumer delivers records past the range to print. An automatic commit would skip them for good. */
-function skipsRecords({ belowOffset, stopAtMs }: Pass): boolean {
-  return belowOffset !== undefined || stopAtMs !== undefined;
+function skipsRecords({ below, stopAtMs }: Pass): boolean {
+  return below !== undefined || stopAtMs !== undefined;
 }

@@ -2,8 +2,16 @@
 
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, isolationFlags, timeoutFlags } from "../../definition/flag-tables.ts";
-import { checkpointFlags, deliveryFlags, groupFlags, reportFlags, runFlags, stateFlags } from "./flags.ts";
-import { diffFlags, selectionFlags } from "./selection-flags.ts";
+import {
+  checkpointFlags,
+  deliveryFlags,
+  diffFlags,
+  groupFlags,
+  reportFlags,
+  runFlags,
+  selectionFlags,
+  stateFlags,
+} from "./flags.ts";
 
 const common = { ...formatFlags, ...connectionFlags, ...selectionFlags, ...isolationFlags };
 const shared = ["format", "bootstrap", "timeout", "state-dir"];

@@ -40,7 +40,7 @@ export function rethrow(error: unknown): never {
   }
   if (!(error instanceof ReplayError)) throw error;
   const [exit, help] = outcomes[error.kind];
-  throw new CommandError(exit, error.message, help === undefined ? {} : { help });
+  throw new CommandError(exit, error.message, { help });
 }
 
 const urlHelp =

@@ -4,14 +4,11 @@ import { type Bound, diffTopics } from "@varve/replay";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { rethrow } from "./errors.ts";
-import type { reportFlags } from "./flags.ts";
+import type { diffFlags, ReadFlags, reportFlags } from "./flags.ts";
 import { printReport } from "./print.ts";
 import { parseBound, selectionOf } from "./selection.ts";
-import type { diffFlags, SelectionFlags } from "./selection-flags.ts";
 
-export async function run(
-  invocation: Invocation<SelectionFlags & typeof diffFlags & typeof reportFlags>,
-): Promise<number> {
+export async function run(invocation: Invocation<ReadFlags & typeof diffFlags & typeof reportFlags>): Promise<number> {
   const { args, flags, signal } = invocation;
   const source = selectionOf(invocation);
   // The times at which a group handled records say nothing about the target.
@@ -24,10 +21,8 @@ export async function run(
     handledBy: undefined,
   };
   const options = { timestamps: flags.timestamps, limit: flags.limit, signal };
-  return printReport(
-    invocation,
-    await withCluster(invocation, (varve) => diffTopics(varve, source, target, options)).catch(rethrow),
-  );
+  const report = await withCluster(invocation, (varve) => diffTopics(varve, source, target, options)).catch(rethrow);
+  return printReport(invocation, report);
 }
 
 /**

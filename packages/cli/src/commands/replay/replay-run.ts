@@ -79,13 +79,13 @@ async function runWithProgress(
       redraw(""),
     );
   } catch (error) {
-    if (isResumable) throwUnlessResumable(error);
-    if (isResumable && isText && "group" in spec.to)
-      say(
-        `varve: the group goes on with the repair; the same command follows it, and \`varve replay cancel\` stops it`,
-      );
-    else if (isResumable && isText)
-      say(`varve: the replay is unfinished; the same command${flags.restart ? " without --restart" : ""} resumes it`);
+    if (!isResumable) throw error;
+    throwUnlessResumable(error);
+    const advice =
+      "group" in spec.to
+        ? "the group goes on with the repair; the same command follows it, and `varve replay cancel` stops it"
+        : `the replay is unfinished; the same command${flags.restart ? " without --restart" : ""} resumes it`;
+    if (isText) say(`varve: ${advice}`);
     throw error;
   }
 }

@@ -4,7 +4,7 @@ import type { Bound, Selection } from "@varve/replay";
 import type { Invocation } from "../../definition/command.ts";
 import { parsePartitions } from "../../parsing/ids.ts";
 import { parseRangeFlag } from "../../parsing/positions.ts";
-import type { SelectionFlags } from "./selection-flags.ts";
+import type { ReadFlags } from "./flags.ts";
 
 /**
  * Parses a replay's --from or --until. A relative time stays relative, so that the same command names the same
@@ -19,7 +19,7 @@ export function parseBound(flag: string, text: string): Bound {
   return place.timestamp <= 0 ? { timestamp: 0 } : { agoMs: nowMs - place.timestamp };
 }
 
-export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Selection {
+export function selectionOf({ args, flags }: Invocation<ReadFlags>): Selection {
   return {
     topic: args[0]!,
     from: parseBound("--from", flags.from),

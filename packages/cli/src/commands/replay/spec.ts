@@ -7,10 +7,9 @@ import type { Handler, ReplaySpec, ReplayTarget } from "@varve/replay";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { rejectDirectory } from "../../failures/failure.ts";
 import { printable } from "../../terminal/table.ts";
-import type { checkpointFlags, PlanFlags, stateFlags } from "./flags.ts";
+import { type PlanFlags, type ReplayFlags, selectionFlags, type stateFlags } from "./flags.ts";
 import { readPlan } from "./plan-file.ts";
 import { selectionOf } from "./selection.ts";
-import { type SelectionFlags, selectionFlags } from "./selection-flags.ts";
 
 export function stateDirectoryOf({ flags, environment }: Invocation<typeof stateFlags>): string {
   return (
@@ -24,30 +23,24 @@ const choosingFlags = [...Object.keys(selectionFlags), "isolation"].filter(
   (name) => name !== "timeout" && name !== "skip-expired",
 );
 
-/** Returns the selection of the flags, or that of --plan together with the plan. */
-export async function plannedSelectionOf(
-  invocation: Invocation<SelectionFlags & typeof checkpointFlags>,
-): Promise<Omit<ReplaySpec, "to">> {
+/** Returns what names a replay apart from its target: the selection of the flags or of --plan, and the state directory. */
+export async function sourceSpecOf(invocation: Invocation<ReplayFlags>): Promise<Omit<ReplaySpec, "to">> {
   const { flags, sources, signal } = invocation;
   const given = selectionOf(invocation);
-  if (flags.plan === undefined) return given;
+  const stateDirectory = stateDirectoryOf(invocation);
+  if (flags.plan === undefined) return { ...given, stateDirectory };
   const plan = await readPlan(flags.plan, signal);
   const selection = choosingFlags.some((name) => sources.has(name)) ? given : plan.selection;
-  return {
-    ...selection,
-    topic: given.topic,
-    skipExpired: given.skipExpired || plan.selection.skipExpired === true,
-    plan,
-  };
+  const skipExpired = given.skipExpired || plan.selection.skipExpired === true;
+  return { ...selection, topic: given.topic, skipExpired, plan, stateDirectory };
 }
 
 export async function specOf(invocation: Invocation<PlanFlags>): Promise<ReplaySpec> {
   const { rate, speed, restart } = invocation.flags;
   return {
-    ...(await plannedSelectionOf(invocation)),
+    ...(await sourceSpecOf(invocation)),
     rate: rate === undefined ? undefined : parseRate(rate),
     speed: speed === "max" ? undefined : parseSpeed(speed),
-    stateDirectory: stateDirectoryOf(invocation),
     restart,
     to: await targetOf(invocation),
   };

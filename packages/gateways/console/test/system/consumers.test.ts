@@ -198,6 +198,19 @@ test("a replay runs the plan on screen, with its count of matches", async () => 
   expect(await screen.figure("Written")).toBe("4");
 });
 
+test("a replay of what a group handled is compared with the same records", async () => {
+  await varve.admin.createTopic({ name: "quotes", partitions: 1 });
+  await varve.send("quotes", orders(5));
+  for await (const _ of varve.consume("quotes", { group: "quoting", from: "earliest", until: { offset: 3 } }));
+  const screen = await open("/replay?source=quotes&target=quotes.copy&handledBy=quoting");
+  await screen.click("Plan");
+  await screen.click("Run replay");
+  await screen.sees("finished");
+  await screen.click("Diff with source");
+  await screen.click("Compare");
+  await screen.sees("The topics match.");
+});
+
 test("a running group is repaired", async () => {
   await varve.admin.createTopic({ name: "invoices", partitions: 1 });
   await varve.send(

@@ -61,23 +61,17 @@ export class Scanner {
   readonly #varve: Varve;
   readonly #clock: Clock;
   readonly #topic: string;
-  readonly #timeRange: TimeRange | undefined;
-  readonly #filter: RecordFilter | undefined;
-  readonly #decoding: Decoding | undefined;
-  readonly #quota: RateQuota | undefined;
+  readonly #options: ScanOptions;
   readonly #slicer: TimeSlicer;
   readonly #untilMs: number;
   #fetchedBytes = 0;
   #decodedBytes = 0;
 
-  constructor(varve: Varve, topic: string, { timeRange, filter, decoding, quota }: ScanOptions) {
+  constructor(varve: Varve, topic: string, options: ScanOptions) {
     this.#varve = varve;
     this.#clock = varve.raw.ports.clock;
     this.#topic = topic;
-    this.#timeRange = timeRange;
-    this.#filter = filter;
-    this.#decoding = decoding;
-    this.#quota = quota;
+    this.#options = options;
     this.#slicer = new TimeSlicer(this.#clock);
     this.#untilMs = this.#clock.monotonicMs() + scanMsMax;
   }
@@ -89,7 +83,7 @@ export class Scanner {
 
   get isSpent(): boolean {
     // Running up a debt counts as the time that waiting for the quota would have taken.
-    const debtMs = this.#quota?.delayMs() ?? 0;
+    const debtMs = this.#options.quota?.delayMs() ?? 0;
     return this.mayStop && (this.bytes >= scanBytesMax || this.#clock.monotonicMs() + debtMs >= this.#untilMs);
   }
 
@@ -102,7 +96,7 @@ export class Scanner {
     if (open.size === 0) return;
     const topic = this.#topic;
     const assignments = [...open.values()].map(({ partition, next }) => ({ topic, partition, from: { offset: next } }));
-    const partitionMaxBytes = this.#filter === undefined ? Math.ceil(fetchBytesMax / 4 / open.size) : fetchBytesMax / 4;
+    const partitionMaxBytes = Math.ceil(fetchBytesMax / 4 / (this.#options.filter === undefined ? open.size : 1));
     // The spans are committed already, so a long poll would only delay the result.
     const options = {
       maxWaitMs: 20,
@@ -119,7 +113,7 @@ export class Scanner {
       if (span === undefined) continue;
       const isWanted = await this.#visit(span, batch, progress, signal);
       this.#fetchedBytes += batch.byteLength;
-      this.#quota?.charge(batch.byteLength);
+      this.#options.quota?.charge(batch.byteLength);
       if (isWanted) span.next = Math.max(span.next, Math.min(batch.nextOffset, span.end));
       progress(span);
       if (isWanted && span.next < span.end) continue;
@@ -138,14 +132,14 @@ export class Scanner {
     progress: (span: Span) => void,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const decoding = this.#decoding;
+    const { timeRange, filter, decoding } = this.#options;
     const readMs = this.#clock.monotonicMs();
     const graceUntilMs = readMs + lateBatchMs;
     for (const record of records) {
       const { offset, timestamp, key, value } = record;
       if (offset >= span.end) break;
       if (offset < span.next) continue;
-      const isInRange = isInTimeRange(this.#timeRange, timestamp);
+      const isInRange = isInTimeRange(timeRange, timestamp);
       const pending = isInRange ? decoding?.decoder.decode(record, decoding.needs, readMs, signal) : undefined;
       const decoded = pending instanceof Promise ? await pending : pending;
       this.scanned += 1;
@@ -153,7 +147,7 @@ export class Scanner {
       if (decoding?.isShown) record.decoded = decoded;
       span.next = offset + 1;
       const view = { offset, timestamp, key, value, headers: () => record.headers };
-      const passes = isInRange && (this.#filter?.matches(span.partition, view, decoded) ?? true);
+      const passes = isInRange && (filter?.matches(span.partition, view, decoded) ?? true);
       if (passes && !span.found(record)) return false;
       if (!this.#slicer.shouldYield) continue;
       progress(span);

@@ -5,23 +5,10 @@ import type { ReplayPlan as PlanBody } from "@varve/rest-api";
 import { HttpError } from "../problem.ts";
 
 export function describePlan(plan: ReplayPlan): PlanBody {
-  const { id, source, target, selection, fromMs, untilMs, total, matches, repeats, notes } = plan;
+  const { id, source, target, fromMs, untilMs, total, matches, repeats, notes } = plan;
   const partitions = plan.partitions.map(({ partition, from, until }) => ({ partition, from, until }));
-  const resolved = JSON.stringify(plan.resolved);
-  return {
-    id,
-    source,
-    target,
-    filter: selection.where,
-    fromMs,
-    untilMs,
-    total,
-    matches,
-    repeats,
-    partitions,
-    notes,
-    resolved,
-  };
+  const [filter, resolved] = [plan.selection.where, JSON.stringify(plan.resolved)];
+  return { id, source, target, filter, fromMs, untilMs, total, matches, repeats, partitions, notes, resolved };
 }
 
 /** Returns what binds a run. The replay checks it. */

@@ -17,17 +17,14 @@ export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): S
   const { topic, from = "start", until = "end", handledBy, partitions, skipExpired } = body;
   requirePermission(caller, "read", { type: "topic", name: topic });
   const where = body.filter?.trim() || undefined;
-  const toBound = (name: string, given: typeof from): Bound =>
-    typeof given === "string" ? parseBound(name, given, nowMs) : given;
-  return {
-    topic,
-    from: toBound("from", from),
-    until: toBound("until", until),
-    handledBy,
-    partitions,
-    where,
-    skipExpired,
+  const toBound = (name: string, given: typeof from): Bound => {
+    if (typeof given !== "string") return given;
+    const parsed = parseBound(name, given, nowMs);
+    // A relative time stays relative, so that the same request names the same replay later.
+    return /^(-|now$)/.test(given) ? (given as Bound) : parsed;
   };
+  const bounds = { from: toBound("from", from), until: toBound("until", until) };
+  return { topic, ...bounds, handledBy, partitions, where, skipExpired };
 }
 
 const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number, code: ErrorCode, advice: string] } = {

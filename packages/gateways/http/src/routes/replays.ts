@@ -1,6 +1,6 @@
 // /v1/replays: plan, start, follow and cancel replays. The target is a topic or a group.
 
-import { type Bound, cancelRepair, planReplay, ReplayError, type ReplaySpec } from "@varve/replay";
+import { cancelRepair, planReplay, ReplayError, type ReplaySpec } from "@varve/replay";
 import {
   array,
   object,
@@ -30,14 +30,7 @@ export function replayRoutes(app: App, context: AppContext): void {
   const counts = new LongRequests("count", "Count a shorter range, or use `varve replay plan --count`.");
 
   function toSpec(caller: Caller, { to, rate, speed, ...selection }: ReplayRequest): ReplaySpec {
-    const target = toTarget(caller, to);
-    const parsed = toSelection(caller, selection, ports.clock.wallMs());
-    // A relative time stays relative, so that the same request names the same replay later.
-    const [from, until] = (["from", "until"] as const).map((name) => {
-      const given = selection[name];
-      return typeof given === "string" && /^(-|now$)/.test(given) ? (given as Bound) : parsed[name];
-    });
-    return { ...parsed, from, until, to: target, rate, speed };
+    return { to: toTarget(caller, to), ...toSelection(caller, selection, ports.clock.wallMs()), rate, speed };
   }
 
   function find({ principal }: Caller, id: string): Run {

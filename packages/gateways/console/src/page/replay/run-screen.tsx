@@ -59,7 +59,7 @@ export function RunScreen({ id }: { id: string }) {
   );
 }
 
-function diffLink({ spec: { topic, to, from, until, filter } }: ReplayRun): string {
+function diffLink({ spec: { topic, to, from, until, handledBy, filter } }: ReplayRun): string {
   // A run that was started through the API may begin or end at a group's offsets, which the form lacks.
   const position = (given: unknown) => (typeof given === "string" ? given : undefined);
   return withQuery("#/replay/diff", {
@@ -67,6 +67,7 @@ function diffLink({ spec: { topic, to, from, until, filter } }: ReplayRun): stri
     target: to.topic,
     from: position(from),
     until: position(until),
+    handledBy,
     filter,
   });
 }

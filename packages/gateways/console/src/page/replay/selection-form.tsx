@@ -73,13 +73,11 @@ export function SelectionForm({
       <div class="fields">
         <TextField label="From" placeholder="start" hint={positionHint()} {...bind("from")} />
         <TextField label="Until" placeholder="end" {...bind("until")} />
-        {targets && (
-          <TextField
-            label="Handled by"
-            hint="The times then mean when this group handled the records."
-            {...bind("handledBy")}
-          />
-        )}
+        <TextField
+          label="Handled by"
+          hint="The times then mean when this group handled the records."
+          {...bind("handledBy")}
+        />
       </div>
       <div class="fields">
         <TextField label="Filter (CEL)" placeholder={filterExample} {...bind("filter")} />
