@@ -112,7 +112,9 @@ export function twoSiteWorld(seed = 1, faults = noFaults, protocols?: ProtocolMo
       status: async () => (await run(varve.admin.mirrors.list()))[0],
       /** Committed records, unless `isolation` says otherwise. */
       async read(topic: string, isolation = "read-committed") {
-        const records = await run(Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end", isolation })));
+        const records = await run(
+          Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end", isolation, includeRedriven: true })),
+        );
         return records
           .map((record) => ({
             partition: record.partition,
