@@ -13,7 +13,6 @@ import { readByTimestamp } from "./merge.ts";
 import { Pacer } from "./pacer.ts";
 import { offsetCount, type TopicRange, withoutExpired } from "./range.ts";
 import { type FetchedSlice, readRange, type Slice } from "./reader.ts";
-import { originalOf } from "./redriven.ts";
 import type { Replay } from "./replay.ts";
 import { filterWarnings, isSelected } from "./selector.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
@@ -185,26 +184,15 @@ export class CopyLoop {
   async #copySlice({ partition, records, nextOffset }: Slice): Promise<void> {
     const lastEra = this.#lastEraOf(partition);
     const readMs = this.#clock.monotonicMs();
-    const [sink, range, slicer, flows, deliveries] = [
-      this.#sink,
-      this.#range,
-      this.#slicer,
-      this.#flows,
-      this.#deliveries,
-    ];
-    for (let record of records) {
+    const [sink, range, slicer] = [this.#sink, this.#range, this.#slicer];
+    const [flows, deliveries] = [this.#flows, this.#deliveries];
+    for (const record of records) {
       if (record.offset >= nextOffset) break;
       if (record.offset < this.#next[partition]! || deliveries?.wasHandled(record)) continue;
       if (eraOf(record.leaderEpoch) > lastEra) throw sourceLossError(range.topic, partition);
       if (record.offset % recordsPerClockRead === 0 && slicer.shouldYield) await slicer.yieldNow();
       const selected = isSelected(this.#replay, range, record, readMs);
-      let isWanted: boolean = selected instanceof Promise ? await selected : selected;
-      const original = isWanted ? originalOf(record, range.topicId) : undefined;
-      if (original !== undefined) {
-        if (this.#isInRange(original) && (await isSelected(this.#replay, range, original, readMs)))
-          isWanted = !this.#replay.target.isConsumer;
-        else record = sink.asOriginal?.(record) ?? record;
-      }
+      const isWanted = selected instanceof Promise ? await selected : selected;
       if (flows?.startOf(partition) !== undefined && (!isWanted || flows.interrupts(record)))
         await this.#copyFlow(partition);
       if (!isWanted) {
@@ -258,11 +246,6 @@ export class CopyLoop {
   #countWritten({ key, value }: ConsumerRecord): void {
     this.#counts.written += 1;
     this.#counts.bytes += (key?.length ?? 0) + (value?.length ?? 0);
-  }
-
-  #isInRange({ partition, offset }: ConsumerRecord): boolean {
-    const range = this.#range.partitions.find((each) => each.partition === partition);
-    return range !== undefined && range.from <= offset && offset < range.until;
   }
 
   async #pace(pacer: Pacer, { timestamp }: ConsumerRecord): Promise<void> {

@@ -1,11 +1,10 @@
 // Collects the consecutive records of each flow (a tree of dependent jobs), so that a topic gets them in one batch. A
 // queue finds a parent's children by their distance in offsets, and needs them all when it reads the parent.
 
-import type { ConsumerRecord } from "@varve/client";
+import { ConsumerRecord } from "@varve/client";
 import { type FlowNode, invariant } from "@varve/model";
 import { flowNodeOf, orphanedHeaders } from "@varve/record";
 import { copyOf, memoryOf } from "./merge-input.ts";
-import { withHeaders } from "./redriven.ts";
 
 /** The most bytes that a replay collects of one flow. The SDK writes a flow of at most 1 MB. */
 const runBytesMax = 4 * 1024 * 1024;
@@ -71,10 +70,12 @@ export class FlowRuns {
     const lastIndex = jobs.at(-1)!.node.index;
     const isOrphaned = ({ children }: FlowNode) => children.some((child) => child > lastIndex);
     return {
-      records: jobs.map(({ record, node }) =>
-        isOrphaned(node) ? withHeaders(record, orphanedHeaders(record.headers)) : record,
-      ),
+      records: jobs.map(({ record, node }) => (isOrphaned(node) ? orphanOf(record) : record)),
       hasOrphans: jobs.some(({ node }) => isOrphaned(node)),
     };
   }
+}
+
+function orphanOf({ topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord): ConsumerRecord {
+  return new ConsumerRecord(topic, partition, offset, timestamp, key, value, orphanedHeaders(headers));
 }

@@ -33,5 +33,6 @@ export async function followingRange(
   if ((await offsetsAfter(replay, topic, replayed, spec.isolation ?? "read-committed")).length === 0) return undefined;
   await checkSource(replay, finished, finished.partitions);
   const offsets = Object.fromEntries(replayed.map(({ partition, until }) => [partition, until]));
-  return resolveRange(replay, { ...spec, from: { offsets } }, source, varve.raw.ports.clock.wallMs());
+  const range = await resolveRange(replay, { ...spec, from: { offsets } }, source, varve.raw.ports.clock.wallMs());
+  return { ...range, skipsCopies: true };
 }

@@ -8,8 +8,8 @@ import { followingRange } from "./following-range.ts";
 import { checkPlannedSource, checkProgress, type PlannedRange, rangeOfPlan, resolvedOf } from "./planned-range.ts";
 import { offsetCount, resolveRange, type TopicRange, withoutExpired } from "./range.ts";
 import { neededOffsets, type TopicCheckpoint } from "./removed-batches.ts";
-import { Repair } from "./repair/repair.ts";
 import type { RepairCounts } from "./repair/scan.ts";
+import { Repair } from "./repair-run.ts";
 import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
 import type { Selection } from "./selection.ts";
 import { filterWarnings } from "./selector.ts";
@@ -146,5 +146,10 @@ export async function prepare(replay: Replay): Promise<Prepared> {
     warnings,
     resolved: resolvedOf(range),
   };
-  return { plan, range, saved: resumed, isRebuilt: saved?.step.needsSource === true };
+  return {
+    plan,
+    range: targetPlan.isCompacted ? { ...range, skipsCopies: true } : range,
+    saved: resumed,
+    isRebuilt: saved?.step.needsSource === true,
+  };
 }

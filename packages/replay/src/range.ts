@@ -38,6 +38,8 @@ export interface TopicRange extends LogRange {
   readonly partitionCount: number;
   /** Set if both bounds were times. Only the records of this time range are selected: see `isSelected`. */
   readonly timeRange?: TimeRange | undefined;
+  /** Set if no redriven copy may stand in: the target is compacted, or an earlier run has sent the originals. */
+  readonly skipsCopies?: boolean | undefined;
   /** With a `timeRange`: where each of `partitions` ended when the range was resolved. */
   readonly logEnds?: readonly number[] | undefined;
   /** By partition, the era (see `eraOf`) of the range's last batch when the replay fixed the range. */

@@ -17,7 +17,7 @@ import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
 import { prepare, type ReplayPlan, withFindings } from "./plan.ts";
 import { settleRemoved, type TopicCheckpoint } from "./removed-batches.ts";
-import { Repair } from "./repair/repair.ts";
+import { Repair } from "./repair-run.ts";
 import { identifyReplay, type Replay } from "./replay.ts";
 import { withEras } from "./source-loss.ts";
 import { type ReplayProgress, StepWriter } from "./step-writer.ts";

@@ -1,7 +1,8 @@
 // Decides which records between a range's offsets are selected. Every reader of a selection asks `isSelected`.
 
-import { type ConsumerRecord, type DecodedRecord, InvalidRecordError, type Topic } from "@varve/client";
-import { isInTimeRange } from "@varve/model";
+import { ConsumerRecord, type DecodedRecord, InvalidRecordError, type Topic } from "@varve/client";
+import { isInTimeRange, type Offset, queueHeaders } from "@varve/model";
+import { consumerGroupHeader, isRedrivenCopy, redrivenFrom } from "@varve/record";
 import type { Context, ReplayOptions } from "./context.ts";
 import { compileFilter, type RecordFilter } from "./filter.ts";
 import type { TopicRange } from "./range.ts";
@@ -28,14 +29,48 @@ export function filterWarnings({ filter }: { readonly filter?: RecordFilter | un
   return warning === undefined ? [] : [warning];
 }
 
+type Reader = Context & { readonly filter?: SelectionFilter | undefined };
+const markHeaders: readonly string[] = [queueHeaders.onlyGroup, queueHeaders.onlyGroupScope, consumerGroupHeader];
+
 /**
- * Whether a record is in the range's time range and passes the filter. The caller checks its offset.
+ * Whether a record is in the range's time range and passes the filter. The caller checks its offset. A redriven copy
+ * repeats an old record, so it is selected only as a stand-in for an original that is not.
  * @param readMs when the record was fetched (monotonic).
  * @returns a promise only if the record has to wait for a schema or a typed topic.
  */
 export function isSelected(
-  { varve, signal, filter }: Context & { readonly filter?: SelectionFilter | undefined },
-  { timeRange }: Pick<TopicRange, "timeRange">,
+  reader: Reader,
+  range: TopicRange,
+  record: ConsumerRecord,
+  readMs: number,
+): boolean | Promise<boolean> {
+  if (!isRedrivenCopy(record, range.topicId)) return passes(reader, range, record, readMs);
+  return !range.skipsCopies && standsIn(reader, range, record, readMs);
+}
+
+async function standsIn(reader: Reader, range: TopicRange, copy: ConsumerRecord, readMs: number): Promise<boolean> {
+  if (!(await passes(reader, range, copy, readMs))) return false;
+  // A copy from an early release or from another topic names no origin. Only a whole partition surely includes it.
+  const { partition, offset, timestamp } = redrivenFrom(copy, range.topicId) ?? { ...copy, offset: 0, timestamp: 0 };
+  const headers = copy.headers.filter(({ key }) => !markHeaders.includes(key));
+  const original = new ConsumerRecord(
+    copy.topic,
+    partition,
+    offset as Offset,
+    timestamp,
+    copy.key,
+    copy.value,
+    headers,
+  );
+  const isInRange = range.partitions.some(
+    (one) => one.partition === partition && one.from <= offset && offset < one.until,
+  );
+  return !isInRange || !(await passes(reader, range, original, readMs));
+}
+
+function passes(
+  { varve, signal, filter }: Reader,
+  { timeRange }: TopicRange,
   record: ConsumerRecord,
   readMs: number,
 ): boolean | Promise<boolean> {

@@ -1,4 +1,4 @@
-// A replayed topic reads like its source: redriven records keep their mark, and flows stay whole.
+// A replayed topic reads like its source: redriven copies are left out, and flows stay whole.
 
 import type { ConsumerRecord, ProducerRecord, Varve } from "@varve/client";
 import { recordCountOf, redriveHeaders } from "@varve/record";
@@ -20,15 +20,15 @@ async function createWithRedrives({ varve, create }: Stage): Promise<void> {
   );
 }
 
-test("a redriven record stays hidden from tables and other groups in the copy", () =>
+test("a topic gets no redriven copy of a record that it has", () =>
   onStage(async (stage) => {
     const { varve, ports, replay } = stage;
     await createWithRedrives(stage);
     await replay();
     const read = await Array.fromAsync(varve.consume("copy", { group: "new", from: "earliest", until: "end" }));
     expect(texts(read)).toEqual(["a=old", "b=old", "a=new", "b="]);
-    expect(await recordsOf(varve, "copy")).toHaveLength(6);
-    expect(await verifyReplay(varve, defaultSpec, { ports })).toMatchObject({ equal: true, targetRecords: 6 });
+    expect(await recordsOf(varve, "copy")).toHaveLength(4);
+    expect(await verifyReplay(varve, defaultSpec, { ports })).toMatchObject({ equal: true, targetRecords: 4 });
   }));
 
 test("a copy whose redrive marks have lapsed differs from its source", () =>
@@ -37,7 +37,7 @@ test("a copy whose redrive marks have lapsed differs from its source", () =>
     await createWithRedrives(stage);
     const stored = await recordsOf(varve, "orders");
     await create("copy", stored as unknown as ProducerRecord[], compacted);
-    expect(await diffTopics(varve, { topic: "orders" }, { topic: "copy" })).toMatchObject({ equal: false, changed: 2 });
+    expect(await diffTopics(varve, { topic: "orders" }, { topic: "copy" })).toMatchObject({ equal: false, extra: 2 });
   }));
 
 /** Adds flows of a parent and three children, whose results name their flow. */

@@ -3,7 +3,7 @@
 import type { ConsumerRecord, Varve } from "@varve/client";
 import { originHeaders, redriveHeaders } from "@varve/record";
 import { expect, test } from "vitest";
-import { type ReplaySpec, verifyReplay } from "../src/index.ts";
+import { planReplay, type ReplaySpec, verifyReplay } from "../src/index.ts";
 import { defaultSpec, onStage, orders, recordsOf, type Stage } from "./stage.ts";
 
 const totalOf = (record: ConsumerRecord) => (record.json() as { total: number }).total;
@@ -74,12 +74,45 @@ test.for([true, false])(
     }),
 );
 
-test("a compacted target keeps a redriven record hidden, since it could replace a newer value, and warns", () =>
+test("a compacted target gets no stand-in, since it could replace a newer value", () =>
   onStage(async (stage) => {
+    const { varve, ports, replay } = stage;
     await createWithRedrives(stage, { config: { "cleanup.policy": "compact" } });
-    const { warnings } = await stage.replay({ from: { offset: 5 } });
-    expect(warnings).toEqual([expect.stringContaining("redriven")]);
-    expect(await readAsGroup(stage.varve)).toEqual([5, 6, 7, 8, 9]);
+    const from = { offset: 5 };
+    expect(await replay({ from })).toMatchObject({ written: 5, filtered: 3 });
+    expect(await readAsGroup(varve)).toEqual([5, 6, 7, 8, 9]);
+    expect(await verifyReplay(varve, { ...defaultSpec, from }, { ports })).toMatchObject({ equal: true });
+  }));
+
+test("an export has no redriven copy of a record that it has", () =>
+  onStage(async (stage) => {
+    await createWithRedrives(stage);
+    let text = "";
+    await stage.replay({ to: { output: (lines) => (text += new TextDecoder().decode(lines)) } });
+    expect(text.trim().split("\n")).toHaveLength(10);
+  }));
+
+test("a run that goes on from a finished one sends no copy of that one's records", () =>
+  onStage(async (stage) => {
+    const { varve, create, replay } = stage;
+    await create("orders", orders(3), { partitions: 1 });
+    await replay();
+    await redrive(varve, await recordsOf(varve, "orders"), true);
+    expect(await replay()).toMatchObject({ written: 0, filtered: 3 });
+  }));
+
+test("a repair does not end a key on the old value of a redriven copy", () =>
+  onStage(async (stage) => {
+    const { varve, create } = stage;
+    await create(
+      "orders",
+      [0, 1].map((total) => ({ key: "ada", value: JSON.stringify({ total }) })),
+      { partitions: 1 },
+    );
+    await redrive(varve, (await recordsOf(varve, "orders")).slice(0, 1), true);
+    await Array.fromAsync(varve.consume("orders", { group: "billing", from: "earliest", until: "end" }));
+    const { repeats } = await planReplay(varve, { ...defaultSpec, to: { group: "billing" } }, { ports: stage.ports });
+    expect(repeats).toEqual({ selected: 2, later: 0 });
   }));
 
 test("a URL and a handler get a redriven copy under the idempotency key of its original", () =>

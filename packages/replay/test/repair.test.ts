@@ -180,17 +180,17 @@ describe("a slow repair", () => {
       );
     }));
 
-  test("can be cancelled, and then completes only the keys that it has begun", () =>
+  test("can be cancelled, and then completes the keys that it has begun, and gets the last record of the others", () =>
     onStage(async (stage) => {
       await using billing = await interrupted(stage);
       const following = expect(stage.replay(repair)).rejects.toThrow("it was cancelled");
       const { dropped, remaining } = await cancelRepair(stage.varve, { topic: "orders", group: "billing" });
       await following;
       await caughtUp(stage);
-      const begun = Array.from({ length: remaining }, (_, n) => n);
-      expect(dropped).toBe(20 - 2 * remaining);
       expect(dropped).toBeGreaterThan(0);
-      expect(billing.take()).toEqual([...begun, ...begun.map((n) => n + 10)]);
+      const begun = Array.from({ length: 10 - dropped }, (_, n) => n);
+      expect(remaining).toBe(10);
+      expect(billing.take()).toEqual([...begun, ...Array.from({ length: 10 }, (_, n) => n + 10)]);
       await expect(cancelRepair(stage.varve, { topic: "orders", group: "billing" })).rejects.toThrow("no repair");
     }));
 

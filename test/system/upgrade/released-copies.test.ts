@@ -46,7 +46,9 @@ async function expectRedrivesOnlyForMailer(varve: Varve, topic: string): Promise
   };
   expect(await read({}), topic).toEqual(["a=old", "b=old", "a=new", "b="]);
   expect(await read({ group: `new-${topic}` }), topic).toEqual(["a=old", "b=old", "a=new", "b="]);
-  expect((await read({ group: "mailer" })).slice(-2), topic).toEqual(["a=old", "b=old"]);
+  // A replay leaves the copies out.
+  const last = topic.startsWith("replayed-") ? ["a=new", "b="] : ["a=old", "b=old"];
+  expect((await read({ group: "mailer" })).slice(-2), topic).toEqual(last);
 }
 
 async function expectWholeFlows(varve: Varve, queue: string): Promise<void> {

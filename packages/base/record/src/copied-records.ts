@@ -17,11 +17,11 @@ import { attributesOf, batchSize, isControl } from "./header.ts";
 import { surelyLacksHeaders } from "./header-search.ts";
 import type { LogRecord } from "./read-records.ts";
 import { type RecordHeader, RecordReader } from "./record-reader.ts";
-import { redriveMarkOf } from "./redrive-mark.ts";
+import { isRedrivenCopy } from "./redrive-mark.ts";
 
 type Content = Pick<LogRecord, "key" | "value" | "headers">;
 
-export interface TopicCopy {
+interface TopicCopy {
   readonly from: TopicId;
   readonly to: TopicId;
 }
@@ -29,7 +29,7 @@ export interface TopicCopy {
 /**
  * Says how each header that a queue acts on is treated when its record is copied to another topic. The type forces
  * a new header to be listed. A "carried" header means the same in every topic, at any offset. A "translated" one
- * names the topic id or counts offsets, so the copy changes the record or keeps it in its batch. A "positional"
+ * names the topic id or counts offsets, so the copy changes the record, skips it or keeps it in its batch. A "positional"
  * one acts on earlier records of its partition, so a copy that filters, splits or adds to those records gives a
  * warning. A "with-mark" one belongs to the headers that address a redriven dead letter to one queue, and counts
  * only while those are valid.
@@ -65,27 +65,8 @@ export const placeBoundHeaders: readonly string[] = Object.entries(queueHeaders)
 
 /** A prefix that makes a job's flow header malformed on purpose, so that a queue dead-letters the job. */
 const partialPrefix = "partial ";
-/** A prefix that makes a redriven record's scope name no topic, so that every reader gets the record. */
-const unmarkedPrefix = "unmarked ";
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
-
-/**
- * Returns the headers for a copy of a record in another topic. If they address a redriven dead letter to one
- * queue, they are rewritten to name the new topic.
- */
-export function movedHeaders(record: Content, { from, to }: TopicCopy): readonly RecordHeader[] {
-  const scope = ownScopeOf(record, from);
-  if (scope === undefined) return record.headers;
-  const value = new Uint8Array(scope.value!);
-  encoder.encodeInto(to, value);
-  return record.headers.map((header) => (header === scope ? { key: scope.key, value } : header));
-}
-
-/** Returns the headers for a copy of a redriven record that replaces its original, and so is for every reader. */
-export function unmarkedHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
-  return withPrefix(headers, queueHeaders.onlyGroupScope, unmarkedPrefix);
-}
 
 /**
  * Reads from a job's headers its place in its flow (a tree of dependent jobs, which find each other by their
@@ -103,7 +84,9 @@ export function flowNodeOf({ headers }: Pick<Content, "headers">): FlowNode | un
  * invalid, so that it cannot mistake other jobs for them.
  */
 export function orphanedHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
-  return withPrefix(headers, queueHeaders.flow, partialPrefix);
+  const flow = lastHeader(headers, queueHeaders.flow)!;
+  const value = joinBytes([encoder.encode(partialPrefix), flow.value!]);
+  return headers.map((header) => (header === flow ? { key: flow.key, value } : header));
 }
 
 /**
@@ -114,17 +97,11 @@ export function isOrphanedFlow(text: string): boolean {
   return text.startsWith(partialPrefix);
 }
 
-/**
- * Normalizes a record's headers for comparison with its copy in another topic. The results are equal, unless the
- * record is a redriven dead letter for only one queue and the copy has lost that restriction by accident.
- */
-export function comparableHeaders(record: Content, topicId: TopicId): readonly RecordHeader[] {
-  const scope = ownScopeOf(record, topicId);
-  return record.headers.map((header) => {
+/** Normalizes a record's headers for comparison with its copy in another topic. */
+export function comparableHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
+  return headers.map((header) => {
     const { key, value } = header;
-    if (header === scope) return { key, value: value!.subarray(topicId.length) };
-    const isUnmarked = key === queueHeaders.onlyGroupScope && value && decoder.decode(value).startsWith(unmarkedPrefix);
-    if (isUnmarked) return { key, value: value.subarray(unmarkedPrefix.length + topicId.length) };
+    if (key === queueHeaders.onlyGroupScope) return { key, value: null };
     const isOrphaned = key === queueHeaders.flow && value && isOrphanedFlow(decoder.decode(value));
     return isOrphaned ? { key, value: value.subarray(partialPrefix.length) } : header;
   });
@@ -143,15 +120,16 @@ export function* translateBatches(
 ): Steps<Uint8Array | undefined> {
   const reader = new RecordReader(compression);
   const filter = new BatchFilter(compression);
-  const ownScope = () =>
-    reader.headerCount < 2 || reader.headers(placeBoundHeaders).length === 0
-      ? undefined
-      : ownScopeOf({ key: reader.key, value: reader.value, headers: reader.headers() }, copy.from);
+  const isCopy = () =>
+    reader.headerCount > 1 &&
+    reader.headers(placeBoundHeaders).length > 0 &&
+    isRedrivenCopy({ key: reader.key, value: reader.value, headers: reader.headers() }, copy.from);
   const translate = () => {
-    const scope = ownScope();
-    const origin = scope && lastHeader(reader.headers(), queueHeaders.origin);
+    const headers = isCopy() ? reader.headers() : [];
     // The values are views into the records that the filter copies next, and all topic ids have one length.
-    for (const value of [scope?.value, origin?.value])
+    for (const value of [queueHeaders.onlyGroupScope, queueHeaders.origin].map(
+      (name) => lastHeader(headers, name)?.value,
+    ))
       if (value && decoder.decode(value).startsWith(copy.from)) encoder.encodeInto(copy.to, value);
     return true;
   };
@@ -159,7 +137,7 @@ export function* translateBatches(
     if (isControl(attributesOf(batch, 0)) || surelyLacksHeaders(batch, [queueHeaders.onlyGroupScope])) return false;
     try {
       reader.open(batch, 0, { verify: false });
-      return (yield* reader.scan(() => ownScope() !== undefined)) && (yield* reader.tryOpen(batch));
+      return (yield* reader.scan(isCopy)) && (yield* reader.tryOpen(batch));
     } catch (error) {
       // A batch that does not parse is copied as it is.
       if (error instanceof ClusterError) return false;
@@ -175,21 +153,6 @@ export function* translateBatches(
     hasChanged ||= isMarked;
   }
   return hasChanged ? joinBytes(translated) : undefined;
-}
-
-/**
- * Returns the record's `varve.queue.scope` header, which confirms that a redriven dead letter is for only one
- * queue. Undefined unless the header was written for this record in this topic.
- */
-function ownScopeOf(record: Content, topicId: TopicId): RecordHeader | undefined {
-  const isInForce = record.headers.length > 1 && redriveMarkOf(record, topicId)?.isScoped === true;
-  return isInForce ? lastHeader(record.headers, queueHeaders.onlyGroupScope) : undefined;
-}
-
-function withPrefix(headers: readonly RecordHeader[], key: string, prefix: string): readonly RecordHeader[] {
-  const changed = lastHeader(headers, key)!;
-  const value = joinBytes([encoder.encode(prefix), changed.value!]);
-  return headers.map((header) => (header === changed ? { key, value } : header));
 }
 
 function lastHeader(headers: readonly RecordHeader[], name: string): RecordHeader | undefined {

@@ -28,12 +28,9 @@ export {
   comparableHeaders,
   flowNodeOf,
   isOrphanedFlow,
-  movedHeaders,
   orphanedHeaders,
   placeBoundHeaders,
-  type TopicCopy,
   translateBatches,
-  unmarkedHeaders,
 } from "./copied-records.ts";
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
@@ -74,7 +71,13 @@ export { type LogRecord, readRecords } from "./read-records.ts";
 export { idempotencyKeyOf, originHeaders, redrivenFrom, repairHeader } from "./record-identity.ts";
 export { type OpenOptions, OversizedRecordError, type RecordHeader, RecordReader } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
-export { consumerGroupHeader, type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
+export {
+  consumerGroupHeader,
+  isRedrivenCopy,
+  type RedriveMark,
+  redriveHeaders,
+  redriveMarkOf,
+} from "./redrive-mark.ts";
 export { RepeatedHeaders } from "./repeated-headers.ts";
 export { schemaIdBytes, schemaIdOf } from "./schema-id.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";

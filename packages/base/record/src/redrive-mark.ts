@@ -46,6 +46,11 @@ export function redriveMarkOf(record: Content & Pick<LogRecord, "headers">, topi
   return { groupId: decoder.decode(group), isScoped: Boolean(scope) };
 }
 
+/** Whether a redrive has put this record into this topic, for one group or queue. */
+export function isRedrivenCopy(record: Content & Pick<LogRecord, "headers">, topicId: TopicId): boolean {
+  return record.headers.length > 1 && redriveMarkOf(record, topicId)?.isScoped === true;
+}
+
 /** Identifies a topic and a record's key and value, so that a header can say which record it was written for. */
 export function scopeOf({ key, value }: Content, topicId: string): string {
   const hash = (field: Uint8Array | null) => (field === null ? "" : (murmur2(field) >>> 0).toString(16));

@@ -60,7 +60,7 @@ export async function* readFingerprints(
       const hash = new Hash().bytes(key);
       const keyHash = key === null ? undefined : hash.value;
       hash.bytes(value);
-      const compared = headers.length === 0 ? headers : comparableHeaders({ key, value, headers }, range.topicId);
+      const compared = headers.length === 0 ? headers : comparableHeaders(headers);
       for (const header of compared) hash.text(header.key).bytes(header.value);
       if (timestamps) hash.number(timestamp);
       fingerprints.push({

@@ -1,4 +1,5 @@
-// Cancels a repair. A key that it has begun still gets its remaining records, or it would end on an old value.
+// Cancels a repair. A key that it has begun still gets its remaining records, or it would end on an old value. A handler
+// may have applied a key's first record without committing it, so any other key still gets its last one.
 
 import type { GroupOffset, TopicRef, Varve } from "@varve/client";
 import { finishedOffsetsOf, OffsetSet, type RepairCommit, remainingRepeats } from "@varve/client/tooling";
@@ -12,7 +13,7 @@ import { commitOf, hashOfKey } from "./scan.ts";
 export interface CancelledRepair {
   /** The number of records that the group no longer gets again. */
   readonly dropped: number;
-  /** The number of records that it still gets, since it has repeated an earlier record of their key. */
+  /** The number of records that it still gets, so that no key ends on an old value. */
   readonly remaining: number;
 }
 
@@ -44,7 +45,7 @@ export async function cancelRepair(
   return result;
 }
 
-/** Builds the commits that mark as finished the records of each key whose first record the group has not reached. */
+/** Builds the commits that skip each key whose first record is unfinished, apart from the last of several records. */
 async function dropUnstartedKeys(
   context: Context,
   topic: Omit<TopicRange, "partitions">,
@@ -65,15 +66,17 @@ async function dropUnstartedKeys(
     return { partition, from: stored.offset, until: Math.max(stored.offset, repair.position) };
   });
   const range = await withoutExpired(context, { ...topic, partitions, isolation: "read-uncommitted" }, true);
-  const keys = new Set<number>();
+  /** By unstarted key, the function that drops its latest record, once another follows. */
+  const keys = new Map<number, () => void>();
   for await (const { partition, records, nextOffset } of readRange(context, range, { reusesBuffers: true })) {
     const { firsts, finished, dropped } = running.get(partition)!;
     for (const { offset, key } of records) {
       if (offset >= nextOffset || finished.has(offset)) continue;
-      const hash = key === null ? undefined : hashOfKey(key);
-      if (!firsts.has(offset) && (hash === undefined || !keys.has(hash))) continue;
-      if (hash !== undefined) keys.add(hash);
-      dropped.add(offset, offset + 1);
+      const hash = key === null ? -1 : hashOfKey(key);
+      if (!firsts.has(offset) && !keys.has(hash)) continue;
+      const drop = () => dropped.add(offset, offset + 1);
+      (firsts.has(offset) ? drop : keys.get(hash)!)();
+      if (key !== null) keys.set(hash, drop);
     }
   }
   return Array.from(running.values(), ({ stored, repair, finished, dropped }) =>

@@ -3,6 +3,7 @@
 import type { ConsumerRecord, GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, OffsetSet, type RepairCommit } from "@varve/client/tooling";
 import type { Growth } from "@varve/model";
+import { isRedrivenCopy } from "@varve/record";
 import type { Context, ReplayOptions } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { Hash } from "../hash.ts";
@@ -132,11 +133,13 @@ export class RepairScan {
     });
   }
 
-  #note(found: Found, { key, offset, leaderEpoch = 0 }: ConsumerRecord, isSelected: boolean): void {
+  #note(found: Found, record: ConsumerRecord, isSelected: boolean): void {
+    const { key, offset, leaderEpoch = 0 } = record;
     found.leaderEpoch = Math.max(found.leaderEpoch, leaderEpoch);
     const hash = key === null || !this.#isOrdered ? undefined : hashOfKey(key);
     const isFollowing = hash !== undefined && this.#keys.has(hash);
-    if (!isSelected && !isFollowing) return;
+    // A redriven copy is no later record, since it has an old value.
+    if (!isSelected && (!isFollowing || isRedrivenCopy(record, this.#range.topicId))) return;
     found.all.add(offset, offset + 1);
     if (isSelected) found.selected.add(offset, offset + 1);
     if (isFollowing) return;

@@ -15,7 +15,6 @@ export function handlerTarget<State>(
   return {
     label,
     identity: label,
-    isConsumer: true,
     plan: async () => ({ guarantee: "at least once", notes: [] }),
     open: async () => ({
       isFull: false,

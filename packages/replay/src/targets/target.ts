@@ -25,6 +25,7 @@ export interface Step<State = unknown> {
 export interface TargetPlan {
   readonly guarantee: Guarantee;
   readonly notes: readonly string[];
+  readonly isCompacted?: boolean;
   /** Why the target may not hold what the caller expects after a successful run. */
   readonly warnings?: readonly string[];
 }
@@ -42,8 +43,6 @@ export interface Target<State = unknown> {
   readonly label: string;
   /** Identifies the target, as part of the replay's id. */
   readonly identity: string;
-  /** Whether the target acts on each record, so that it must not get both a record and its redriven copy. */
-  readonly isConsumer?: boolean;
   /** Whether the target's topic or file has been deleted since the checkpoint `saved`. */
   isGone?(saved: Step<State>): Promise<boolean>;
   /** Whether another replay's checkpoint is for a topic too, or for a URL with this target's origin and path. */
@@ -66,8 +65,6 @@ export interface Sink<State = unknown> {
    * @param root for a job in a flow, the flow's first record, whose partition in the target it shares.
    */
   add(record: ConsumerRecord, root?: ConsumerRecord): Promise<void> | void;
-  /** Returns the record to add for a redriven copy whose original the replay does not select. */
-  asOriginal?(copy: ConsumerRecord): ConsumerRecord;
   /** Called for each record that the filter leaves out. */
   noteFiltered?(record: ConsumerRecord): void;
   /** Warnings that the records copied so far may act differently in the target than in the source. */

@@ -2,7 +2,7 @@
 // checkpointed, so a resumed run resends identical batches and the leader drops the duplicates.
 // See docs/decisions/0017-replay.md.
 
-import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch, type TopicId } from "@varve/client";
+import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch } from "@varve/client";
 import { invariant, queueHeaders } from "@varve/model";
 import {
   BatchBuilder,
@@ -11,28 +11,23 @@ import {
   encodedContentAt,
   joinedCrc32c,
   lastOffsetDeltaOf,
-  movedHeaders,
   placeBoundHeaders,
   type RecordReader,
   recordBytesBound,
   sequencePlus,
-  type TopicCopy,
-  unmarkedHeaders,
 } from "@varve/record";
 import type { Context } from "../context.ts";
 import { indexesOf, nonEmpty, type PartitionRange, type TopicRange } from "../range.ts";
-import { withHeaders } from "../redriven.ts";
 import { OriginTracker, reduceStep } from "./batch-origins.ts";
 import { BatchSender } from "./batch-sender.ts";
 import { CopiedJobs } from "./copied-jobs.ts";
 import { completeStep } from "./pending-batches.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 import type { BatchOrigin, TopicState } from "./topic-state.ts";
-import { hiddenRedriveWarning, jobWarnings, workerWarnings } from "./topic-warnings.ts";
+import { jobWarnings, workerWarnings } from "./topic-warnings.ts";
 
 interface TopicSinkOptions {
   readonly topic: string;
-  readonly sourceId: TopicId;
   readonly compression: Codec;
   readonly keepsPartitions: boolean;
   readonly batchBytesMax: number;
@@ -74,7 +69,6 @@ export class TopicSink implements Sink<TopicState> {
   readonly #state: TopicState;
   readonly #options: TopicSinkOptions;
   readonly #open = new Map<number, OpenPartition>();
-  readonly #copy: TopicCopy;
   readonly #sender: BatchSender;
   readonly #jobs: CopiedJobs;
   #hasCopiedCancel = false;
@@ -87,7 +81,6 @@ export class TopicSink implements Sink<TopicState> {
     this.#context = context;
     this.#state = state;
     this.#options = options;
-    this.#copy = { from: options.sourceId, to: state.topicId };
     this.#jobs = new CopiedJobs(state.hasJobIds === true);
     this.#sender = new BatchSender(context, ({ partition, batch }, baseOffset) => {
       state.partitions[partition]!.end = baseOffset + lastOffsetDeltaOf(batch, 0) + 1;
@@ -99,10 +92,9 @@ export class TopicSink implements Sink<TopicState> {
   }
 
   add(record: ConsumerRecord, root: ConsumerRecord = record): void {
-    const { timestamp, key, value } = record;
+    const { timestamp, key, value, headers } = record;
     const { topic, batchBytesMax, limitKey, compression } = this.#options;
     this.#checkKey(record);
-    const headers = movedHeaders(record, this.#copy);
     const partition = this.#partitionOf(root.partition, root);
     if (isCancel(record)) this.#checkCancel(partition);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
@@ -125,13 +117,6 @@ export class TopicSink implements Sink<TopicState> {
     return [...ofWorkers, ...(await this.#jobs.warnings(this.#context, range))];
   }
 
-  asOriginal(copy: ConsumerRecord): ConsumerRecord {
-    if (!this.#options.needsKeys) return withHeaders(copy, unmarkedHeaders(copy.headers));
-    // Without its mark, compaction would keep the copy instead of a newer value of its key.
-    this.warnings.add(hiddenRedriveWarning);
-    return copy;
-  }
-
   noteFiltered(record: ConsumerRecord): void {
     if (isCancel(record)) this.warnings.add(jobWarnings.filteredCancel);
   }
@@ -151,8 +136,8 @@ export class TopicSink implements Sink<TopicState> {
     this.#bytes -= builder.sizeBytes;
     if (builder.recordCount > 0) this.#finishFull(partition, builder);
     const own = this.#newBuilder(Number.MAX_SAFE_INTEGER);
-    const isAppended = records.every((record) =>
-      own.append(record.timestamp, record.key, record.value, movedHeaders(record, this.#copy)),
+    const isAppended = records.every(({ timestamp, key, value, headers }) =>
+      own.append(timestamp, key, value, headers),
     );
     const codec = compression === "none" && own.sizeBytes > batchBytesMax ? "zstd" : compression;
     const fits = isAppended && this.#finish(partition, codec, own);

@@ -7,10 +7,6 @@ import { timeSpanOf } from "../time-span.ts";
 
 type JobWarning = "misplacedKeys" | "filteredCancel" | "separatedCancel" | "foreignCancel";
 
-export const hiddenRedriveWarning: string =
-  "The replay has copied redriven records without their originals. Other groups and queues skip them, since they " +
-  "could replace newer values in a compacted topic. To repair them too, replay into a topic that is not compacted.";
-
 /** The warnings for records that a queue treats differently in a replay's target than in its source. */
 export const jobWarnings: Readonly<Record<JobWarning, string>> = {
   misplacedKeys:

@@ -66,6 +66,7 @@ export function topicTarget(
       }
       const mayOverwrite = saved === undefined && existing !== undefined && isCompacted(config);
       return {
+        isCompacted: isCompacted(config),
         guarantee: risks.length === 0 ? "exactly once" : "at least once",
         notes: [...notes, ...risks],
         warnings: mayOverwrite ? await overwriteWarnings(context, source, topic) : [],
@@ -82,7 +83,6 @@ export function topicTarget(
       const isPlain = keepsPartitions && compression === "none";
       const sink = new TopicSink(context, state, {
         topic,
-        sourceId: source.topicId,
         compression,
         keepsPartitions,
         batchBytesMax: Number(config[limitKey]),

@@ -19,7 +19,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     cancelRepair(varve, { topic: args[0]!, group }, { signal }),
   ).catch(rethrow);
   const rest =
-    result.remaining === 0 ? "" : `; it still gets ${grouped(result.remaining)} of the keys that it has begun`;
+    result.remaining === 0 ? "" : `; it still gets ${grouped(result.remaining)}, so that no key ends on an old value`;
   if (flags.format === "json") output.json(result);
   else output.print(`Cancelled: the group skips ${counted(result.dropped, "record")}${rest}`);
   return exitCodes.ok.code;

@@ -111,6 +111,20 @@ describe("a sink", { timeout }, () => {
     await expect(shop.order([2], "k".repeat(1_048_001))).rejects.toThrow("recordBytesMax");
   });
 
+  test("applies its dead letters once through a second sink", async () => {
+    const shop = await openShop(varve, pool);
+    const letters = topic(`${shop.name}.letters`, z.object({ n: z.number() }));
+    await varve.admin.createTopic({ name: letters.name });
+    await shop.query(`ALTER TABLE ${shop.copies} ADD CONSTRAINT two CHECK (n <> 2)`);
+    await shop.order(range(0, 4));
+    shop.relay();
+    shop.sink({ deadLetter: ({ key, value }, _, db) => shop.outbox.in(db).send(letters.name, { key, value }) });
+    await shop.untilCopied([0, 1, 3]);
+    await shop.query(`ALTER TABLE ${shop.copies} DROP CONSTRAINT two`);
+    shop.sink({ id: `${shop.name}-letters`, topics: letters });
+    await shop.untilCopied([0, 1, 3, 2]);
+  });
+
   test("waits at a bad record without deadLetter, also if the handler has caught its statement's error", async () => {
     const shop = await openShop(varve, pool);
     await shop.query(`ALTER TABLE ${shop.copies} ADD CONSTRAINT two CHECK (n <> 2)`);

@@ -1,7 +1,7 @@
 // The first half of a compaction pass: finds the records that the dirty part of a log supersedes.
 
 import { queueHeaders, type Steps, type TopicId } from "@varve/model";
-import { attributesOf, isControl, RecordReader, redriveMarkOf } from "@varve/record";
+import { attributesOf, isControl, isRedrivenCopy, RecordReader } from "@varve/record";
 import { runInSteps } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import type { LogState } from "../segments/state/state.ts";
@@ -22,7 +22,7 @@ function isRedriven(reader: RecordReader, topicId: TopicId | undefined): boolean
   if (reader.headerCount < markHeaders.length || topicId === undefined) return false;
   const headers = reader.headers(markHeaders);
   if (headers.length === 0) return false;
-  return redriveMarkOf({ key: reader.key, value: reader.value, headers }, topicId)?.isScoped === true;
+  return isRedrivenCopy({ key: reader.key, value: reader.value, headers }, topicId);
 }
 
 export class KeySearch {
