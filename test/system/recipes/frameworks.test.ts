@@ -47,6 +47,8 @@ test.for(["esm", "cjs"])("the NestJS guide works in `nest new --type %s`", { tim
   const flags = ["--skip-git", "--skip-install", "--skip-skills", "--no-observe", "--no-interactive"];
   await tools.run("node_modules/.bin/nest", "new", type, "--type", type, "--package-manager", "npm", ...flags);
   const project = projectAt(`tools/${type}`);
+  // The guide runs no linter, and the template's is not pinned, so its newest release may not install.
+  await project.run("npm", "pkg", "delete", "devDependencies.oxlint", "devDependencies.oxlint-tsgolint");
   await project.install("--ignore-scripts", zod, ...tarballs("client", "nestjs", "testing"));
   const adapt = (text: string) => (type === "cjs" ? text.replaceAll('.js";', '";') : text);
   writePage(project, "nestjs", "src/", adapt);
