@@ -1,7 +1,7 @@
 // Chooses a new backup's id. The order of the ids decides which backup is the latest, and which ones expire, so it
 // must not depend on the clocks of the machines that took them.
 
-import { ClusterError, epochDaysOf, logTimeOf, roundedDuration } from "@varve/model";
+import { epochDaysOf, ignoring, logTimeOf, roundedDuration } from "@varve/model";
 import type { Manifest } from "./manifest.ts";
 import type { Repository } from "./repository.ts";
 
@@ -25,9 +25,7 @@ export async function nextBackupId(
   const suffix = Array.from(repository.ports.entropy.bytes(2), (byte) => byte.toString(16).padStart(2, "0")).join("");
   const idAt = (atMs: number) => `${logTimeOf(atMs, 0).slice(0, 23).replace(/[-:.]/g, "")}Z-${suffix}`;
   for (const id of earlierIds.filter((one) => timeOfId(one) >= timeMs).reverse()) {
-    const earlier = await repository.getManifest(id, signal).catch((error: unknown) => {
-      if (!(error instanceof ClusterError && error.code === "CORRUPT_MESSAGE")) throw error;
-    });
+    const earlier = await repository.getManifest(id, signal).catch(ignoring("CORRUPT_MESSAGE"));
     if (earlier?.installationId !== installationId) continue;
     const aheadMs = earlier.timeMs - timeMs;
     const warning =

@@ -1,7 +1,7 @@
 // Copies all partitions of one backup into the backup store, and tracks their progress and warnings.
 
 import { overridesOf } from "@varve/api";
-import { partitionKey } from "@varve/model";
+import { getOrInsert, partitionKey } from "@varve/model";
 import type { MeasuredTopic } from "./cluster-view.ts";
 import { type BackedUpTopic, chunksOf, type Manifest, type PlacedChunk } from "./manifest.ts";
 import { type CopyContext, PartitionCopy } from "./partition-copy.ts";
@@ -144,8 +144,6 @@ export class Copies {
   }
 
   #storedAt(prefix: string): StoredChunks {
-    const stored = this.#stored.get(prefix) ?? new StoredChunks();
-    this.#stored.set(prefix, stored);
-    return stored;
+    return getOrInsert(this.#stored, prefix, () => new StoredChunks());
   }
 }

@@ -1,11 +1,11 @@
 // Decides which topics a restore creates, with which names, settings and epochs.
 
 import type { ExportedTopic, MetadataExport, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, isHistoryKey, isManagedTopicKey, throttledReplicasTable } from "@varve/model";
+import { ClusterError, isHistoryKey, isManagedTopicKey, listFirst, throttledReplicasTable } from "@varve/model";
 import { murmur2 } from "@varve/record";
 import { type Gap, gapsOf, lossWarnings, type PartitionLoss, stateConsequences } from "./losses.ts";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
-import { isInternalTopic, listedNames } from "./topic-kinds.ts";
+import { isInternalTopic } from "./topic-kinds.ts";
 
 /**
  * A restore raises each leader epoch by the backup's age divided by this many milliseconds. Elections
@@ -175,7 +175,7 @@ function partialWarnings({ id, partial }: Manifest): string[] {
   const lacks =
     omittedTopics.length === 0
       ? "which matched every topic at the time"
-      : `and lacks ${listedNames(omittedTopics)}; afterwards, --topic restores a topic's records from another backup`;
+      : `and lacks ${listFirst(omittedTopics)}; afterwards, --topic restores a topic's records from another backup`;
   const lostState = Object.entries(stateConsequences)
     .filter(([name]) => omittedTopics.includes(name))
     .map(([name, consequence]) => `topic ${name} is left out: ${consequence}`);

@@ -1,9 +1,16 @@
 // Chooses the topics of a partial backup by a pattern.
 
 import type { ExportedTopic } from "@varve/api";
-import { ClusterError, catalogTopicName, topicMatcher, topicPatternProblem, transactionTopicName } from "@varve/model";
+import {
+  ClusterError,
+  catalogTopicName,
+  listFirst,
+  topicMatcher,
+  topicPatternProblem,
+  transactionTopicName,
+} from "@varve/model";
 import type { Manifest } from "./manifest.ts";
-import { isInternalTopic, listedNames } from "./topic-kinds.ts";
+import { isInternalTopic } from "./topic-kinds.ts";
 
 export class Selection {
   readonly #pattern: string;
@@ -65,7 +72,7 @@ export class Selection {
       return !topics.some(({ name }) => matches(name));
     });
     if (unmatched.length === 0) return [];
-    const problem = `no topic matches ${listedNames(unmatched)}`;
+    const problem = `no topic matches ${listFirst(unmatched)}`;
     const included = this.#parts.filter((part) => !part.startsWith("!"));
     if (included.length > 0 && included.every((part) => unmatched.includes(part)))
       throw new ClusterError("INVALID_REQUEST", problem);

@@ -28,7 +28,3 @@ export function isInternalTopic(topic: Topic): boolean {
 export function isBeingRestored({ config }: Topic): boolean {
   return config.has("restore.id") || config.get("remote.storage.restore") === "true";
 }
-
-export function listedNames(names: readonly string[]): string {
-  return names.slice(0, 5).join(", ") + (names.length > 5 ? ` and ${names.length - 5} more` : "");
-}

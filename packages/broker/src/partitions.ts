@@ -1,7 +1,7 @@
 // The registry of this broker's partitions.
 
 import { emptyImage, type MetadataImage } from "@varve/metadata";
-import { type Failure, isStateTopic, type PartitionId, type TopicId } from "@varve/model";
+import { type Failure, getOrInsert, isStateTopic, type PartitionId, type TopicId } from "@varve/model";
 import type { LeaderLookup, Partition } from "@varve/partition";
 
 /**
@@ -42,8 +42,7 @@ export class Partitions {
 
   add(partition: Partition): void {
     const { topicId, partition: number } = partition.id;
-    const topic = this.#byTopic.get(topicId) ?? new Map<number, Partition>();
-    this.#byTopic.set(topicId, topic);
+    const topic = getOrInsert(this.#byTopic, topicId, () => new Map<number, Partition>());
     topic.set(number, partition);
     this.#count += 1;
   }

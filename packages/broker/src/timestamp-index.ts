@@ -1,7 +1,7 @@
 // Caches the lowest and highest timestamp of each block of a log that a time scan has read. The log's own time index
 // has only maximums, so it cannot tell that no later record is older than a time.
 
-import type { PartitionId } from "@varve/model";
+import { countWhile, type PartitionId } from "@varve/model";
 
 /** The offsets from `from` up to `until`, exclusive, and bounds of their records' timestamps. */
 export interface Block {
@@ -41,14 +41,14 @@ export class TimestampIndex {
   /** Returns the block that holds an offset, or else the next one. */
   find(id: PartitionId, leaderEpoch: number, offset: number): Block | undefined {
     const blocks = this.#logs.get(keyOf(id, leaderEpoch))?.blocks ?? [];
-    return blocks[indexOf(blocks, offset)];
+    return blocks[countWhile(blocks, ({ until }) => until <= offset)];
   }
 
   /** Adds a block, unless it overlaps a known one. */
   add(id: PartitionId, leaderEpoch: number, block: Block): void {
     const key = keyOf(id, leaderEpoch);
     const log = this.#logs.get(key) ?? { id, leaderEpoch, blocks: [] };
-    const at = indexOf(log.blocks, block.from);
+    const at = countWhile(log.blocks, ({ until }) => until <= block.from);
     if (at < log.blocks.length && log.blocks[at]!.from < block.until) return;
     this.#logs.set(key, log);
     log.blocks.splice(at, 0, block);
@@ -73,17 +73,6 @@ export class TimestampIndex {
 
 function keyOf({ topicId, partition }: PartitionId, leaderEpoch: number): string {
   return `${topicId} ${partition} ${leaderEpoch}`;
-}
-
-/** The position of the first block that ends after an offset. */
-function indexOf(blocks: readonly Block[], offset: number): number {
-  let [low, high] = [0, blocks.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (blocks[middle]!.until <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Joins adjacent blocks up to four times the average width. That at least halves their number, and keeps them even. */

@@ -10,6 +10,7 @@ export {
   retryBounds,
   runBounds,
 } from "./base/options/options.ts";
+export { detached, recordSize } from "./base/records/consumer-record.ts";
 export { finishedOffsetsOf, remainingRepeats } from "./base/records/finished-set.ts";
 export { OffsetSet } from "./base/records/offset-set.ts";
 export { forEachDecoded } from "./facade/decode-batch.ts";

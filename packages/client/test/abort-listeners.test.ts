@@ -1,8 +1,9 @@
 // Node 20 warns of a signal with more than ten listeners.
 
 import { getEventListeners } from "node:events";
+import { untilAborted } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { abandonable, withDeadline } from "../src/base/retries/deadline.ts";
+import { withDeadline } from "../src/base/retries/deadline.ts";
 import { hedgedRequest } from "../src/connection/brokers/hedged-request.ts";
 
 const never = new Promise<never>(() => {});
@@ -15,11 +16,11 @@ function manualClock() {
 test("concurrent calls share one listener on a signal, and all end with it", async () => {
   const controller = new AbortController();
   const { signal } = controller;
-  await abandonable(Promise.resolve(), signal);
+  await untilAborted(Promise.resolve(), signal);
   await expect.poll(() => getEventListeners(signal, "abort")).toEqual([]);
   const calls = Array.from({ length: 20 }, () => [
-    abandonable(never, signal),
-    withDeadline(manualClock(), 1, "waiting", signal, (within) => abandonable(never, within)),
+    untilAborted(never, signal),
+    withDeadline(manualClock(), 1, "waiting", signal, (within) => untilAborted(never, within)),
   ]).flat();
   expect(getEventListeners(signal, "abort")).toHaveLength(1);
   controller.abort("closed");

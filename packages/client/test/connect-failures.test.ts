@@ -2,9 +2,9 @@
 
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import type { Clock } from "@varve/runtime";
+import { type Clock, untilAborted } from "@varve/runtime";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { abandonable, withDeadline } from "../src/base/retries/deadline.ts";
+import { withDeadline } from "../src/base/retries/deadline.ts";
 import { type ClusterError, connect } from "../src/index.ts";
 import { rejection } from "./driving.ts";
 
@@ -46,7 +46,7 @@ test("a timeout is reported in whole milliseconds", async () => {
     setTimer: (_: number, fire: () => void) => ({ cancel: clearImmediate.bind(null, setImmediate(fire)) }),
   } as Clock;
   const hanging = withDeadline(clock, 10_000 / 3, "lookup", undefined, (signal) =>
-    abandonable(new Promise(() => {}), signal),
+    untilAborted(new Promise(() => {}), signal),
   );
   await expect(hanging).rejects.toThrow("lookup: timed out after 3333 ms");
 });

@@ -2,11 +2,10 @@
 
 import type { WaitReport } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { errorText } from "@varve/runtime";
+import { errorText, untilAborted } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
-import { abandonable } from "../src/base/retries/deadline.ts";
 import type { Brokers } from "../src/connection/brokers/brokers.ts";
 import { WaitReports } from "../src/connection/waits/wait-reports.ts";
 
@@ -23,7 +22,7 @@ function fixture() {
   const received: WaitReport[] = [];
   const handlers: Record<string, (report: WaitReport, signal: AbortSignal) => Promise<unknown>> = {
     old: () => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", "unknown method")),
-    hung: (_, signal) => abandonable(new Promise(() => {}), signal),
+    hung: (_, signal) => untilAborted(new Promise(() => {}), signal),
     current: async (report) => void received.push(report),
   };
   const brokers = {

@@ -17,7 +17,7 @@ import {
   rethrowInvariantError,
   supportedFeatureLevels,
 } from "@varve/model";
-import type { Ports } from "@varve/runtime";
+import { type Ports, untilAborted } from "@varve/runtime";
 import { BackgroundTasks } from "./background-tasks.ts";
 import type { BalanceSettings } from "./balancing/auto-balance.ts";
 import { Balancer } from "./balancing/balancer.ts";
@@ -283,18 +283,8 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
       return () => listeners.delete(listener);
     },
     acceptMetadata: (from, stream) => followers.accept(from, stream),
-    whenReady: (signal) => until(ready, signal),
+    whenReady: (signal) => untilAborted(ready, signal),
     resign,
     close: () => (closing ??= close()),
   };
-}
-
-/** Awaits `promise`, or rejects with the signal's reason. */
-function until(promise: Promise<void>, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const abandon = () => reject(signal.reason);
-    if (signal.aborted) return abandon();
-    signal.addEventListener("abort", abandon, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abandon));
-  });
 }

@@ -10,7 +10,7 @@ import {
   type MetadataImage,
   type PartitionImage,
 } from "@varve/metadata";
-import { InvariantError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
+import { addCount, InvariantError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import type { Clock, Logger, Timer } from "@varve/runtime";
 import { electLeaders } from "./decide/elect-leaders.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
@@ -168,9 +168,7 @@ export class PreferredLeaders {
     if (state?.leader === undefined || state.inSyncReplicas.length === state.replicas.length) return;
     for (const node of state.replicas) {
       if (state.inSyncReplicas.includes(node) || state.addingReplicas?.includes(node)) continue;
-      const count = (this.#behind.get(node) ?? 0) + step;
-      if (count === 0) this.#behind.delete(node);
-      else this.#behind.set(node, count);
+      addCount(this.#behind, node, step);
     }
   }
 

@@ -2,8 +2,8 @@
 // Layout: the header's hash and a newline, the JSON header and a newline, then the step's chunks.
 
 import type { Varve } from "@varve/client";
-import { byteLengthOf } from "@varve/runtime";
-import { type Directory, openExisting, openOrCreate, type ReplayPorts, writeAt } from "./context.ts";
+import { byteLengthOf, ignoreMissingFile } from "@varve/runtime";
+import { type Directory, openOrCreate, type ReplayPorts, writeAt } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { cleanUpExchange, exchange } from "./exchange.ts";
 import { Hash } from "./hash.ts";
@@ -173,7 +173,7 @@ export async function loadCheckpoint(ports: ReplayPorts, path: string, varve?: V
 }
 
 async function readCheckpoint(directory: Directory, path: string, varve?: Varve): Promise<Checkpoint | undefined> {
-  const file = await openExisting(directory, fileName, "read");
+  const file = await directory.open(fileName, "read").catch(ignoreMissingFile);
   if (file === undefined) return undefined;
   const bytes = new Uint8Array(file.size);
   await file.read(bytes, 0).finally(() => file.close());

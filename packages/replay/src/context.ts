@@ -1,7 +1,7 @@
 // What the parts of one call share, and the ports that a replay needs beyond the client's.
 
 import type { Varve } from "@varve/client";
-import { type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
+import { type Disk, type DiskFile, ignoreMissingFile, syncWriteBytesMax } from "@varve/runtime";
 import type { RecordFilter } from "./filter.ts";
 
 export interface Directory extends Pick<Disk, "open" | "rename" | "syncDirectory" | "lock"> {
@@ -51,22 +51,8 @@ export function createContext(varve: Varve, { signal }: ReplayOptions): Context 
   return { varve, signal: signal ?? new AbortController().signal };
 }
 
-/** Opens a file, or returns undefined if it does not exist. */
-export async function openExisting(
-  directory: Directory,
-  name: string,
-  mode: "read" | "write",
-): Promise<DiskFile | undefined> {
-  try {
-    return await directory.open(name, mode);
-  } catch (error) {
-    if (error instanceof DiskError && error.kind === "not-found") return undefined;
-    throw error;
-  }
-}
-
 export async function openOrCreate(directory: Directory, name: string): Promise<DiskFile> {
-  return (await openExisting(directory, name, "write")) ?? directory.open(name, "create");
+  return (await directory.open(name, "write").catch(ignoreMissingFile)) ?? directory.open(name, "create");
 }
 
 /** Writes to the page cache directly; `file.write` would visit the thread pool for every piece. */

@@ -1,13 +1,12 @@
 // Reads, filters and paces the records of a range into a sink, and decides where each step ends.
 
 import type { ConsumerRecord } from "@varve/client";
-import { invariant } from "@varve/model";
+import { hasCode, invariant } from "@varve/model";
 import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
 import type { Progress, ReplayCounts } from "./checkpoint.ts";
 import { Deliveries } from "./deliveries.ts";
 import { EncodedRecords } from "./encoded-records.ts";
 import { eraOf } from "./era.ts";
-import { hasCode } from "./error.ts";
 import { FlowRuns } from "./flow-runs.ts";
 import { readByTimestamp } from "./merge.ts";
 import { Pacer } from "./pacer.ts";

@@ -2,9 +2,10 @@
 // lists those that are unsent, and a resume repeats no other.
 
 import type { ConsumerRecord } from "@varve/client";
+import { detached } from "@varve/client/tooling";
 import type { Progress, RejectedRecord, UnsentRecords } from "./checkpoint.ts";
 import { Hash } from "./hash.ts";
-import { copyOf, memoryOf } from "./merge-input.ts";
+import { memoryOf } from "./merge-input.ts";
 import type { PartitionRange } from "./range.ts";
 import { type ConcurrentDelivery, RecordRejection, type Sink } from "./targets/target.ts";
 
@@ -57,7 +58,7 @@ export class Deliveries {
     const lane = laneOf(record);
     await this.throwIfFailed();
     while (!this.#hasCapacityFor(lane)) await this.waitForOne();
-    this.#pending.set(copyOf(record), lane);
+    this.#pending.set(detached(record), lane);
     this.#pendingBytes += memoryOf(record);
     this.#startWaiting();
   }

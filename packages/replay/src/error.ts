@@ -1,6 +1,6 @@
 // Failures of a replay itself. Failures of the cluster stay `ClusterError`s.
 
-import { brandClass, ClusterError, type ErrorCode } from "@varve/model";
+import { brandClass } from "@varve/model";
 
 export type ReplayErrorKind =
   /** A bad range, target or option. Nothing was changed. */
@@ -32,15 +32,4 @@ export class ReplayError extends Error {
     super(message, options);
     this.kind = kind;
   }
-}
-
-export function hasCode(error: unknown, code: ErrorCode): error is ClusterError {
-  return error instanceof ClusterError && error.code === code;
-}
-
-/** Returns a handler for `catch` that turns the `ClusterError` with this code into undefined. */
-export function ignoring(code: ErrorCode): (error: unknown) => undefined {
-  return (error) => {
-    if (!hasCode(error, code)) throw error;
-  };
 }

@@ -2,9 +2,10 @@
 // queue finds a parent's children by their distance in offsets, and needs them all when it reads the parent.
 
 import { ConsumerRecord } from "@varve/client";
+import { detached } from "@varve/client/tooling";
 import { type FlowNode, invariant } from "@varve/model";
 import { flowNodeOf, orphanedHeaders } from "@varve/record";
-import { copyOf, memoryOf } from "./merge-input.ts";
+import { memoryOf } from "./merge-input.ts";
 
 /** The most bytes that a replay collects of one flow. The SDK writes a flow of at most 1 MB. */
 const runBytesMax = 4 * 1024 * 1024;
@@ -50,7 +51,7 @@ export class FlowRuns {
     if (node === undefined) return false;
     invariant(!this.interrupts(record), "a record joins a flow that it does not continue");
     const run = this.#runs.get(record.partition) ?? { jobs: [], bytes: 0 };
-    run.jobs.push({ record: copyOf(record), node });
+    run.jobs.push({ record: detached(record), node });
     run.bytes += memoryOf(record);
     this.#runs.set(record.partition, run);
     return true;

@@ -42,18 +42,8 @@ export async function listReplays(
       if (saved === undefined) continue;
       const { selection, targetLabel: target, savedAtMs, rejected = [], warnings = [] } = saved;
       const status = saved.isFinished ? "finished" : "unfinished";
-      const summary = summarize(selection, saved.range, saved.remaining);
-      listed.push({
-        status,
-        checkpoint,
-        target,
-        selection,
-        savedAtMs,
-        ...summary,
-        ...saved.counts,
-        rejected,
-        warnings,
-      });
+      const progress = { ...summarize(selection, saved.range, saved.remaining), ...saved.counts, rejected, warnings };
+      listed.push({ status, checkpoint, target, selection, savedAtMs, ...progress });
     } catch (error) {
       if (!(error instanceof ReplayError || error instanceof DiskError)) throw error;
       unreadable.push({ status: "unreadable", checkpoint, error: error.message });

@@ -1,6 +1,7 @@
 // Holds the fetched records of one partition until a merge by timestamp has delivered them.
 
-import { ConsumerRecord } from "@varve/client";
+import type { ConsumerRecord } from "@varve/client";
+import { detached, recordSize } from "@varve/client/tooling";
 import type { Slice } from "./reader.ts";
 
 /** Roughly the heap size of a decoded record or header, without its content. */
@@ -65,7 +66,7 @@ export class MergeInput {
       while (this.head !== undefined) {
         bytes += memoryOf(this.head);
         if (bytes > bytesMax) break;
-        records.push(copyOf(this.head));
+        records.push(detached(this.head));
         this.advance();
       }
     } catch {
@@ -78,16 +79,6 @@ export class MergeInput {
 }
 
 /** Estimates the memory of a decoded record. */
-export function memoryOf({ key, value, headers }: ConsumerRecord): number {
-  let bytes = objectBytes + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += objectBytes + header.key.length + (header.value?.length ?? 0);
-  return bytes;
-}
-
-/** Copies a record's bytes. Its fields are views, which would keep its whole batch in memory. */
-export function copyOf(record: ConsumerRecord): ConsumerRecord {
-  const { topic, partition, offset, timestamp, key, value, leaderEpoch, topicId } = record;
-  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
-  const headers = record.headers.map((header) => ({ ...header, value: copy(header.value) }));
-  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), headers, leaderEpoch, topicId);
+export function memoryOf(record: ConsumerRecord): number {
+  return recordSize(record, objectBytes);
 }

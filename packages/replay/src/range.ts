@@ -7,6 +7,7 @@ import {
   decodeFinished,
   failureOf,
   isPartitionOffsets,
+  listFirst,
   type PartitionOffsets,
   partitionsOfRange,
   type TimeRange,
@@ -50,17 +51,12 @@ export interface TopicRange extends LogRange {
   readonly resolvedAtMs?: number;
 }
 
-const listedItemsMax = 8;
-
-/** Joins the first items of a list for a message, and counts the others. */
-export function listFirst<Item>(items: readonly Item[], format: (item: Item) => string): string {
-  const more = items.length > listedItemsMax ? ` and ${items.length - listedItemsMax} more` : "";
-  return items.slice(0, listedItemsMax).map(format).join(", ") + more;
-}
-
 /** Formats the start offsets of partition ranges for a message, such as "orders-0 from offset 7". */
 export function listStarts(topic: string, ranges: readonly PartitionRange[]): string {
-  return listFirst(ranges, ({ partition, from }) => `${topic}-${partition} from offset ${from}`);
+  return listFirst(
+    ranges.map(({ partition, from }) => `${topic}-${partition} from offset ${from}`),
+    8,
+  );
 }
 
 export function nonEmpty(partitions: readonly PartitionRange[]): PartitionRange[] {

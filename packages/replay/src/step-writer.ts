@@ -1,6 +1,7 @@
 // Saves each step in a checkpoint, and then writes it to the target. Three steps overlap: one is being written, the
 // next is being saved, and the sink fills a third.
 
+import { hasCode } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import {
   type Checkpoint,
@@ -11,7 +12,6 @@ import {
   stageCheckpoint,
 } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
-import { hasCode } from "./error.ts";
 import { offsetCount } from "./range.ts";
 import type { Replay } from "./replay.ts";
 import { selectionIn } from "./summary.ts";

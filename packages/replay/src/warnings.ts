@@ -1,9 +1,10 @@
 // Words the warnings for a replay that succeeds, but whose target may not hold what the caller expects.
 
 import { ClusterError } from "@varve/client";
+import { listFirst } from "@varve/model";
 import type { Progress } from "./checkpoint.ts";
 import type { Context } from "./context.ts";
-import { listFirst, listStarts, offsetCount, offsetsAfter, type TopicRange } from "./range.ts";
+import { listStarts, offsetCount, offsetsAfter, type TopicRange } from "./range.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
 
 export const orphanWarning: string =
@@ -17,11 +18,8 @@ export const splitFlowWarning: string =
 /** Warns if records have been set aside. */
 export function rejectionWarnings({ range: { topic }, rejected = [] }: Progress): string[] {
   if (rejected.length === 0) return [];
-  const listed = listFirst(
-    rejected,
-    (each) => `offset ${each.offset} of ${topic}-${each.partition} (status ${each.status})`,
-  );
-  return [`The target lacks records that it rejected and that were set aside: ${listed}.`];
+  const listed = rejected.map((each) => `offset ${each.offset} of ${topic}-${each.partition} (status ${each.status})`);
+  return [`The target lacks records that it rejected and that were set aside: ${listFirst(listed, 8)}.`];
 }
 
 /** Warns if an open transaction ended the range before the requested end. */

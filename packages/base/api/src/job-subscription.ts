@@ -1,6 +1,6 @@
 // A lasting link between a consumer and one broker: credit and acks go up, and jobs come down as they are committed.
 
-import type { ClusterError, NodeId, PartitionId } from "@varve/model";
+import { bisect, type ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import type { AcknowledgeRequest, AcquiredJobs, AcquireRequest } from "./job-delivery.ts";
 import type { Outcome } from "./outcome.ts";
 
@@ -89,11 +89,6 @@ export function receivedOf(jobs: readonly { readonly offset: number; readonly de
  * @param ranges one partition's entry in `HoldRequest.received`.
  */
 export function isReceived(ranges: readonly number[], offset: number, deliveryCount: number): boolean {
-  let low = 0;
-  for (let high = ranges.length / 3; low < high; ) {
-    const middle = (low + high) >> 1;
-    if (ranges[3 * middle + 1]! < offset) low = middle + 1;
-    else high = middle;
-  }
+  const low = bisect(0, ranges.length / 3, (at) => ranges[3 * at + 1]! < offset);
   return ranges[3 * low + 2] === deliveryCount && offset >= ranges[3 * low]!;
 }

@@ -1,6 +1,6 @@
 // The per-item result that batched operations share.
 
-import { type Failure, failureOf } from "@varve/model";
+import { errorOf, type Failure, failureOf } from "@varve/model";
 
 /** The result for one item of a batched request. */
 export type Outcome<T> =
@@ -14,4 +14,10 @@ export function outcomeOf<Value>(decide: () => Value): Outcome<Value> {
   } catch (error) {
     return { kind: "failed", failure: failureOf(error) };
   }
+}
+
+/** Returns an item's value. @throws {ClusterError} its failure, or if the response has left the item out. */
+export function unwrap<Value>(outcome: Outcome<Value> | undefined): Value {
+  if (outcome?.kind === "ok") return outcome.value;
+  throw errorOf(outcome?.failure ?? { code: "INVALID_REQUEST", message: "the response left it out" });
 }

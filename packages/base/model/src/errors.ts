@@ -92,6 +92,17 @@ export function failureOf(error: unknown): Failure {
   return details === undefined ? { code, message } : { code, message, details };
 }
 
+export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): error is ClusterError {
+  return error instanceof ClusterError && codes.includes(error.code);
+}
+
+/** Returns a rejection handler that turns a `ClusterError` with this code into undefined. */
+export function ignoring(code: ErrorCode): (error: unknown) => undefined {
+  return (error) => {
+    if (!hasCode(error, code)) throw error;
+  };
+}
+
 /** Converts a failure value to an error that can be thrown. */
 export function errorOf({ code, message }: Failure): ClusterError {
   return new ClusterError(code, message);

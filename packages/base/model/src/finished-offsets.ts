@@ -54,12 +54,3 @@ export function decodeFinished(committed: number, metadata: string): FinishedOff
     },
   };
 }
-
-/** Lists the offsets from `from` and below `until` that a commit's metadata marks as finished. */
-export function finishedOffsets(committed: number, metadata: string, from: number, until: number): number[] {
-  const { end = 0, has } = decodeFinished(committed, metadata) ?? {};
-  const offsets: number[] = [];
-  for (let offset = Math.max(committed, from); offset < Math.min(end, until); offset++)
-    if (has!(offset)) offsets.push(offset);
-  return offsets;
-}

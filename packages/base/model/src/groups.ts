@@ -1,5 +1,6 @@
 // Names and limits of consumer groups that clients and brokers share.
 
+import type { ErrorCode } from "./error-table.ts";
 import { ClusterError } from "./errors.ts";
 
 /** The most characters in a group id, member id, instance id or client id. */
@@ -16,13 +17,13 @@ export const sessionTimeoutMsMax = 1_800_000;
  * @throws {ClusterError} INVALID_GROUP_ID
  */
 export function validateGroupId(groupId: string): void {
-  if (groupId.length === 0 || groupId.length > groupIdLengthMax) {
-    throw new ClusterError(
-      "INVALID_GROUP_ID",
-      `a group id has 1 to ${groupIdLengthMax} characters, not ${groupId.length}`,
-    );
-  }
-  if (/[\p{Cc}\p{Cs}]/u.test(groupId)) {
-    throw new ClusterError("INVALID_GROUP_ID", "a group id cannot contain control characters or unpaired surrogates");
-  }
+  validateId("INVALID_GROUP_ID", "a group id", groupId, groupIdLengthMax);
+}
+
+/** Checks the length and characters of an id that a client has chosen. */
+export function validateId(code: ErrorCode, what: string, id: string, lengthMax: number): void {
+  if (id.length === 0 || id.length > lengthMax)
+    throw new ClusterError(code, `${what} has 1 to ${lengthMax} characters, not ${id.length}`);
+  if (/[\p{Cc}\p{Cs}]/u.test(id))
+    throw new ClusterError(code, `${what} cannot contain control characters or unpaired surrogates`);
 }

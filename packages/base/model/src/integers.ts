@@ -61,3 +61,11 @@ export function writeUint64(into: Uint8Array, at: number, value: number): void {
   if (!Number.isSafeInteger(value) || value < 0) throw new InvariantError(`${value} is not an unsigned safe integer`);
   writeInt64(into, at, value);
 }
+
+/** Writes a safe, non-negative integer as a varint, and returns the position after it. */
+export function writeUnsignedVarint(into: Uint8Array, start: number, value: number): number {
+  let [at, rest] = [start, value];
+  for (; rest >= 128; rest = Math.floor(rest / 128)) into[at++] = rest | 128;
+  into[at] = rest;
+  return at + 1;
+}

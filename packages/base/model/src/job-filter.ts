@@ -2,6 +2,7 @@
 // their size and the record's.
 
 import { ClusterError } from "./errors.ts";
+import { tryParseJson } from "./json.ts";
 import { compileSelector } from "./selector/selector.ts";
 
 /**
@@ -61,12 +62,8 @@ type FieldTest = (text: string) => boolean;
  */
 export function compileJobFilter(text: string): JobPredicate {
   if (text.length > jobFilterLengthMax) throw invalid(`it exceeds ${jobFilterLengthMax} characters`);
-  let filter: unknown;
-  try {
-    filter = JSON.parse(text);
-  } catch {
-    throw invalid('it is not JSON, such as {"header":"region","equals":"eu"}');
-  }
+  const filter = tryParseJson(text);
+  if (filter === undefined) throw invalid('it is not JSON, such as {"header":"region","equals":"eu"}');
   return compile(filter, 1);
 }
 

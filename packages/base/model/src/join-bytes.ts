@@ -1,4 +1,4 @@
-// Concatenates byte arrays.
+// Concatenates and views byte arrays.
 
 /** Concatenates byte arrays into a new array. */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
@@ -9,4 +9,9 @@ export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
     at += part.length;
   }
   return whole;
+}
+
+/** Views a Buffer as a plain Uint8Array, since Buffer's `slice` does not copy. */
+export function plainView(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }

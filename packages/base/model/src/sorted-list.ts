@@ -79,10 +79,14 @@ export class SortedList<Item> {
 
 /** Counts the leading items for which `isBefore` holds, by binary search. It must be false for all later items. */
 export function countWhile<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
-  let low = 0;
-  for (let high = items.length; low < high; ) {
+  return bisect(0, items.length, (at) => isBefore(items[at]!));
+}
+
+/** Like `countWhile`, for indexes: returns the first one from `low` on that is not before, or else `high`. */
+export function bisect(low: number, high: number, isBefore: (index: number) => boolean): number {
+  while (low < high) {
     const middle = (low + high) >>> 1;
-    if (isBefore(items[middle]!)) low = middle + 1;
+    if (isBefore(middle)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -1,6 +1,7 @@
 // Subjects and the headers that all protocols share. This is a stored format: docs/formats/messages.md.
 
 import { type ProtocolName, protocols } from "./protocols.ts";
+import { bytesOfLatin1, latin1Of } from "./text.ts";
 
 /**
  * A message's subject: an MQTT topic, a NATS subject, a Redis channel or a record's key. The string has one
@@ -43,11 +44,7 @@ function swap(subject: Subject, one: string, other: string): Subject {
 }
 
 export function subjectOfBytes(bytes: Uint8Array): Subject {
-  const step = 4_096;
-  if (bytes.length <= step) return String.fromCharCode.apply(null, bytes as unknown as number[]);
-  let subject = "";
-  for (let at = 0; at < bytes.length; at += step) subject += subjectOfBytes(bytes.subarray(at, at + step));
-  return subject;
+  return latin1Of(bytes);
 }
 
 /** Reused arrays for the arguments of `String.fromCharCode`, indexed by their length. */
@@ -67,9 +64,7 @@ export function subjectAt(bytes: Uint8Array, start: number, length: number): Sub
 }
 
 export function bytesOfSubject(subject: Subject): Uint8Array {
-  const bytes = new Uint8Array(subject.length);
-  for (let at = 0; at < subject.length; at += 1) bytes[at] = subject.charCodeAt(at);
-  return bytes;
+  return bytesOfLatin1(subject);
 }
 
 export function subjectOfText(text: string): Subject {

@@ -2,7 +2,7 @@
 // stored transactional batches that no coordinator can end, and a partition leader must find the
 // coordinator of an open transaction from the log alone.
 
-import { ClusterError } from "./errors.ts";
+import { validateId } from "./groups.ts";
 
 /** The most characters in a transactional id. */
 export const transactionalIdLengthMax = 255;
@@ -61,16 +61,5 @@ export function coordinatorPartitionOf(producerId: number): number {
  * @throws {ClusterError} INVALID_REQUEST
  */
 export function validateTransactionalId(id: string): void {
-  if (id.length === 0 || id.length > transactionalIdLengthMax) {
-    throw new ClusterError(
-      "INVALID_REQUEST",
-      `a transactional id has 1 to ${transactionalIdLengthMax} characters, not ${id.length}`,
-    );
-  }
-  if (/[\p{Cc}\p{Cs}]/u.test(id)) {
-    throw new ClusterError(
-      "INVALID_REQUEST",
-      "a transactional id cannot contain control characters or unpaired surrogates",
-    );
-  }
+  validateId("INVALID_REQUEST", "a transactional id", id, transactionalIdLengthMax);
 }

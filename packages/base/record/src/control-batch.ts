@@ -63,29 +63,16 @@ export function buildEndTransactionMarker(
 ): Uint8Array {
   const value = new Uint8Array(markerValueBytes);
   writeInt32(value, 2, marker.coordinatorEpoch);
-  return build(marker.outcome, value, marker, place, compression);
+  return buildControlBatch(marker.outcome, value, place, compression, marker);
 }
 
-/**
- * Builds a control batch of one record that is not a transaction marker. Its offset, leader epoch and checksum are
- * set.
- * @param value the encoded message of that type.
- */
+/** Builds a control batch of one record, whose `value` is the encoded message of its type. */
 export function buildControlBatch(
-  type: Exclude<ControlType, TransactionOutcome>,
-  value: Uint8Array,
-  place: ControlBatchPlace,
-  compression: Compression,
-): Uint8Array {
-  return build(type, value, undefined, place, compression);
-}
-
-function build(
   type: ControlType,
   value: Uint8Array,
-  marker: EndTransactionMarker | undefined,
   place: ControlBatchPlace,
   compression: Compression,
+  marker?: EndTransactionMarker,
 ): Uint8Array {
   const key = new Uint8Array(keyBytes);
   writeInt16(key, 2, controlTypes.indexOf(type));

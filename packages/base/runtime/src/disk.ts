@@ -177,3 +177,8 @@ export interface Disk {
    */
   lock(): Promise<DiskLock>;
 }
+
+/** A rejection handler that turns a missing file into undefined. */
+export function ignoreMissingFile(error: unknown): undefined {
+  if (!(error instanceof DiskError && error.kind === "not-found")) throw error;
+}

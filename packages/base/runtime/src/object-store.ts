@@ -146,17 +146,3 @@ export async function* checkedChunks(key: string, body: ObjectBody): AsyncGenera
   }
   if (length !== body.length) throw new RangeError(`object ${key}: the body is not ${body.length} bytes long`);
 }
-
-/** Every object below `prefix`, across pages. */
-export async function* listObjects(
-  store: ObjectStore,
-  prefix: string,
-  signal?: AbortSignal,
-): AsyncGenerator<ListedObject> {
-  let next: string | undefined;
-  do {
-    const page: ObjectPage = await store.list(prefix, next, signal);
-    yield* page.objects;
-    next = page.next;
-  } while (next !== undefined);
-}

@@ -1,6 +1,6 @@
 // Runs memory-hungry computations, such as decompressing a batch, in steps and a few at a time.
 
-import type { Steps } from "@varve/model";
+import { getOrInsert, type Steps } from "@varve/model";
 import type { Clock } from "./clock.ts";
 import { TimeSlicer } from "./time-slicer.ts";
 
@@ -33,8 +33,7 @@ export function runInSteps<Result>(clock: Clock, steps: Steps<Result>): Result |
  * steps, yielding to the event loop between them.
  */
 export async function finishInSteps<Result>(clock: Clock, steps: Steps<Result>): Promise<Result> {
-  const lanes = lanesByClock.get(clock) ?? { free: steppedTasksMax, waiting: [] };
-  lanesByClock.set(clock, lanes);
+  const lanes = getOrInsert(lanesByClock, clock, () => ({ free: steppedTasksMax, waiting: [] }));
   if (lanes.free > 0) lanes.free -= 1;
   else await new Promise<void>((resolve) => lanes.waiting.push(resolve));
   try {

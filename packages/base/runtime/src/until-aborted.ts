@@ -1,5 +1,7 @@
 // Makes a wait abortable.
 
+import { onAbort } from "./on-abort.ts";
+
 /**
  * Waits for `promise` until the signal aborts. The promise's work goes on.
  * @throws the signal's reason, also if it has aborted before.
@@ -9,7 +11,6 @@ export function untilAborted<Value>(promise: Promise<Value>, signal: AbortSignal
   return new Promise((resolve, reject) => {
     const abandon = () => reject(signal.reason);
     if (signal.aborted) abandon();
-    else signal.addEventListener("abort", abandon, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abandon));
+    promise.then(resolve, reject).finally(onAbort(signal, abandon));
   });
 }

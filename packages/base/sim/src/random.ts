@@ -1,6 +1,8 @@
 // A seeded PRNG (sfc32), split into named streams so that an extra draw in one does not affect
 // others.
 
+import { hashText } from "@varve/model";
+
 const warmUpRounds = 12;
 
 /** A deterministic random number generator. The same seed and name give the same sequence. */
@@ -84,11 +86,4 @@ export class Random {
     }
     return values;
   }
-}
-
-/** 32-bit FNV-1a over UTF-16 code units. */
-export function hashText(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
-  return hash >>> 0;
 }

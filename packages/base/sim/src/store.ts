@@ -1,7 +1,7 @@
 // Simulated key-value stores. A batch is atomic, and durable once its write resolves. Tests can
 // drop a batch, as LevelDB does with a corrupt one, or make a store fail to open.
 
-import { CorruptionError, InvariantError } from "@varve/model";
+import { CorruptionError, getOrInsert, InvariantError } from "@varve/model";
 import { DiskError, type KeyValueStore, type StoreOperation } from "@varve/runtime";
 import { Directory } from "./disk/directory.ts";
 import type { SimDisk } from "./disk/sim-disk.ts";
@@ -82,8 +82,7 @@ export class SimStores {
         const sequence = disk.nextSequence();
         disk.metadataJournal?.commit(sequence);
         directory.sync(sequence);
-        const content = this.#stores.get(entry) ?? new StoreContent(entry);
-        this.#stores.set(entry, content);
+        const content = getOrInsert(this.#stores, entry, () => new StoreContent(entry));
         if (content.openedBy?.alive) throw new DiskError("locked", path, "the store is open already");
         if (content.isCorrupt) throw new CorruptionError(path, 0, "the store cannot be opened");
         content.openedBy = incarnation;

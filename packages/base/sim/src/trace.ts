@@ -1,7 +1,7 @@
 // Records a run as a rolling hash, counters and the most recent events. The hash includes disk and
 // network payloads, so comparing hashes checks determinism.
 
-import { hashText } from "./random.ts";
+import { getOrInsert, hashText } from "@varve/model";
 
 /** How many recent events the trace keeps in its ring buffer. Must be a power of two. */
 const tailEventsMax = 1_024;
@@ -24,11 +24,7 @@ export class Trace {
    * @param value 53 bits of it are hashed.
    */
   event(timeMs: number, kind: string, node: string, detail = "", value = 0): void {
-    let kindHash = this.#kindHashes.get(kind);
-    if (kindHash === undefined) {
-      kindHash = hashText(kind);
-      this.#kindHashes.set(kind, kindHash);
-    }
+    const kindHash = getOrInsert(this.#kindHashes, kind, () => hashText(kind));
     this.#mix(Math.floor(timeMs * 1_000_000));
     this.#mix(kindHash);
     if (node !== "") this.#mix(hashText(node));

@@ -2,7 +2,7 @@
 // local-replicas.ts then creates and removes logs.
 
 import { deltaBetween, emptyImage, type MetadataDelta, type MetadataImage, type TopicImage } from "@varve/metadata";
-import type { PartitionId, ServerConfig } from "@varve/model";
+import { isSameList, type PartitionId, type ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { TimeSlicer } from "@varve/runtime";
 import type { Repairs } from "../repair/repairs.ts";
@@ -183,8 +183,4 @@ export class TopicsApplier {
       this.#replicas.markDirty(topic.topicId, affected);
     }
   }
-}
-
-function isSameList(some: readonly number[], others: readonly number[]): boolean {
-  return some.length === others.length && some.every((node, at) => node === others[at]);
 }

@@ -2,7 +2,7 @@
 
 import type { CatalogPeerApi, CatalogTable } from "@varve/api";
 import { stateTopicOf, type TopicImage } from "@varve/metadata";
-import { ClusterError, catalogTopicName, type ErrorCode, failureOf, type PartitionId } from "@varve/model";
+import { ClusterError, catalogTopicName, type ErrorCode, failureOf, getOrInsert, type PartitionId } from "@varve/model";
 import { anySignal, Semaphore, sleep } from "@varve/runtime";
 import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
@@ -106,8 +106,7 @@ export class CatalogRouter {
    * retries.
    */
   limited<T>(table: CatalogTable, signal: AbortSignal, work: (retry: Retry) => Promise<T>): Promise<T> {
-    const limiter = this.#limiters.get(table.name) ?? new Semaphore(callsMax);
-    this.#limiters.set(table.name, limiter);
+    const limiter = getOrInsert(this.#limiters, table.name, () => new Semaphore(callsMax));
     const retry = this.retryFor(table, signal);
     if (limiter.waiting >= waitingCallsMax && !signal.aborted) {
       const message = `${table.name}: ${waitingCallsMax} calls are waiting`;

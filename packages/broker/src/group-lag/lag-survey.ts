@@ -4,7 +4,7 @@
 import type { LogBounds } from "@varve/api";
 import type { GroupList, TopicPositions } from "@varve/coordinators";
 import type { MetadataImage } from "@varve/metadata";
-import { type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import { getOrInsert, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { forEachInSlices, type GaugeSeries, gaugeSeriesMax, TimeSlicer, TopList } from "@varve/runtime";
 import type { BoundsCache, BoundsCacheOptions } from "./bounds-cache.ts";
 import { GroupFindings } from "./group-findings.ts";
@@ -56,8 +56,7 @@ export class LagSurvey {
     this.#bounds.clear();
     await this.#forEach((positions) => {
       const { topicId } = positions;
-      const bounds = this.#bounds.get(topicId) ?? [];
-      this.#bounds.set(topicId, bounds);
+      const bounds = getOrInsert(this.#bounds, topicId, () => []);
       positions.forEach((partition) => {
         if (bounds[partition] !== undefined) return;
         bounds[partition] = null;

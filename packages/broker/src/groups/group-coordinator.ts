@@ -8,7 +8,7 @@ import {
   TopicCatalog,
 } from "@varve/coordinators";
 import { settingsOf } from "@varve/metadata";
-import { groupConfigOf, offsetsTopicName } from "@varve/model";
+import { groupConfigOf, listFirst, offsetsTopicName } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
@@ -85,10 +85,8 @@ export function groupCoordinator(
 
 function abandonedFindings(groupIds: readonly string[]): LocalFinding[] {
   if (groupIds.length === 0) return [];
-  const named = groupIds.slice(0, namedGroupsMax);
-  const more = groupIds.length > named.length ? ` and ${groupIds.length - named.length} more` : "";
-  const what = `the limit on groups or memory is near, and new groups will then replace those that have been idle longest: ${named.join(", ")}${more}`;
+  const what = `the limit on groups or memory is near, and new groups will then replace those that have been idle longest: ${listFirst(groupIds, namedGroupsMax)}`;
   const next = "start the groups that you still need, and delete the others with `varve group rm`";
-  const resources = named.map((name) => ({ type: "group", name }) as const);
+  const resources = groupIds.slice(0, namedGroupsMax).map((name) => ({ type: "group", name }) as const);
   return [{ kind: "groups-abandoned", severity: "warning", what, next, resources }];
 }

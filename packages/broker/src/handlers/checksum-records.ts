@@ -1,7 +1,7 @@
 // Checksums a range of a local replica, so that an operator can verify that replicas match.
 
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
-import { ClusterError, type Compression, type NodeId, type Offset, type Steps } from "@varve/model";
+import { ClusterError, type Compression, errorOf, type NodeId, type Offset, type Steps } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -36,7 +36,7 @@ export async function checksumRecords(
 ): Promise<RangeChecksum> {
   if (brokerId !== nodeId) throw new ClusterError("INVALID_REQUEST", `this is broker ${nodeId}, not ${brokerId}`);
   const partition = partitions.get(id);
-  if (partition === undefined) throw failed(partitions.missing(id));
+  if (partition === undefined) throw errorOf(partitions.missing(id));
   const name = `${partition.topicName}-${id.partition}`;
   const { cleanedOffset } = partition.log.cleaning;
   const chain = new ChecksumChain(compression);
@@ -54,7 +54,7 @@ export async function checksumRecords(
     signal.throwIfAborted();
     // Bypass the cache, which would hide corruption on disk.
     const read = await partition.log.readStored(nextOffset, readBytes, below).catch(unreadable);
-    if ("code" in read) throw failed(read);
+    if ("code" in read) throw errorOf(read);
     if (read.kind === "damaged") throw new ClusterError("CORRUPT_MESSAGE", `${name}: ${read.error.message}`);
     if (read.kind === "out-of-range")
       throw new ClusterError(
@@ -122,8 +122,4 @@ class ChecksumChain {
     });
     return { checksum, byteLength };
   }
-}
-
-function failed({ code, message }: { readonly code: ClusterError["code"]; readonly message: string }): ClusterError {
-  return new ClusterError(code, message);
 }

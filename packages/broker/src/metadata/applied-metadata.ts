@@ -3,6 +3,7 @@
 // An image becomes visible to requests once its roles are assigned; its logs may follow later.
 
 import { emptyImage, type MetadataImage } from "@varve/metadata";
+import { untilAborted } from "@varve/runtime";
 import { ImageHistory } from "./image-history.ts";
 
 /**
@@ -95,20 +96,10 @@ export class AppliedMetadata {
   }
 
   #wait(index: number, isForLogs: boolean, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      if (signal.aborted) return reject(signal.reason);
-      const abandon = () => {
-        this.#waiters.delete(waiter);
-        reject(signal.reason);
-      };
-      const applied = () => {
-        signal.removeEventListener("abort", abandon);
-        resolve();
-      };
-      const waiter: Waiter = { index, isForLogs, resolve: applied };
-      this.#waiters.add(waiter);
-      signal.addEventListener("abort", abandon, { once: true });
-    });
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const waiter: Waiter = { index, isForLogs, resolve };
+    this.#waiters.add(waiter);
+    return untilAborted(promise, signal).finally(() => this.#waiters.delete(waiter));
   }
 
   async #follow(): Promise<void> {

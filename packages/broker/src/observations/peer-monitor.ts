@@ -4,7 +4,7 @@
 
 import type { BrokerHeartbeat, ConnectPeer, FailingLink, NodeObservations } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
-import { ClusterError, type NodeId } from "@varve/model";
+import { ClusterError, isSameList, type NodeId } from "@varve/model";
 import {
   type Clock,
   type Logger,
@@ -302,8 +302,4 @@ function ringAfter(nodeId: NodeId, brokers: MetadataImage["brokers"]): readonly 
 
 function isDemotedForNetwork(broker: BrokerImage | undefined): boolean {
   return broker?.demotion?.cause === "link" || broker?.demotion?.cause === "silent";
-}
-
-function isSameList(one: readonly NodeId[], other: readonly NodeId[]): boolean {
-  return one.length === other.length && one.every((node, at) => node === other[at]);
 }

@@ -2,7 +2,7 @@
 // and Kafka's throttle settings (KIP-73).
 
 import { effectiveSetting, type MetadataImage, type PartitionImage, type TopicImage } from "@varve/metadata";
-import type { NodeId, PartitionId, ServerConfig } from "@varve/model";
+import { getOrInsert, type NodeId, type PartitionId, type ServerConfig } from "@varve/model";
 import type { CopyRates } from "@varve/partition";
 import type { Clock } from "@varve/runtime";
 
@@ -57,8 +57,7 @@ export class ThrottledReplicas {
   #isListed({ config }: TopicImage, side: Side, partition: number, node: NodeId): boolean {
     const list = config[`${side}.replication.throttled.replicas`];
     if (list.length === 0) return false;
-    const items = this.#lists.get(list) ?? new Set(list);
-    this.#lists.set(list, items);
+    const items = getOrInsert(this.#lists, list, () => new Set(list));
     return items.has("*") || items.has(`${partition}:${node}`);
   }
 

@@ -3,7 +3,7 @@
 // searches the log.
 
 import type { NodeApi, Outcome, TickBatch } from "@varve/api";
-import { ClusterError, type ErrorCode, type Offset, type PartitionId } from "@varve/model";
+import { ClusterError, type ErrorCode, getOrInsert, type Offset, type PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { baseOffsetOf, baseSequenceOf, batchSize, maxTimestampOf, producerIdOf } from "@varve/record";
 import { turn } from "@varve/runtime";
@@ -138,8 +138,7 @@ async function search(
   const timeMs = maxTimestampOf(batch, 0) - (isStamped ? clockSkewMsMax : 0);
   const end = log.logEnd;
   let found: Offset | undefined;
-  const searches = unfinishedSearches.get(partition) ?? new Map<string, Progress>();
-  unfinishedSearches.set(partition, searches);
+  const searches = getOrInsert(unfinishedSearches, partition, () => new Map<string, Progress>());
   const key = `${producerIdOf(batch, 0)}:${baseSequenceOf(batch, 0)}`;
   const earlier = searches.get(key);
   let from =

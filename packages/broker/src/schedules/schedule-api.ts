@@ -10,7 +10,7 @@ import type {
   ScheduleTiming,
 } from "@varve/api";
 import { topicByName } from "@varve/metadata";
-import { ClusterError, scheduleLimits, throwIfFailed } from "@varve/model";
+import { ClusterError, isSameList, scheduleLimits, throwIfFailed } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import { rejectInternal } from "../coordinators/internal-topic.ts";
@@ -201,7 +201,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
         const old = schedule.spec;
         const timing = withKeptStart(definition.timing, old.definition.timing, nowMs);
         const wanted = { ...requested, definition: { ...definition, timing } };
-        const isSame = equalBytes(specCodec.encode({ ...old, ...wanted, host: old.host }), entry.value);
+        const isSame = isSameList(specCodec.encode({ ...old, ...wanted, host: old.host }), entry.value);
         if (isSame && callId !== 0 && old.lastUpsert?.callId === callId) return [old.lastUpsert.change];
         // Replicas of a service call from different hosts. The stored host matters only if it has lost its permission.
         if (isSame && (old.host === host || context.mayWrite(old, topic.name))) return ["unchanged"];
@@ -323,10 +323,6 @@ function withKeptStart(timing: ScheduleTiming, old: ScheduleTiming, nowMs: numbe
 
 function hasSameTicks(one: ScheduleTiming, other: ScheduleTiming): boolean {
   return (["cron", "timeZone", "everyMs", "startAtMs"] as const).every((field) => one[field] === other[field]);
-}
-
-function equalBytes(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, at) => byte === other[at]);
 }
 
 function ownedByOther(name: string, remedy: string): ClusterError {

@@ -14,7 +14,7 @@ import {
   topicDefaultKeys,
   topicKeyOfDefault,
 } from "@varve/model";
-import { type Clock, type Logger, sleep } from "@varve/runtime";
+import { type Clock, type Logger, sleep, untilAborted } from "@varve/runtime";
 import type { ControllerLink } from "../controller-link/controller-link.ts";
 import type { LocalFinding } from "../health-sources.ts";
 
@@ -66,14 +66,7 @@ export class FilePublisher {
    * @throws the signal's reason.
    */
   async whenOffered(signal: AbortSignal): Promise<void> {
-    const first = this.#firstAttempt;
-    if (first === undefined) return;
-    signal.throwIfAborted();
-    await new Promise((resolve, reject) => {
-      const abandon = () => reject(signal.reason);
-      signal.addEventListener("abort", abandon, { once: true });
-      first.then(resolve, reject).finally(() => signal.removeEventListener("abort", abandon));
-    });
+    if (this.#firstAttempt !== undefined) await untilAborted(this.#firstAttempt, signal);
   }
 
   /**

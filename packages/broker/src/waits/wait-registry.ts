@@ -11,7 +11,7 @@ import {
   waitExpiryMs,
   waiterKinds,
 } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { addCount, ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /** The memory for all reports on one broker. */
@@ -117,10 +117,7 @@ export class WaitRegistry {
 
   #charge(user: string | undefined, bytes: number): void {
     this.#bytes += bytes;
-    if (user === undefined) return;
-    const total = (this.#bytesByUser.get(user) ?? 0) + bytes;
-    if (total === 0) this.#bytesByUser.delete(user);
-    else this.#bytesByUser.set(user, total);
+    if (user !== undefined) addCount(this.#bytesByUser, user, bytes);
   }
 }
 

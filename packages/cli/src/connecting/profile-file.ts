@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
+import { tryParseJson } from "@varve/model";
 import { userConfigDirectory } from "@varve/runtime/node";
 import { UsageError } from "../definition/command.ts";
 import { connectionFlags } from "../definition/flag-tables.ts";
@@ -48,13 +49,12 @@ export function readProfiles(environment: Environment): Profiles {
     new CommandError("failed", `${path} ${problem}`, {
       help: "Repair or delete the file; VARVE_PROFILES_FILE names another.",
     });
-  let content: { version?: unknown; current?: unknown; profiles?: Record<string, Profile> } | null;
-  try {
-    content = JSON.parse(text.trim());
-  } catch {
-    // The parser's message quotes the text, which may hold a password.
-    throw invalid("is not valid JSON");
-  }
+  const content = tryParseJson(text.trim()) as {
+    version?: unknown;
+    current?: unknown;
+    profiles?: Record<string, Profile>;
+  };
+  if (content === undefined) throw invalid("is not valid JSON");
   if (content?.version !== version) throw invalid("is not a profiles file of this version of varve");
   const byName = new Map(Object.entries(content.profiles ?? {}));
   for (const [name, profile] of byName)

@@ -1,6 +1,7 @@
 // Reads a topic's settings for commands that also work without them.
 
-import { type Admin, ClusterError, type ConfigEntry } from "@varve/client";
+import type { Admin, ConfigEntry } from "@varve/client";
+import { ignoring } from "@varve/model";
 
 /**
  * Reads a topic's settings. Undefined if the user lacks the describe-configs permission, which read and write do
@@ -11,10 +12,5 @@ export async function visibleConfig(
   topic: string,
   signal: AbortSignal,
 ): Promise<readonly ConfigEntry[] | undefined> {
-  try {
-    return await admin.describeConfigs(topic, { signal });
-  } catch (error) {
-    if (error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED") return undefined;
-    throw error;
-  }
+  return admin.describeConfigs(topic, { signal }).catch(ignoring("TOPIC_AUTHORIZATION_FAILED"));
 }

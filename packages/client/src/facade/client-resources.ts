@@ -1,6 +1,6 @@
 // Creates what a client owns, and closes it in a safe order.
 
-import { abandonable } from "../base/retries/deadline.ts";
+import { untilAborted } from "@varve/runtime";
 import { closedError } from "../connection/brokers/brokers.ts";
 import type { ClientContext } from "../connection/client-context.ts";
 import { Queues } from "../jobs/client-calls/queues.ts";
@@ -104,8 +104,8 @@ export class ClientResources {
     const hooksEnded = Promise.allSettled(hooks);
     // Handlers that are finishing may still send.
     if (this.members.size + this.queues.workers.size > 0) await this.#closeMembers(options.signal);
-    if (hooks.length > 0) await abandonable(hooksEnded, options.signal).catch(() => {});
-    if (this.#queueHost !== undefined) await abandonable(this.#queueHost.adds.drain(), options.signal).catch(() => {});
+    if (hooks.length > 0) await untilAborted(hooksEnded, options.signal).catch(() => {});
+    if (this.#queueHost !== undefined) await untilAborted(this.#queueHost.adds.drain(), options.signal).catch(() => {});
     this.queues.requester.close();
     await this.transactions.close(options);
     const ended = await this.producers.close(options);
@@ -122,7 +122,7 @@ export class ClientResources {
     const members = [...this.members, ...this.queues.workers];
     for (const member of members) member.close();
     try {
-      await abandonable(Promise.allSettled(members.map(({ closed }) => closed)), signal);
+      await untilAborted(Promise.allSettled(members.map(({ closed }) => closed)), signal);
     } catch (reason) {
       for (const member of members) member.abandon(reason);
     }

@@ -1,13 +1,14 @@
 // The client returned by `connect` and `createClient`. It creates producers and consumers, and closes
 // them with itself.
 
+import { untilAborted } from "@varve/runtime";
 import { andThen, type MaybePromise } from "../base/async/maybe-promise.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
 import { producerBounds } from "../base/options/options.ts";
 import type { Receipt } from "../base/receipt.ts";
 import type { ConsumerRecord } from "../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../base/records/producer-record.ts";
-import { abandonable, withDeadline } from "../base/retries/deadline.ts";
+import { withDeadline } from "../base/retries/deadline.ts";
 import type { ClientContext } from "../connection/client-context.ts";
 import type { Waiter, WaitReporter } from "../connection/waits/wait-reporter.ts";
 import type {
@@ -521,7 +522,7 @@ export class Varve implements AsyncDisposable {
     encoded.catch(() => {});
     const what = `the schema or codec of topic ${topicName(topic)}`;
     const timeoutMs = producerBounds.deliveryTimeoutMs.default;
-    return withDeadline(this.#context.ports.clock, timeoutMs, what, signal, (within) => abandonable(encoded, within));
+    return withDeadline(this.#context.ports.clock, timeoutMs, what, signal, (within) => untilAborted(encoded, within));
   }
 }
 

@@ -1,12 +1,11 @@
 // `rebuildState`: discards a pipeline's state, and moves its group back so that it replays its input.
 
-import { ClusterError, errorOf, type LogPlaceInput } from "@varve/model";
+import { ClusterError, errorOf, hasCode, type LogPlaceInput } from "@varve/model";
 import { checkBooleans, invalidConfig } from "../base/errors/state-errors.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
 import type { Varve } from "../facade/varve.ts";
 import { ignoreMissingGroup } from "../log/group-admin/queries.ts";
 import type { SeekPlan } from "../log/group-admin/seek-plan.ts";
-import { hasCode } from "../log/transaction/errors.ts";
 import { checkStateOptions } from "./operators/options.ts";
 import { formatNote } from "./tasks/offset-note.ts";
 import { headerKey } from "./tasks/partition-state.ts";

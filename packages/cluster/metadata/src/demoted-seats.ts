@@ -1,7 +1,7 @@
 // Decides which demoted brokers stay in an ISR. Leaders and the controller apply this same rule, so
 // that neither undoes the other's change.
 
-import { compareCauses, type NodeId } from "@varve/model";
+import { compareCauses, getOrInsert, type NodeId } from "@varve/model";
 import { effectiveMinInSync, isMoveInSync, type MetadataImage } from "./image.ts";
 import type { PartitionState } from "./record.ts";
 
@@ -12,14 +12,12 @@ const demotedByBrokers = new WeakMap<MetadataImage["brokers"], readonly NodeId[]
  * harmful first. One with only a wrong clock stays, since that is not worth losing a replica.
  */
 export function unseatedBrokers({ brokers }: Pick<MetadataImage, "brokers">): readonly NodeId[] {
-  let ids = demotedByBrokers.get(brokers);
-  if (ids === undefined) {
-    ids = [...brokers.values()]
+  const ids = getOrInsert(demotedByBrokers, brokers, () =>
+    [...brokers.values()]
       .filter(({ demotion }) => demotion?.isRecalled === false && demotion.cause !== "clock")
       .sort((one, other) => compareCauses(one.demotion!.cause, other.demotion!.cause))
-      .map(({ id }) => id);
-    demotedByBrokers.set(brokers, ids);
-  }
+      .map(({ id }) => id),
+  );
   return ids;
 }
 

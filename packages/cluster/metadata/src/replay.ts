@@ -1,8 +1,17 @@
 // Applies metadata records to an image. A record that no controller could have written throws, so
 // nothing builds on an invalid state.
 
-import type { NodeId, Steps, TopicConfigKey, TopicId } from "@varve/model";
-import { InvariantError, invariant, runAtOnce, topicConfigTable } from "@varve/model";
+import {
+  InvariantError,
+  invariant,
+  isSameList,
+  type NodeId,
+  runAtOnce,
+  type Steps,
+  type TopicConfigKey,
+  type TopicId,
+  topicConfigTable,
+} from "@varve/model";
 import type { MetadataImage, PartitionImage, TopicImage } from "./image.ts";
 import { canCollide, unifiedName } from "./image.ts";
 import type {
@@ -190,7 +199,7 @@ function formerReplicasAfter(
   before: PartitionImage,
   { partition, replicas }: PartitionChangeRecord,
 ): TopicImage["formerReplicas"] {
-  if (sameNodes(before.replicas, replicas)) return formerReplicas;
+  if (isSameList(before.replicas, replicas)) return formerReplicas;
   const former = [...(formerReplicas.get(partition) ?? noNodes), ...before.replicas].filter(
     (node) => !replicas.includes(node),
   );
@@ -219,7 +228,7 @@ function stateOf(record: PartitionRecord | PartitionChangeRecord): PartitionImag
   const { replicas, inSyncReplicas, eligibleReplicas, targetReplicas } = state;
   return {
     ...state,
-    inSyncReplicas: sameNodes(inSyncReplicas, replicas) ? replicas : inSyncReplicas,
+    inSyncReplicas: isSameList(inSyncReplicas, replicas) ? replicas : inSyncReplicas,
     eligibleReplicas: eligibleReplicas.length === 0 ? noNodes : eligibleReplicas,
     targetReplicas: targetReplicas.length === 0 ? noNodes : targetReplicas,
   };
@@ -291,8 +300,4 @@ function withTopic(image: MetadataImage, topic: TopicImage): MetadataImage {
 
 function ascending(some: NodeId, other: NodeId): number {
   return some - other;
-}
-
-function sameNodes(some: readonly NodeId[], others: readonly NodeId[]): boolean {
-  return some.length === others.length && some.every((node, at) => node === others[at]);
 }

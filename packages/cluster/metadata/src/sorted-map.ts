@@ -1,7 +1,7 @@
 // A persistent sorted map, stored as a list of short sorted runs. An update copies one run and the
 // list (about a microsecond for 10,000 keys); a diff skips shared runs.
 
-import { runAtOnce, type Steps } from "@varve/model";
+import { countWhile, runAtOnce, type Steps } from "@varve/model";
 
 /**
  * The most keys in one run (sorted chunk) of the map. 10,000 keys make about 100 runs, which balances the cost of
@@ -217,24 +217,10 @@ class Cursor<K, V> {
 
 /** The index of the last sorted chunk (run) whose first key is not above `key`; -1 if there is none. */
 function runOf<K, V>(runs: readonly Run<K, V>[], key: K): number {
-  let low = 0;
-  let high = runs.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (runs[middle]!.keys[0]! <= key) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+  return countWhile(runs, ({ keys }) => keys[0]! <= key) - 1;
 }
 
 /** The first position whose key is not below `key`. */
 function lowerBound<K>(keys: readonly K[], key: K): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle]! < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countWhile(keys, (each) => each < key);
 }

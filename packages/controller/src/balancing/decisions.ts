@@ -11,7 +11,7 @@ import {
   type RunningMove,
   replayAll,
 } from "@varve/metadata";
-import { ClusterError, type NodeId } from "@varve/model";
+import { ClusterError, isSameList, type NodeId } from "@varve/model";
 import type { Decision } from "../decide/decision.ts";
 import { removalRecords } from "../decide/file-settings.ts";
 import { reassignPartitions } from "../decide/reassign-partitions.ts";
@@ -81,7 +81,7 @@ function settle(image: MetadataImage, plan: BalancePlan): { plan: BalancePlan; o
   const [running, done, overridden]: [RunningMove[], RunningMove[], RunningMove[]] = [[], [], []];
   for (const move of plan.running) {
     const state = stateOf(image, move);
-    if (state === undefined || !sameOrder(finalReplicas(state), move.replicas)) overridden.push(move);
+    if (state === undefined || !isSameList(finalReplicas(state), move.replicas)) overridden.push(move);
     else (state.targetReplicas.length === 0 ? done : running).push(move);
   }
   const { moves, bytes } = totalOf(done);
@@ -137,7 +137,7 @@ export function advancePlan(image: MetadataImage, stored: BalancePlan, candidate
   for (const move of candidates.moves) {
     const state = stateOf(image, move);
     const isMember = (id: NodeId) => plan.members.includes(id) && image.brokers.has(id);
-    if (state === undefined || !sameOrder(finalReplicas(state), move.before) || !move.added.every(isMember)) {
+    if (state === undefined || !isSameList(finalReplicas(state), move.before) || !move.added.every(isMember)) {
       stale.push(move);
       continue;
     }
@@ -229,8 +229,4 @@ export function finishPlan(image: MetadataImage, plan: BalancePlan): Decision<st
 
 function stateOf({ topics }: MetadataImage, { id }: RunningMove): PartitionState | undefined {
   return topics.get(id.topicId)?.partitions.get(id.partition);
-}
-
-function sameOrder(some: readonly NodeId[], others: readonly NodeId[]): boolean {
-  return some.length === others.length && some.every((id, at) => id === others[at]);
 }

@@ -18,11 +18,7 @@ export function alterInSync(
   brokerEpoch: number,
   changes: readonly InSyncChange[],
 ): Decision<readonly Outcome<{ readonly partitionEpoch: number }>[]> {
-  const registered = image.brokers.get(brokerId)?.epoch;
-  if (registered !== brokerEpoch) {
-    const what = registered === undefined ? "is not registered" : `is registered with epoch ${registered}`;
-    throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} sent epoch ${brokerEpoch} but ${what}`);
-  }
+  requireBrokerEpoch(image, brokerId, brokerEpoch);
   return decideEach(
     image,
     changes,
@@ -73,4 +69,11 @@ function validateChange(
     }
   }
   return { inSyncReplicas: proposed };
+}
+
+export function requireBrokerEpoch(image: MetadataImage, brokerId: NodeId, brokerEpoch: number): void {
+  const registered = image.brokers.get(brokerId)?.epoch;
+  if (registered === brokerEpoch) return;
+  const what = registered === undefined ? "is not registered" : `is registered with epoch ${registered}`;
+  throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} sent epoch ${brokerEpoch} but ${what}`);
 }

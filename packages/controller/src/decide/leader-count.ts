@@ -1,7 +1,7 @@
 // Counts partitions by leader.
 
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { getOrInsert, type NodeId } from "@varve/model";
 
 /** The number of partitions by leader, cached per version of the topic map. */
 const counted = new WeakMap<MetadataImage["topics"], ReadonlyMap<NodeId | undefined, number>>();
@@ -11,11 +11,7 @@ const counted = new WeakMap<MetadataImage["topics"], ReadonlyMap<NodeId | undefi
  * @param leader undefined counts the leaderless partitions.
  */
 export function leaderCount({ topics }: MetadataImage, leader: NodeId | undefined): number {
-  let counts = counted.get(topics);
-  if (counts === undefined) {
-    counts = count(topics);
-    counted.set(topics, counts);
-  }
+  const counts = getOrInsert(counted, topics, () => count(topics));
   return counts.get(leader) ?? 0;
 }
 

@@ -11,7 +11,7 @@ import {
   unseatedBrokers,
   withoutDemoted,
 } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { isSameList, type NodeId } from "@varve/model";
 
 /**
  * A broker's state for leader elections. A "draining" broker, which includes a demoted one, follows but leads only
@@ -131,9 +131,9 @@ export function changedPartition(
   const isSame =
     change.inSyncReplicas === undefined &&
     !isNewLeadership &&
-    sameOrder(replicas, before.replicas) &&
-    sameOrder(targetReplicas, before.targetReplicas) &&
-    sameOrder(addingReplicas, before.addingReplicas ?? []) &&
+    isSameList(replicas, before.replicas) &&
+    isSameList(targetReplicas, before.targetReplicas) &&
+    isSameList(addingReplicas, before.addingReplicas ?? []) &&
     throttleBytesPerSecond === before.throttleBytesPerSecond &&
     sameMembers(lostReplicas, before.lostReplicas ?? []) &&
     sameMembers(inSync, before.inSyncReplicas) &&
@@ -217,10 +217,6 @@ function leaderOf(
 
 function firstUp(nodes: readonly NodeId[], { brokerState }: PartitionRules): NodeId | undefined {
   return nodes.find((node) => brokerState(node) === "up") ?? nodes.find((node) => brokerState(node) === "draining");
-}
-
-function sameOrder(some: readonly NodeId[], others: readonly NodeId[]): boolean {
-  return some === others || (some.length === others.length && some.every((node, at) => node === others[at]));
 }
 
 function sameMembers(some: readonly NodeId[], others: readonly NodeId[]): boolean {

@@ -44,14 +44,7 @@ function groupsBy(
   places: readonly BrokerLocation[],
   domainOf: (place: BrokerLocation) => string,
 ): readonly (readonly BrokerLocation[])[] {
-  const groups = new Map<string | NodeId, BrokerLocation[]>();
-  for (const place of places) {
-    const key = domainOf(place) || place.id;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [place]);
-    else group.push(place);
-  }
-  return [...groups.values()];
+  return [...Map.groupBy(places, (place) => domainOf(place) || place.id).values()];
 }
 
 /** Merges groups of brokers in turn: the first of each group, then the second of each, and so on. */

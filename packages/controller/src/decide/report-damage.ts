@@ -4,6 +4,7 @@
 import type { CorruptReplica, Outcome } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
+import { requireBrokerEpoch } from "./alter-in-sync.ts";
 import type { Decision } from "./decision.ts";
 import { decideEach, type FoundPartition } from "./each-partition.ts";
 import type { PartitionChange } from "./partition-change.ts";
@@ -18,13 +19,7 @@ export function reportDamage(
   brokerEpoch: number,
   replicas: readonly CorruptReplica[],
 ): Decision<readonly Outcome<{ readonly leaderEpoch: number }>[]> {
-  const epoch = image.brokers.get(brokerId)?.epoch;
-  if (epoch !== brokerEpoch) {
-    throw new ClusterError(
-      "STALE_BROKER_EPOCH",
-      `broker ${brokerId} reported corruption with epoch ${brokerEpoch}, but its registered epoch is ${epoch ?? "none"}`,
-    );
-  }
+  requireBrokerEpoch(image, brokerId, brokerEpoch);
   return decideEach(
     image,
     replicas,

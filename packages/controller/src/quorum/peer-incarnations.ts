@@ -3,7 +3,7 @@
 // accepted again after the newer has been disconnected for a while.
 
 import type { PeerIdentity } from "@varve/api";
-import type { NodeId } from "@varve/model";
+import { getOrInsert, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /** The most incarnations that are remembered per peer. */
@@ -37,8 +37,7 @@ export class PeerIncarnations {
   }
 
   connected({ nodeId, incarnation }: PeerIdentity): void {
-    const known = this.known.get(nodeId) ?? { incarnations: [], disconnectedMs: undefined };
-    this.known.set(nodeId, known);
+    const known = getOrInsert(this.known, nodeId, () => ({ incarnations: [], disconnectedMs: undefined }));
     if (!known.incarnations.includes(incarnation)) known.incarnations.push(incarnation);
     if (known.incarnations.length > incarnationsMax) known.incarnations.shift();
     if (known.incarnations.at(-1) === incarnation) known.disconnectedMs = undefined;

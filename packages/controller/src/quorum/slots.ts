@@ -17,8 +17,7 @@
 
 import { ClusterError, type Compression, type NodeId, readUint64, writeUint64 } from "@varve/model";
 import type { LogEnd } from "@varve/raft";
-import type { Disk, DiskFile, Ports } from "@varve/runtime";
-import { DiskError } from "@varve/runtime";
+import { type Disk, type DiskFile, ignoreMissingFile, type Ports } from "@varve/runtime";
 
 export const slotByteLength = 64;
 const magic = 0x56534c54;
@@ -116,7 +115,7 @@ export class SlotPair {
     const slots: (Slot | undefined)[] = [];
     try {
       for (const number of [0, 1]) {
-        const file = await openExisting(ports.disk, slotPath(directory, number));
+        const file = await ports.disk.open(slotPath(directory, number), "write").catch(ignoreMissingFile);
         files.push(file);
         const bytes = new Uint8Array(slotByteLength);
         const length = (await file?.read(bytes, 0)) ?? 0;
@@ -172,13 +171,4 @@ export class SlotPair {
 
 export function slotPath(directory: string, number: number): string {
   return `${directory}/slot-${number}`;
-}
-
-async function openExisting(disk: Disk, path: string): Promise<DiskFile | undefined> {
-  try {
-    return await disk.open(path, "write");
-  } catch (error) {
-    if (error instanceof DiskError && error.kind === "not-found") return undefined;
-    throw error;
-  }
 }

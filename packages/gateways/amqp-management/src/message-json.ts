@@ -8,7 +8,7 @@ import {
   parseArguments,
 } from "@varve/gateway-exchanges";
 import { RestError } from "@varve/listener";
-import { subjectOfBytes } from "@varve/model";
+import { exactTextOf, subjectOfBytes } from "@varve/model";
 import type { Fields } from "./fields.ts";
 
 const textProperties = Object.entries({
@@ -24,7 +24,6 @@ const textProperties = Object.entries({
 const otherProperties = ["headers", "delivery_mode", "priority", "expiration", "timestamp"];
 const shortStringBytesMax = 255;
 const encoder = new TextEncoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * Builds a message from the JSON body of a publish request.
@@ -54,7 +53,7 @@ export function messageJson(message: Message, encoding: "auto" | "base64", bytes
   const { isPersistent, timestampMs } = properties;
   const headers = [...message.headers, ...deathHeaders(message.deaths ?? [])];
   const payload = body.subarray(0, bytesMax);
-  const text = encoding === "auto" ? textOf(payload) : undefined;
+  const text = encoding === "auto" ? exactTextOf(payload) : undefined;
   return {
     exchange: message.exchange,
     routing_key: message.routingKey,
@@ -96,13 +95,5 @@ function bodyOf(payload: string, encoding: string): Uint8Array {
     return Uint8Array.from(atob(payload), (character) => character.charCodeAt(0));
   } catch {
     throw new RestError(400, "the payload is not valid base64");
-  }
-}
-
-function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return undefined;
   }
 }

@@ -1,6 +1,6 @@
 // Warns once by name about an option that a gateway accepts, as earlier releases did, but does not honour.
 
-import type { ProtocolName } from "@varve/model";
+import { getOrInsert, type ProtocolName } from "@varve/model";
 import type { Logger } from "@varve/runtime";
 
 /** The most ignored option names that are logged per protocol. Clients choose the names, so there must be a limit. */
@@ -21,8 +21,7 @@ export class IgnoredOptions {
    * @param next advice on how to get the effect.
    */
   warn(protocol: ProtocolName, kind: string, name: string, next?: string): void {
-    const warned = this.#warned.get(protocol) ?? new Set();
-    this.#warned.set(protocol, warned);
+    const warned = getOrInsert(this.#warned, protocol, () => new Set());
     const option = name.slice(0, nameLengthMax);
     const key = JSON.stringify([kind, option]);
     if (warned.size >= namesMax || warned.has(key)) return;

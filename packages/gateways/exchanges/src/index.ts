@@ -1,7 +1,7 @@
 // Virtual hosts, exchanges, bindings and queues, which AMQP and STOMP share. Design: docs/decisions/0047-exchanges.md.
 
 export { exchangeApiOf } from "./admin/api.ts";
-export { argumentsJson, parseArguments, parsePolicy } from "./admin/json-arguments.ts";
+export { argumentsJson, parseArguments, parsePolicy, plainValueOf } from "./admin/json-arguments.ts";
 export { type ManagedQueue, Management } from "./admin/management.ts";
 export type * from "./contract.ts";
 export { ExchangeError, type ExchangeErrorKind, InequivalentError } from "./errors.ts";

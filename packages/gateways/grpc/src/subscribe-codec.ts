@@ -3,7 +3,7 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import type { StreamEvent } from "@varve/gateway";
-import { ClusterError, type LogPlace, parseLogPlace } from "@varve/model";
+import { ClusterError, isUtf8, type LogPlace, parseLogPlace } from "@varve/model";
 import { WireReader } from "@varve/transport-grpc";
 import protobuf from "protobufjs/minimal.js";
 import { subscribeBytesMax } from "./limits.ts";
@@ -19,8 +19,6 @@ export interface SubscribeRequest {
   readonly limit: number;
   readonly asBytes: boolean;
 }
-
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true });
 
 /**
  * Decodes a Subscribe request from protobuf.
@@ -122,13 +120,4 @@ function encodeRecord(record: ConsumerRecord, isText: (bytes: Uint8Array) => boo
   }
   writer.uint32(varintTag(6)).int32(record.partition).uint32(varintTag(7)).int64(record.timestamp);
   return writer.uint32(varintTag(8)).int64(record.offset).uint32(lengthTag(9)).string(record.topic).finish();
-}
-
-function isUtf8(bytes: Uint8Array): boolean {
-  try {
-    strictUtf8.decode(bytes);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -1,6 +1,7 @@
 // The JSON of INFO and CONNECT.
 
 import { type Connection, type Credentials, FrameError } from "@varve/listener";
+import { parseJsonObject } from "@varve/model";
 import { errorTexts } from "./errors.ts";
 
 /** The nats-server release whose core protocol the gateway follows. Clients choose features by it. */
@@ -115,11 +116,7 @@ export function parseConnect(json: Uint8Array): Handshake {
 }
 
 function parseObject(json: Uint8Array): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(json));
-    if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
-  } catch {
-    // The parser's message would quote the input, which may hold a password.
-  }
+  const value = parseJsonObject(new TextDecoder().decode(json));
+  if (value !== undefined) return value;
   throw new FrameError(`${errorTexts.parser}: CONNECT needs a JSON object`);
 }

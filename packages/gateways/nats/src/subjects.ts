@@ -1,11 +1,10 @@
 // The syntax of subjects, and the keys by which nodes tell each other about subscriptions.
 
 import { exactFilter, filterSyntaxes, type SubjectFilter } from "@varve/gateway";
-import { bytesOfSubject, protocols, type Subject } from "@varve/model";
+import { bytesOfSubject, isUtf8, protocols, type Subject } from "@varve/model";
 import { controlLineBytesMax } from "./limits.ts";
 
 export const separator: string = protocols.nats.separator;
-const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** Parses a subscription's subject into a filter. Undefined if a token is empty, or `>` is not the last. */
 export const filterOf: (subject: Subject) => SubjectFilter | undefined = filterSyntaxes.nats.parse;
@@ -28,16 +27,7 @@ export function isExpressible(subject: Subject): boolean {
     allBits |= byte;
     previous = byte;
   }
-  return previous !== dot && (allBits < 0x80 || isUtf8(subject));
-}
-
-function isUtf8(subject: Subject): boolean {
-  try {
-    utf8.decode(bytesOfSubject(subject));
-    return true;
-  } catch {
-    return false;
-  }
+  return previous !== dot && (allBits < 0x80 || isUtf8(bytesOfSubject(subject)));
 }
 
 // Every subscription counts under its subject. A member of a queue group also counts under a key that

@@ -1,7 +1,7 @@
 // What the admin API of any node asks of a partition's leader, to which its producers and consumers are connected.
 // The asking node has checked its caller's permissions.
 
-import { ClusterError, type NodeId } from "@varve/model";
+import { ClusterError, getOrInsert, type NodeId } from "@varve/model";
 import type { ConnectedConsumer } from "./consuming/subscriptions.ts";
 import { PulsarError } from "./errors.ts";
 import { LedPartition } from "./led-partition.ts";
@@ -58,8 +58,7 @@ export async function callLeaders(
     const leader = broker.leaderOf({ topicId: place.topicId, partition })?.nodeId;
     if (leader === undefined)
       throw new ClusterError("LEADER_NOT_AVAILABLE", `${place.topic}-${partition} has no leader`);
-    const partitions = byLeader.get(leader) ?? [];
-    byLeader.set(leader, partitions);
+    const partitions = getOrInsert(byLeader, leader, () => []);
     partitions.push(partition);
   }
   const calls = [...byLeader].map(async ([leader, partitions]) => {

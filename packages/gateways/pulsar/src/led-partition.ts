@@ -1,7 +1,7 @@
 // A partition during one leader epoch of this node. Everything that Pulsar clients do with a partition
 // goes through its leader's own broker, so a deposed leader can neither write nor hand out messages.
 
-import type { OffsetPosition, Outcome } from "@varve/api";
+import { type OffsetPosition, unwrap } from "@varve/api";
 import type { Gateway, LocalBroker } from "@varve/gateway";
 import { ClusterError, type Offset, type PartitionId } from "@varve/model";
 import {
@@ -28,15 +28,6 @@ export interface ReadOptions {
   readonly waitMs: number;
   /** Whether the read continues past an open transaction. */
   readonly isUncommitted?: boolean;
-}
-
-/**
- * Returns the value of a broker's outcome.
- * @throws {ClusterError} for a failure.
- */
-export function unwrap<Value>(outcome: Outcome<Value> | undefined): Value {
-  if (outcome?.kind === "ok") return outcome.value;
-  throw new ClusterError(outcome?.failure.code ?? "UNKNOWN_SERVER_ERROR", outcome?.failure.message ?? "no response");
 }
 
 export class LedPartition {

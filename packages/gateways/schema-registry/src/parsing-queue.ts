@@ -1,7 +1,7 @@
 // Shares a node's time for parsing and comparing schemas among callers, and leaves at least half to the broker.
 
 import { FairQueue } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { addCount, ClusterError } from "@varve/model";
 import { type Clock, sleep, stepBudgetMs, turn } from "@varve/runtime";
 import { parsingAtOnceMax, parsingPerCallerMax } from "./limits.ts";
 
@@ -24,14 +24,14 @@ export class ParsingQueue {
   async admit<Result>(holder: string, operation: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
     if ((this.#countOfHolder.get(holder) ?? 0) >= parsingPerCallerMax)
       throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${parsingPerCallerMax} of this user's schemas are waiting`);
-    this.#count(holder, 1);
+    addCount(this.#countOfHolder, holder, 1);
     if (this.#running < parsingAtOnceMax) this.#running++;
     else await new Promise<void>((resolve) => this.#waiting.add(holder, resolve));
     try {
       signal.throwIfAborted();
       return await operation();
     } finally {
-      this.#count(holder, -1);
+      addCount(this.#countOfHolder, holder, -1);
       this.#passSlot();
     }
   }
@@ -60,11 +60,5 @@ export class ParsingQueue {
     const next = this.#waiting.drain().next().value;
     if (next === undefined) this.#running--;
     else next();
-  }
-
-  #count(holder: string, change: number): void {
-    const count = (this.#countOfHolder.get(holder) ?? 0) + change;
-    if (count === 0) this.#countOfHolder.delete(holder);
-    else this.#countOfHolder.set(holder, count);
   }
 }

@@ -1,6 +1,7 @@
 // A SEND frame as a message, and a message as the headers of a MESSAGE frame.
 
 import type { HeaderValue, Message, MessageProperties } from "@varve/gateway-exchanges";
+import { plainValueOf } from "@varve/gateway-exchanges";
 import { subjectOfBytes } from "@varve/model";
 import type { Frame } from "./codec.ts";
 import { replyDestinationOf } from "./destinations.ts";
@@ -93,17 +94,8 @@ export function addMessageHeaders(headers: Map<string, string>, message: Message
  */
 function textOf(value: HeaderValue): string | undefined {
   if (value === null) return undefined;
-  const plain = plainOf(value);
+  const plain = plainValueOf(value, textOfBytes);
   return typeof plain === "object" ? JSON.stringify(plain) : String(plain);
-}
-
-function plainOf(value: HeaderValue): unknown {
-  if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
-  if (typeof value !== "object" || value === null) return value;
-  if (value instanceof Uint8Array) return textOfBytes(value);
-  if (value.kind === "timestamp") return value.ms;
-  if (value.kind === "list") return value.items.map(plainOf);
-  return Object.fromEntries(value.entries.map(([name, item]) => [name, plainOf(item)]));
 }
 
 function textOfBytes(bytes: Uint8Array): string {

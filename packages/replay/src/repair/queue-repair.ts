@@ -10,6 +10,7 @@ import {
   failureOf,
   featureLevels,
   type Growth,
+  ignoring,
   type Offset,
 } from "@varve/model";
 import { sleep } from "@varve/runtime";
@@ -45,9 +46,7 @@ export class QueueRepair {
   static async find(context: Context, name: string, topic: string): Promise<QueueRepair | undefined> {
     const { varve, signal } = context;
     if ((await varve.admin.groups.offsets(name, { topics: [topic], signal })).length > 0) return undefined;
-    const queue = await varve.raw.jobs.describe(name, signal).catch((error: unknown) => {
-      if (failureOf(error).code !== "GROUP_ID_NOT_FOUND") throw error;
-    });
+    const queue = await varve.raw.jobs.describe(name, signal).catch(ignoring("GROUP_ID_NOT_FOUND"));
     if (!queue?.partitions.some((one) => one.topic === topic)) return undefined;
     return new QueueRepair(context, name, topic, queue.config["share.order"] === "key");
   }

@@ -1,8 +1,8 @@
 // A file as target. A resumed run rewrites the checkpointed step at its recorded position, which
 // completes a torn line and doubles none. It never truncates, and it stops if the file has changed.
 
-import type { DiskFile } from "@varve/runtime";
-import { openExisting, openOrCreate, type ReplayPorts, writeAt } from "../context.ts";
+import { type DiskFile, ignoreMissingFile } from "@varve/runtime";
+import { openOrCreate, type ReplayPorts, writeAt } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { Hash } from "../hash.ts";
 import type { FileTarget } from "../spec.ts";
@@ -25,13 +25,13 @@ export function fileTarget(ports: ReplayPorts, target: FileTarget): Target<FileS
     identity: `file ${path}`,
 
     async isGone() {
-      const file = await openExisting(directory, name, "read");
+      const file = await directory.open(name, "read").catch(ignoreMissingFile);
       await file?.close();
       return file === undefined;
     },
 
     async plan(_source, saved) {
-      const file = await openExisting(directory, name, "write");
+      const file = await directory.open(name, "write").catch(ignoreMissingFile);
       try {
         const replaces = saved === undefined && file !== undefined && file.size > 0;
         if (replaces && !target.overwrite) throw new ReplayError("exists", `${path} exists and is not empty`);

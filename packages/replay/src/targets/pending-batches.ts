@@ -3,7 +3,7 @@
 // never stores both a batch and a piece of it.
 
 import type { RawBatch } from "@varve/client";
-import { expectedSequenceIn } from "@varve/model";
+import { expectedSequenceIn, hasCode, ignoring } from "@varve/model";
 import {
   attributesOf,
   BatchBuilder,
@@ -20,7 +20,6 @@ import {
   sequencePlus,
 } from "@varve/record";
 import type { Context } from "../context.ts";
-import { hasCode, ignoring } from "../error.ts";
 import { type LogRange, nonEmpty, offsetsAfter, withoutExpired } from "../range.ts";
 import { batchesOfProducer, readRange } from "../reader.ts";
 import type { BatchSender } from "./batch-sender.ts";

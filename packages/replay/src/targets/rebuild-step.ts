@@ -1,9 +1,10 @@
 // Builds the batches that a checkpoint has reduced again from the source, and checks them against their checksums.
 
+import { hasCode } from "@varve/model";
 import { BatchBuilder, baseSequenceOf, crcOf, encodedContentAt } from "@varve/record";
 import type { Context } from "../context.ts";
 import { EncodedRecords } from "../encoded-records.ts";
-import { hasCode, ReplayError } from "../error.ts";
+import { ReplayError } from "../error.ts";
 import { offsetCount, type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
 import { isReduced } from "./batch-origins.ts";

@@ -2,6 +2,7 @@
 // numbers are consecutive, so a loss is a gap in them. The target is read only after a failover.
 
 import type { PartitionOffset } from "@varve/client";
+import { ignoring } from "@varve/model";
 import {
   baseOffsetOf,
   baseSequenceOf,
@@ -14,7 +15,7 @@ import {
 } from "@varve/record";
 import type { Context } from "../context.ts";
 import { eraOf } from "../era.ts";
-import { ignoring, ReplayError } from "../error.ts";
+import { ReplayError } from "../error.ts";
 import { withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
 import type { Step } from "./target.ts";

@@ -1,8 +1,9 @@
 // A topic as target: checks or creates it, and works out the guarantee. Writing is in topic-sink.ts.
 
 import type { TopicDescription, TopicSpec } from "@varve/client";
+import { ignoring } from "@varve/model";
 import type { Context } from "../context.ts";
-import { ignoring, ReplayError } from "../error.ts";
+import { ReplayError } from "../error.ts";
 import { precedesGrowth } from "../growth-spans.ts";
 import { logBounds, type TopicRange } from "../range.ts";
 import type { TopicTarget } from "../spec.ts";

@@ -2,7 +2,7 @@
 // The end only grows: what is committed here is part of the log for good, whichever replica leads.
 
 import type { EpochEnd } from "@varve/log";
-import type { Offset } from "@varve/model";
+import { countWhile, type Offset } from "@varve/model";
 import type { EpochStart, RemoteSegment, SegmentName } from "./contract.ts";
 
 /** The most leader epochs that a partition remembers for its remote segments. Beyond this, the oldest are dropped. */
@@ -39,14 +39,7 @@ export function emptyManifest(leaderEpoch: number, start: Offset): Manifest {
 
 /** The index of the first segment that ends after `offset`, or the number of segments. */
 export function indexAfter({ segments }: Manifest, offset: number): number {
-  let low = 0;
-  let past = segments.length;
-  while (low < past) {
-    const middle = (low + past) >> 1;
-    if (segments[middle]!.endOffset <= offset) low = middle + 1;
-    else past = middle;
-  }
-  return low;
+  return countWhile(segments, ({ endOffset }) => endOffset <= offset);
 }
 
 /** Returns the remote segments that have not expired: those that end after the log start offset. */

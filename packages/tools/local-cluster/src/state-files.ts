@@ -3,7 +3,7 @@
 
 import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { NodeId } from "@varve/model";
+import { type NodeId, tryParseJson } from "@varve/model";
 import { syncDirectorySync } from "@varve/runtime/node";
 import { LocalClusterError } from "./error.ts";
 import type { LocalLayout } from "./layout.ts";
@@ -118,13 +118,5 @@ function readIfExists(path: string): string | undefined {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
-  }
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

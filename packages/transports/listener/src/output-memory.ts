@@ -1,6 +1,7 @@
 // Joins the frames of one event loop turn into few chunks, and counts the memory that unfinished writes keep
 // alive.
 
+import { isSameList } from "@varve/model";
 import { Allowance, releaseAll, slabs } from "@varve/runtime";
 import { nodeOutputBytesMax } from "./limits.ts";
 
@@ -118,10 +119,4 @@ export class OutputMemory {
     this.#blockUsed += bytes;
     return this.#block.subarray(this.#blockUsed - bytes, this.#blockUsed);
   }
-}
-
-function isSameList(one: readonly Uint8Array[], other: readonly Uint8Array[]): boolean {
-  if (one.length !== other.length) return false;
-  for (let at = 0; at < one.length; at += 1) if (one[at] !== other[at]) return false;
-  return true;
 }

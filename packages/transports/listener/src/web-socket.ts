@@ -2,6 +2,7 @@
 // Payloads are passed on as they arrive. A library would first collect each whole message, which
 // would escape the host's limits on a connection's memory.
 
+import { isUtf8 } from "@varve/model";
 import type { ConnectionSecurity, TcpEvents } from "@varve/runtime";
 import type { CloseReason } from "./contract.ts";
 import { webSocketPingMs } from "./limits.ts";
@@ -12,7 +13,6 @@ const closeCodes = { normal: 1000, protocolError: 1002, unsupportedData: 1003 } 
 const controlBytesMax = 125;
 const maskBytes = 4;
 const headerBytesMax = 14;
-const strictDecoder = new TextDecoder("utf-8", { fatal: true });
 
 export interface StreamEvents extends Pick<TcpEvents, "data" | "ended" | "closed"> {
   fail?(reason: CloseReason): void;
@@ -236,15 +236,6 @@ function isClosePayload(payload: Uint8Array): boolean {
 
 function messageHeaderOf(payload: Uint8Array): Uint8Array {
   return headerOf(isUtf8(payload) ? opcodes.text : opcodes.binary, payload.length);
-}
-
-function isUtf8(bytes: Uint8Array): boolean {
-  try {
-    strictDecoder.decode(bytes);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** Builds the header of a final, unmasked frame. */

@@ -1,7 +1,7 @@
 // Records logins, denials and admin changes. Repeats of the first two are counted instead of
 // written, so that a client cannot fill the disk.
 
-import { type AclOperation, type AclResource, aclResourceNameBytesMax, hostOf } from "@varve/model";
+import { type AclOperation, type AclResource, aclResourceNameBytesMax, getOrInsert, hostOf } from "@varve/model";
 import type { Clock, Counter, LogFields, Logger, Metrics, Timer } from "@varve/runtime";
 import type { ClientConnection } from "./gatekeeper.ts";
 import { auditEventsMax, auditSourcesMax, auditWindowMs } from "./limits.ts";
@@ -114,13 +114,10 @@ export class AuditLog {
    * another's events.
    */
   #budgetOf(event: RepeatableEvent, fields: LogFields): Budget {
-    const window = this.#windows.get(event) ?? new Map<unknown, Budget>();
-    this.#windows.set(event, window);
+    const window = getOrInsert(this.#windows, event, () => new Map<unknown, Budget>());
     const field = event === "login-failed" ? "host" : "user";
     const key = window.has(fields[field]) || window.size < auditSourcesMax ? fields[field] : undefined;
-    const budget = window.get(key) ?? { source: { [field]: key }, events: new Map(), omitted: 0 };
-    window.set(key, budget);
-    return budget;
+    return getOrInsert(window, key, () => ({ source: { [field]: key }, events: new Map(), omitted: 0 }));
   }
 
   #endWindow(): void {

@@ -1,6 +1,7 @@
 // The value of the queue setting `share.paused.keys`: a JSON object with the end of each key's pause.
 
 import { ClusterError } from "../errors.ts";
+import { parseJsonObject } from "../json.ts";
 
 /** The longest value of `share.paused.keys` in UTF-8. It fits a string of Kafka's protocol. */
 export const pausedKeysBytesMax = 32_000;
@@ -43,9 +44,6 @@ export function printPausedKeys(keys: PausedKeys, nowMs: number): string {
 }
 
 function entriesOf(text: string): [string, unknown][] | undefined {
-  try {
-    return text.startsWith("{") ? Object.entries(JSON.parse(text)) : undefined;
-  } catch {
-    return undefined;
-  }
+  const parsed = text.startsWith("{") ? parseJsonObject(text) : undefined;
+  return parsed && Object.entries(parsed);
 }

@@ -1,6 +1,7 @@
 // Exchanges replicas between two brokers, which keeps the counts even, to spread a topic or to even
 // out bytes. A swap costs two copies, so both tolerate some unevenness.
 
+import { countWhile } from "../sorted-list.ts";
 import type { Steps } from "../steps.ts";
 import type { Layout } from "./layout.ts";
 import { largestFirst } from "./sizes.ts";
@@ -115,7 +116,8 @@ function* narrowGap(layout: Layout, heavy: number, light: number): Steps<boolean
       return gain >= gainMin && layout.fits(size - returned, light);
     };
     if (holdings.count(heavy) <= holdings.count(light) || !pays(0)) {
-      const ideal = firstAtMost(layout, returns, size - Math.min(gap / 2, layout.freeBytes[light]!));
+      const idealBytes = size - Math.min(gap / 2, layout.freeBytes[light]!);
+      const ideal = countWhile(returns, (each) => layout.sizeOf(each) > idealBytes);
       const other = [returns[ideal - 1], returns[ideal]].find(
         (one) => one !== undefined && pays(layout.sizeOf(one)) && mayTake(layout, one, light, heavy),
       );
@@ -130,20 +132,6 @@ function* narrowGap(layout: Layout, heavy: number, light: number): Steps<boolean
       break;
   }
   return hasMoved;
-}
-
-/**
- * Finds the index of the first partition of at most `bytes` in a list sorted by descending size. Returns the
- * list's length if there is none.
- */
-function firstAtMost(layout: Layout, descending: readonly number[], bytes: number): number {
-  let [low, high] = [0, descending.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (layout.sizeOf(descending[middle]!) <= bytes) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 function mayTake(layout: Layout, partition: number, from: number, to: number): boolean {

@@ -1,7 +1,7 @@
 // Converts the JSON source of a key, a value or headers to what is stored. See docs/reference/input.md.
 // All functions take valid JSON, and throw a `ClusterError` with the code INVALID_RECORD.
 
-import { ClusterError } from "@varve/model";
+import { bytesOfLatin1, ClusterError } from "@varve/model";
 import { compact, excerpt, membersOf, partsOf, unquote } from "./source.ts";
 
 type Field = string | Uint8Array | null;
@@ -64,8 +64,5 @@ function fromBase64(encoded: string): Uint8Array {
   const digits = encoded.replaceAll(/[\r\n]/g, "").replace(/==?$/, "");
   if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1)
     throw new ClusterError("INVALID_RECORD", `${excerpt(encoded)} is not base64`);
-  const binary = atob(digits.replaceAll("-", "+").replaceAll("_", "/"));
-  const bytes = new Uint8Array(binary.length);
-  for (let at = 0; at < bytes.length; at += 1) bytes[at] = binary.charCodeAt(at);
-  return bytes;
+  return bytesOfLatin1(atob(digits.replaceAll("-", "+").replaceAll("_", "/")));
 }

@@ -15,7 +15,7 @@ import {
   zstdCompressSync,
   zstdDecompressSync,
 } from "node:zlib";
-import { ClusterError, type Compression, crc32cInScript, DecompressionError } from "@varve/model";
+import { ClusterError, type Compression, crc32cInScript, DecompressionError, plainView } from "@varve/model";
 import { type Fold, foldedBytesMin, loadFold } from "./crc32c-fold.ts";
 import { bundlePaths, nativeCodeHint } from "./engine.ts";
 import { gzipBytesBound } from "./gzip-size.ts";
@@ -42,14 +42,14 @@ export const nodeCompression: Required<Compression> = {
   compress(codec, bytes) {
     switch (codec) {
       case "gzip":
-        return asUint8Array(gzipSync(bytes));
+        return plainView(gzipSync(bytes));
       case "snappy":
         return compressXerial(bytes, (block) => snappy().compressSync(block, snappyOptions));
       case "lz4":
-        return asUint8Array(lz4().compressFrameSync(asBuffer(bytes)));
+        return plainView(lz4().compressFrameSync(asBuffer(bytes)));
       case "zstd":
         assertZstd();
-        return asUint8Array(zstdCompressSync(bytes));
+        return plainView(zstdCompressSync(bytes));
     }
   },
 
@@ -73,7 +73,7 @@ export const nodeCompression: Required<Compression> = {
         maxOutputLength: outputBytesMax,
       });
     const { uncompressSync } = lz4();
-    return asUint8Array(decodeBlock({ bytes, outputBytesMax }, (block) => uncompressSync(block)));
+    return plainView(decodeBlock({ bytes, outputBytesMax }, (block) => uncompressSync(block)));
   },
 
   *decompressInPieces(codec, bytes) {
@@ -87,7 +87,7 @@ export const nodeCompression: Required<Compression> = {
     for (const piece of pieces) {
       length += piece.length;
       if (length > bound) throw exceedsBound(codec, bound);
-      yield asUint8Array(piece);
+      yield plainView(piece);
     }
   },
 
@@ -141,7 +141,7 @@ function concat(pieces: Iterable<Uint8Array>, bytesMax: number): Uint8Array {
     if (length > bytesMax) throw new DecompressionError("too-large", `more than ${bytesMax} bytes`);
     parts.push(piece);
   }
-  return asUint8Array(parts.length === 1 ? parts[0]! : Buffer.concat(parts));
+  return plainView(parts.length === 1 ? parts[0]! : Buffer.concat(parts));
 }
 
 /** The result of zlib's synchronous functions with `info: true`, which Node's types omit. */
@@ -177,7 +177,7 @@ function inflate<Options extends (ZlibOptions | ZstdOptions) & { readonly maxOut
   // zlib silently ignores trailing bytes.
   const left = bytes.length - inflated.engine.bytesWritten;
   if (left > 0) throw new DecompressionError("damaged", `${codec}: ${left} trailing bytes`);
-  return asUint8Array(inflated.buffer);
+  return plainView(inflated.buffer);
 }
 
 // Otherwise snappy returns external memory, which costs several times more to free than a copy.
@@ -253,9 +253,4 @@ function lz4(): Lz4 {
 
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-/** Views a Buffer as a Uint8Array, whose `slice` copies. */
-function asUint8Array(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }

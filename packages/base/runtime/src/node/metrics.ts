@@ -2,7 +2,7 @@
 // scrape, formats them. See docs/internals/costs.md.
 
 import { createRequire } from "node:module";
-import { invariant } from "@varve/model";
+import { getOrInsert, invariant } from "@varve/model";
 import type * as prom from "prom-client";
 import {
   type Counter,
@@ -78,12 +78,7 @@ class Series<Value> {
     const names = this.#labelNames;
     // The common single label needs no new string.
     const key = names.length === 1 ? labels[names[0]!]! : joinedValues(names, labels);
-    let entry = this.#labelled.get(key);
-    if (entry === undefined) {
-      entry = { labels: { ...labels }, value: this.#initial() };
-      this.#labelled.set(key, entry);
-    }
-    return entry;
+    return getOrInsert(this.#labelled, key, () => ({ labels: { ...labels }, value: this.#initial() }));
   }
 
   entries(): readonly { readonly labels: Labels; readonly value: Value }[] {

@@ -2,6 +2,7 @@
 // a buffer for each read.
 
 import type { Socket } from "node:net";
+import { plainView } from "@varve/model";
 import { release, retain } from "../leases.ts";
 import type { TcpEvents } from "../tcp.ts";
 import { directReads } from "./unsupported/socket-handle.ts";
@@ -144,9 +145,4 @@ export class SocketReader {
     if (switched !== undefined) switched.#readInto?.(switched.#target ?? scratch!);
     switched = undefined;
   }
-}
-
-/** Views a Buffer as a plain Uint8Array, since Buffer's `slice` does not copy. */
-function plainView(chunk: Buffer): Uint8Array {
-  return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
 }

@@ -1,5 +1,7 @@
 // xxHash, 32 bits: the checksum inside LZ4 frames. Source: the xxHash specification by Yann Collet, section "XXH32".
 
+import { rotate } from "@varve/model";
+
 const prime1 = 0x9e3779b1;
 const prime2 = 0x85ebca77;
 const prime3 = 0xc2b2ae3d;
@@ -54,10 +56,6 @@ export class Xxh32 {
 
 function round(lane: number, input: number): number {
   return Math.imul(rotate(lane + Math.imul(input, prime2), 13), prime1);
-}
-
-function rotate(value: number, bits: number): number {
-  return (value << bits) | (value >>> (32 - bits));
 }
 
 function word(bytes: Uint8Array, at: number): number {

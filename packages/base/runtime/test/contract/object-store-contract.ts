@@ -1,7 +1,8 @@
 // Contract tests for the object store port: atomic puts, ranges, paging and errors.
 
 import { describe, expect, test } from "vitest";
-import { bodyOf, listObjects, type ObjectStore } from "../../src/object-store.ts";
+import { bodyOf, type ObjectStore } from "../../src/object-store.ts";
+import { listObjects } from "./list-objects.ts";
 import { pattern, type Rig, sameBytes } from "./rig.ts";
 
 async function keysOf(store: ObjectStore, prefix: string): Promise<string[]> {

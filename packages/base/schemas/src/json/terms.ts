@@ -1,6 +1,7 @@
 // Splits a JSON Schema node into terms that a value must all satisfy. The `unevaluated` keywords, which look across
 // terms, become each term's own `additionalProperties` and `items`.
 
+import { getOrInsert } from "@varve/model";
 import { isJsonArray, type Json, type JsonObject } from "../json-text.ts";
 import type { Budget } from "../limits.ts";
 import { declaredKinds, enumOf, kindOf, type ValueKind } from "./constraints.ts";
@@ -61,9 +62,7 @@ export class Terms {
   }
 
   of(root: JsonSchemaNode): Conjunction {
-    const conjunction = this.#known.get(root) ?? { form: "allOf", terms: this.#split(root) };
-    this.#known.set(root, conjunction);
-    return conjunction;
+    return getOrInsert(this.#known, root, () => ({ form: "allOf", terms: this.#split(root) }));
   }
 
   #split(root: JsonSchemaNode): readonly Term[] {

@@ -1,25 +1,15 @@
 // Converts between strings, bytes and the quoted strings of .proto files. A "byte string" has one character per byte.
 
-export function byteStringOf(bytes: Uint8Array): string {
-  let result = "";
-  for (let at = 0; at < bytes.length; at += 4_096) result += String.fromCharCode(...bytes.subarray(at, at + 4_096));
-  return result;
-}
-
-export function bytesOf(byteString: string): Uint8Array {
-  const bytes = new Uint8Array(byteString.length);
-  for (let at = 0; at < bytes.length; at++) bytes[at] = byteString.charCodeAt(at);
-  return bytes;
-}
+import { bytesOfLatin1, latin1Of } from "@varve/model";
 
 const nonAscii = /[\x80-\uffff]/;
 
 export function encodeUtf8(text: string): string {
-  return nonAscii.test(text) ? byteStringOf(new TextEncoder().encode(text)) : text;
+  return nonAscii.test(text) ? latin1Of(new TextEncoder().encode(text)) : text;
 }
 
 export function decodeUtf8(byteString: string): string {
-  return nonAscii.test(byteString) ? new TextDecoder().decode(bytesOf(byteString)) : byteString;
+  return nonAscii.test(byteString) ? new TextDecoder().decode(bytesOfLatin1(byteString)) : byteString;
 }
 
 const escapes: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };

@@ -1,11 +1,11 @@
 // Encodes and decodes text-format trees, which is how descriptors and their options are held. Both directions skip
 // what the types do not declare.
 
+import { bytesOfLatin1, latin1Of } from "@varve/model";
 import { type Budget, invalidSchema, schemaLimits } from "../limits.ts";
 import type { ProtoPool } from "./link.ts";
 import type { ProtoField, ProtoFieldType, ProtoOption, ProtoValue } from "./proto-file.ts";
 import { floatText } from "./scanner.ts";
-import { byteStringOf, bytesOf } from "./text.ts";
 
 const [varintWire, fixed64Wire, delimitedWire, fixed32Wire] = [0, 1, 2, 5];
 const scratch = new DataView(new ArrayBuffer(8));
@@ -83,7 +83,7 @@ export class TreeCodec {
         return varint(type.startsWith("sint") ? (number << 1n) ^ (number >> 63n) : number);
       view.setBigInt64(0, number, true);
     }
-    return byteStringOf(new Uint8Array(view.buffer, 0, wireTypeOf(type) === fixed32Wire ? 4 : 8));
+    return latin1Of(new Uint8Array(view.buffer, 0, wireTypeOf(type) === fixed32Wire ? 4 : 8));
   }
 
   #decodeValue({ type, typeName }: ProtoField, raw: string | bigint, depth: number): ProtoValue {
@@ -162,7 +162,7 @@ class Reader {
     if (wireType === varintWire) return this.varint();
     if (wireType === delimitedWire) return this.#take(Number(this.varint()));
     if (wireType !== fixed32Wire && wireType !== fixed64Wire) return malformed();
-    const bytes = bytesOf(this.#take(wireType === fixed32Wire ? 4 : 8).padEnd(8, "\0"));
+    const bytes = bytesOfLatin1(this.#take(wireType === fixed32Wire ? 4 : 8).padEnd(8, "\0"));
     return new DataView(bytes.buffer).getBigUint64(0, true);
   }
 

@@ -1,10 +1,11 @@
 // Prepares a parsed Avro schema for reads and writes: its fields and symbols by name, and its logical types.
 
+import { bytesOfLatin1 } from "@varve/model";
 import type { AvroNamed, AvroPrimitive, AvroRecord, AvroType } from "../avro/avro-type.ts";
 import { readJson } from "../json-text.ts";
 import type { ParsedAvro } from "../schema.ts";
 import { type LogicalType, logicalTypeOf } from "./avro-logical.ts";
-import { fromLatin1, narrowed } from "./scalars.ts";
+import { narrowed } from "./scalars.ts";
 import { type Budget, getField, isObject, setField, type Value, valueLength } from "./value.ts";
 
 interface Named {
@@ -122,7 +123,7 @@ export function defaultValue(type: AvroPlan, given: unknown, budget: Budget, dep
       }
       return object;
     default: {
-      const stored = type.kind === "bytes" || type.kind === "fixed" ? fromLatin1(String(given)) : (given as Value);
+      const stored = type.kind === "bytes" || type.kind === "fixed" ? bytesOfLatin1(String(given)) : (given as Value);
       return type.logical === undefined ? stored : type.logical.show(stored);
     }
   }

@@ -1,7 +1,8 @@
 // Writes a value as JSON text, and reads it back, with every digit of its integers.
 
+import { toBase64 } from "@varve/model";
 import { parseJsonExactly } from "@varve/record";
-import { toBase64, toBytes } from "./scalars.ts";
+import { toBytes } from "./scalars.ts";
 import { isDate } from "./times.ts";
 import { LimitError, type Value, ValueError, valueDepthMax } from "./value.ts";
 

@@ -1,5 +1,6 @@
 // Converts the numbers, bytes and text that Avro and Protobuf share, between wire values and what people write.
 
+import { bytesOfLatin1 } from "@varve/model";
 import { mismatch, ValueError } from "./value.ts";
 
 export function narrowed(integer: bigint): number | bigint {
@@ -63,22 +64,10 @@ export function toBytes(value: unknown): Uint8Array {
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   if (typeof value !== "string") throw mismatch("bytes in base64", value);
   try {
-    return fromLatin1(atob(value.replaceAll("-", "+").replaceAll("_", "/")));
+    return bytesOfLatin1(atob(value.replaceAll("-", "+").replaceAll("_", "/")));
   } catch {
     throw new ValueError("expected bytes in base64, got other text");
   }
-}
-
-export function fromLatin1(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
-  return bytes;
-}
-
-export function toBase64(bytes: Uint8Array): string {
-  let binary = "";
-  for (let at = 0; at < bytes.length; at += 4096) binary += String.fromCharCode(...bytes.subarray(at, at + 4096));
-  return btoa(binary);
 }
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -1,5 +1,6 @@
 // The simulated network: hosts, listeners, connection handshakes and fault injection.
 
+import { getOrInsert } from "@varve/model";
 import {
   type ConnectOptions,
   type ListenOptions,
@@ -165,12 +166,7 @@ export class SimNetwork {
   }
 
   #host(name: string): SimHost {
-    let host = this.#hosts.get(name);
-    if (host === undefined) {
-      host = new SimHost(name);
-      this.#hosts.set(name, host);
-    }
-    return host;
+    return getOrInsert(this.#hosts, name, () => new SimHost(name));
   }
 
   async #bind<Bound extends Listener | TcpBinding>(

@@ -1,6 +1,7 @@
 // One end of a simulated TCP connection: socket buffers, flow control, keepalive and resets.
 // Like a kernel, it keeps working while its process is paused. Retransmission is in pipe.ts.
 
+import { joinBytes } from "@varve/model";
 import {
   byteLengthOf,
   type ConnectionSecurity,
@@ -18,7 +19,6 @@ import { hashBytes } from "../trace.ts";
 import type { Links } from "./links.ts";
 import { Pipe } from "./pipe.ts";
 import { breakNoticeMsMean, resetBytes } from "./side.ts";
-import { concatBytes } from "./stream.ts";
 
 const keepaliveIntervalMs = 30_000;
 /** A longer stall stands for a suspended machine, whose kernel sends no keepalives either. */
@@ -110,7 +110,7 @@ export class SimSocket implements TcpSocket {
 
   write(chunks: readonly Uint8Array[], done: () => void): void {
     for (const chunk of chunks) loadMapped(chunk);
-    const unsent = concatBytes(this.#writtenPart === undefined ? chunks : [this.#writtenPart, ...chunks]);
+    const unsent = joinBytes(this.#writtenPart === undefined ? chunks : [this.#writtenPart, ...chunks]);
     this.#writtenPart = undefined;
     if (this.#state !== "open" || unsent.length === 0) return this.#notify(done);
     const { scheduler, node } = this.#incarnation;
@@ -127,7 +127,7 @@ export class SimSocket implements TcpSocket {
     const length = byteLengthOf(chunks);
     const isIdle = this.#state === "open" && this.#writes.length === 0 && this.#writtenPart === undefined;
     if (!isIdle || length === 0 || length > tryWriteBytesMax || chunks.some(isMapped)) return 0;
-    const bytes = concatBytes(chunks);
+    const bytes = joinBytes(chunks);
     const draw = (hashBytes(bytes) >>> 0) % (partialWriteOdds * length);
     const taken = Math.min(draw, length, this.#credit);
     if (taken === length) this.write([bytes], () => {});
@@ -252,7 +252,7 @@ export class SimSocket implements TcpSocket {
    */
   #read(): void {
     const random = this.#random;
-    const buffered = concatBytes(this.#unread.splice(0, random.integer(1, 4)));
+    const buffered = joinBytes(this.#unread.splice(0, random.integer(1, 4)));
     const wanted = random.chance(0.6) ? buffered.length : random.integer(1, random.pick([4, buffered.length]));
     const target = this.#state === "open" ? this.#events?.nextBuffer?.() : undefined;
     const length = Math.min(wanted, buffered.length, target?.length ?? wanted);

@@ -3,7 +3,7 @@
 
 import type { QueueProblem } from "@varve/api";
 import { type Job, type JobQueue, queueLimits } from "@varve/coordinators";
-import { commandAdvice, offsetZero, queueHeaders } from "@varve/model";
+import { commandAdvice, getOrInsert, offsetZero, queueHeaders } from "@varve/model";
 import { type FormerPlace, formerPlaces, type GrownTopic, laterPartitions } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { RecordRun } from "../records/record-run.ts";
@@ -149,12 +149,11 @@ export class MovedKeys {
 
   #formerAt(place: FormerPlace): FormerPartition {
     const name = `${place.partition} ${place.end}`;
-    let former = this.#formers.get(name);
-    if (former === undefined) {
-      former = new FormerPartition(this.#context, this.#queue.place, place, (keyHashes) => this.#freed(keyHashes));
-      this.#formers.set(name, former);
-    }
-    return former;
+    return getOrInsert(
+      this.#formers,
+      name,
+      () => new FormerPartition(this.#context, this.#queue.place, place, (keyHashes) => this.#freed(keyHashes)),
+    );
   }
 
   #freed(keyHashes: readonly number[]): void {

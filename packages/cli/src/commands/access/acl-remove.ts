@@ -3,9 +3,9 @@
 import { type Acl, describeAcl } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import { type Invocation, UsageError } from "../../definition/command.ts";
-import { exitCodes } from "../../failures/exit-codes.ts";
 import { CommandError } from "../../failures/failure.ts";
 import { printable } from "../../terminal/table.ts";
+import { exitOfPlan } from "../plan.ts";
 import { filtersOf } from "./acl-arguments.ts";
 import { distinctAcls, findAcls, withKeyPrefixes } from "./acl-listing.ts";
 import type { FilterFlags, removeFlags } from "./flags.ts";
@@ -37,8 +37,5 @@ export async function run(invocation: Invocation<FilterFlags & typeof removeFlag
   }
   if (flags.format === "json") output.json({ acls, deleted });
   else for (const acl of acls) output.print(printable(`${deleted ? "deleted" : "would delete"}: ${describeAcl(acl)}`));
-  if (deleted || flags["dry-run"]) return exitCodes.ok.code;
-  await output.flush();
-  say("varve: nothing was deleted; add --yes to delete");
-  return exitCodes.conditionNotMet.code;
+  return exitOfPlan(invocation, "nothing was deleted; add --yes to delete");
 }

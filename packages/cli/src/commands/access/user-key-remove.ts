@@ -3,12 +3,12 @@
 import { ClusterError } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
-import { exitCodes } from "../../failures/exit-codes.ts";
 import { printable } from "../../terminal/table.ts";
+import { exitOfPlan } from "../plan.ts";
 import type { AdminFlags, removeFlags } from "./flags.ts";
 
 export async function run(invocation: Invocation<AdminFlags & typeof removeFlags>): Promise<number> {
-  const { args, flags, output, say, signal } = invocation;
+  const { args, flags, output, signal } = invocation;
   const deleted = flags.yes && !flags["dry-run"];
   const { id, user } = await withCluster(invocation, async ({ admin: { security } }) => {
     const key = (await security.listAccessKeys({ signal })).find((each) => each.id === args[0]);
@@ -20,8 +20,5 @@ export async function run(invocation: Invocation<AdminFlags & typeof removeFlags
   });
   if (flags.format === "json") output.json({ id, user, deleted });
   else output.print(printable(`access key ${id} of user ${user} ${deleted ? "deleted" : "would be deleted"}`));
-  if (deleted || flags["dry-run"]) return exitCodes.ok.code;
-  await output.flush();
-  say("varve: nothing was deleted; add --yes to delete");
-  return exitCodes.conditionNotMet.code;
+  return exitOfPlan(invocation, "nothing was deleted; add --yes to delete");
 }

@@ -3,10 +3,10 @@
 import { ClusterError, principalOf } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
-import { exitCodes } from "../../failures/exit-codes.ts";
 import { parseUser } from "../../parsing/user-names.ts";
 import { shellWord } from "../../terminal/shell-word.ts";
 import { counted, printable } from "../../terminal/table.ts";
+import { exitOfPlan } from "../plan.ts";
 import type { AdminFlags, removeFlags } from "./flags.ts";
 
 export async function run(invocation: Invocation<AdminFlags & typeof removeFlags>): Promise<number> {
@@ -33,7 +33,5 @@ export async function run(invocation: Invocation<AdminFlags & typeof removeFlags
     const kept = `${counted(aclCount, "ACL")} for this name ${aclCount === 1 ? "is" : "are"} kept for a certificate, a token or a new user`;
     if (aclCount > 0) say(printable(`varve: ${kept}; see \`varve acl rm ${shellWord(name)}\``));
   }
-  if (deleted || flags["dry-run"]) return exitCodes.ok.code;
-  say("varve: nothing was deleted; add --yes to delete");
-  return exitCodes.conditionNotMet.code;
+  return exitOfPlan(invocation, "nothing was deleted; add --yes to delete");
 }

@@ -1,6 +1,7 @@
 // `varve group why`: explains recent rebalances and what the current one waits for, and shows joins and seeks.
 
 import { rebalanceNotes } from "@varve/client/tooling";
+import { listFirst } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { counted, printable, table } from "../../terminal/table.ts";
@@ -32,14 +33,10 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   ]);
   output.print(`\n${rows.length === 0 ? "no rebalances" : table(["TIME", "EPOCH", "CAUSE", "MOVED", "DETAIL"], rows)}`);
   const events = history.slice(-eventsMax).map(({ timeMs, cause, offsets }) => {
-    const texts = offsets
-      .slice(0, offsetsMax)
-      .map(
-        ({ topic, partition, before, offset }) =>
-          `${topic}-${partition} ${before === undefined ? "" : `${before} -> `}${offset}`,
-      );
-    const more = offsets.length > offsetsMax ? ` and ${offsets.length - offsetsMax} more` : "";
-    return [new Date(timeMs).toISOString(), cause, texts.join(", ") + more || "-"];
+    const texts = offsets.map(({ topic, partition, before, offset }) => {
+      return `${topic}-${partition} ${before === undefined ? "" : `${before} -> `}${offset}`;
+    });
+    return [new Date(timeMs).toISOString(), cause, listFirst(texts, offsetsMax) || "-"];
   });
   if (events.length > 0) output.print(`\n${table(["TIME", "EVENT", "OFFSETS"], events)}`);
   if (notes.length > 0) output.print(`\n${notes.map(printable).join("\n")}`);

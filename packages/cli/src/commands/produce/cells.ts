@@ -1,5 +1,6 @@
 // Converts CSV cells to JSON by the types of a schema's fields. It guesses at nothing that has two readings.
 
+import { tryParseJson } from "@varve/model";
 import { excerpt } from "@varve/record";
 import type { CellKind, CellType, TimeKind } from "@varve/schemas";
 import { InputError } from "./input-record.ts";
@@ -129,7 +130,7 @@ export class CellConverter {
         return digits && JSON.stringify(digits);
       }
       case "json":
-        return isJsonContainer(text) ? text : undefined;
+        return /^[[{]/.test(text) && tryParseJson(text) !== undefined ? text : undefined;
       case "symbol":
         return text === "" ? undefined : JSON.stringify(text);
       default:
@@ -191,14 +192,6 @@ function isoTime(kind: TimeKind, text: string): string | undefined {
   if (kind === "date") return /[1-9]/.test((hour ?? "") + rest) ? undefined : `"${date}"`;
   if ((zone !== "") !== (kind === "timestamp")) return undefined;
   return `"${date}T${(hour ?? "").padStart(2, "0")}${rest || ":00"}${zone}"`;
-}
-
-function isJsonContainer(text: string): boolean {
-  try {
-    return /^[[{]/.test(text) && JSON.parse(text) !== undefined;
-  } catch {
-    return false;
-  }
 }
 
 function fold(name: string): string {

@@ -1,5 +1,6 @@
 // Reads the file of --plan, which `varve replay plan --format json` has written.
 
+import { tryParseJson } from "@varve/model";
 import type { ReplayPlan } from "@varve/replay";
 import { CommandError } from "../../failures/failure.ts";
 import { inputName, readInput } from "../../files/read-input.ts";
@@ -14,17 +15,9 @@ const fileBytesMax = 16_777_216;
  */
 export async function readPlan(path: string, signal: AbortSignal): Promise<ReplayPlan> {
   const bytes = await readInput(path, fileBytesMax, signal);
-  const plan = bytes && parseJson(new TextDecoder(encodingOf(bytes)).decode(bytes));
+  const plan = bytes && (tryParseJson(new TextDecoder(encodingOf(bytes)).decode(bytes)) as ReplayPlan | undefined);
   const { topic, partitions = [], where = "" } = Object(plan?.selection) as Partial<ReplayPlan["selection"]>;
   if (typeof topic === "string" && Array.isArray(partitions) && typeof where === "string") return plan!;
   const help = "`varve replay plan … --format json > plan.json` writes one.";
   throw new CommandError("usage", `${printable(inputName(path))} is not the plan of a replay`, { help });
-}
-
-function parseJson(text: string): ReplayPlan | undefined {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -10,19 +10,7 @@ import type { stateFlags } from "./flags.ts";
 import { boundsText } from "./print.ts";
 import { stateDirectoryOf } from "./spec.ts";
 
-const heads = [
-  "SAVED",
-  "STATUS",
-  "SOURCE",
-  "TARGET",
-  "RANGE",
-  "OFFSETS",
-  "LEFT",
-  "WRITTEN",
-  "FILTERED",
-  "REJECTED",
-  "FILTER",
-];
+const heads = "SAVED STATUS SOURCE TARGET RANGE OFFSETS LEFT WRITTEN FILTERED REJECTED FILTER".split(" ");
 
 export async function run(invocation: Invocation<typeof formatFlags & typeof stateFlags>): Promise<number> {
   const { flags, output, say, signal, ports } = invocation;

@@ -5,8 +5,8 @@ import { internalTopicContents, pipelineDeletionWarning } from "@varve/model";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
-import { exitCodes } from "../../failures/exit-codes.ts";
 import { exitOfItems } from "../../failures/failure.ts";
+import { exitOfPlan } from "../plan.ts";
 import type { topicRemoveFlags } from "./topic-flags.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicRemoveFlags;
@@ -53,9 +53,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   }
   const failed = outcomes.flatMap((outcome) => (outcome.kind === "failed" ? [outcome.failure] : []));
   if (failed.length > 0) return exitOfItems(failed, outcomes.length, say);
-  if (shouldDelete || flags["dry-run"]) return exitCodes.ok.code;
-  say("varve: nothing was deleted; add --yes to delete");
-  return exitCodes.conditionNotMet.code;
+  return exitOfPlan(invocation, "nothing was deleted; add --yes to delete");
 }
 
 function lineOf({ name, topicId, deleted, error }: Result): string {

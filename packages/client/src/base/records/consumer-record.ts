@@ -1,10 +1,9 @@
 // A consumed record. Its key, value and header values are views into the fetch response.
 
-import { brandClass, type Offset, type TopicId } from "@varve/model";
+import { brandClass, exactTextOf, type Offset, type TopicId, toBase64 } from "@varve/model";
 import { idempotencyKeyOf, type RecordHeader } from "@varve/record";
 
 const decoder = new TextDecoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * A key, value or header value in JSON: text if the bytes are valid UTF-8, otherwise base64, as in
@@ -113,7 +112,7 @@ export class ConsumerRecord {
 
   /** What `JSON.stringify` writes: the record's fields, with text in place of bytes. */
   toJSON(): RecordJson {
-    return withFields(this, (bytes) => textOf(bytes) ?? { b64: base64Of(bytes) });
+    return withFields(this, (bytes) => exactTextOf(bytes) ?? { b64: toBase64(bytes) });
   }
 
   static {
@@ -128,7 +127,7 @@ export class ConsumerRecord {
         const { name } = this.constructor;
         if (depth < 0) return `[${name}]`;
         return `${name} ${inspect(
-          withFields(this, (bytes) => textOf(bytes) ?? bytes),
+          withFields(this, (bytes) => exactTextOf(bytes) ?? bytes),
           { ...options, depth: 3 },
         )}`;
       },
@@ -143,20 +142,11 @@ function withFields<Field>(record: ConsumerRecord, convert: (bytes: Uint8Array) 
   return { ...record, key: field(record.key), value: field(record.value), headers };
 }
 
-function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
-
-function base64Of(bytes: Uint8Array): string {
-  // Bounds the arguments of one call.
-  const step = 8_192;
-  let latin1 = "";
-  for (let at = 0; at < bytes.length; at += step) latin1 += String.fromCharCode(...bytes.subarray(at, at + step));
-  return btoa(latin1);
+/** Estimates a decoded record's size: its bytes, plus `overheadBytes` for the record and for each header. */
+export function recordSize({ key, value, headers }: ConsumerRecord, overheadBytes: number): number {
+  let bytes = overheadBytes + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += overheadBytes + header.key.length + (header.value?.length ?? 0);
+  return bytes;
 }
 
 /** Copies a record's bytes, so that keeping the record does not keep its whole fetch response in memory. */

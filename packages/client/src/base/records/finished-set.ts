@@ -1,7 +1,7 @@
 // Which records a group has finished in a partition, by all that its commit says.
 
 import type { PartitionRepair } from "@varve/api";
-import { finishedOffsets } from "@varve/model";
+import { decodeFinished } from "@varve/model";
 import { OffsetSet } from "./offset-set.ts";
 
 interface Commit {
@@ -14,8 +14,8 @@ interface Commit {
 export function finishedOffsetsOf({ offset, metadata, repair }: Commit): OffsetSet {
   const finished = new OffsetSet();
   finished.add(0, offset);
-  for (const ahead of finishedOffsets(offset, metadata, offset, Number.POSITIVE_INFINITY))
-    finished.add(ahead, ahead + 1);
+  const ahead = decodeFinished(offset, metadata);
+  for (let at = offset; at < (ahead?.end ?? 0); at++) if (ahead!.has(at)) finished.add(at, at + 1);
   return repair === undefined ? finished : finished.with(OffsetSet.parse(repair.finished));
 }
 

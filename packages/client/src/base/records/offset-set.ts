@@ -1,5 +1,7 @@
 // A set of offsets as sorted ranges, with a text form that fits the metadata of a committed offset.
 
+import { countWhile } from "@varve/model";
+
 /** The offsets from `from` up to, but not including, `to`. */
 type Range = readonly [from: number, to: number];
 
@@ -133,13 +135,7 @@ export class OffsetSet {
   }
 
   #firstEndingAfter(offset: number): number {
-    let [low, high] = [0, this.#ranges.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#ranges[middle]![1] > offset) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return countWhile(this.#ranges, (range) => range[1] <= offset);
   }
 }
 

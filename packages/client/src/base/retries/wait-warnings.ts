@@ -1,6 +1,6 @@
 // Turns a long run of retries into one warning that says what the client waits for, and why.
 
-import type { ErrorCode } from "@varve/model";
+import { type ErrorCode, getOrInsert } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /** How long the client retries for one cause before it warns. */
@@ -84,8 +84,7 @@ export class WaitWarnings {
         const isFailover = failoverCodes.has(code);
         const key = isFailover ? "failover" : code;
         causes ??= new Map();
-        const cause = causes.get(key) ?? { sinceMs: nowMs, isReported: false };
-        causes.set(key, cause);
+        const cause = getOrInsert(causes, key, () => ({ sinceMs: nowMs, isReported: false }));
         const waitedMs = nowMs - cause.sinceMs;
         if (waitedMs < (isFailover ? failoverWarningMs : waitWarningMs)) return;
         const isNews = this.#joinOutage(key, subject, subjectsMax, nowMs) && !cause.isReported;

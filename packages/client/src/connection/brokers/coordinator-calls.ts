@@ -2,9 +2,9 @@
 // change of coordinator.
 
 import type { CoordinatorAddress, GroupApi } from "@varve/api";
-import { ClusterError, validateGroupId, validateTransactionalId } from "@varve/model";
-import { anySignal, type Clock, Semaphore, sleep, type Timer } from "@varve/runtime";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { ClusterError, getOrInsert, validateGroupId, validateTransactionalId } from "@varve/model";
+import { anySignal, type Clock, Semaphore, sleep, type Timer, untilAborted } from "@varve/runtime";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import { silentMsMax } from "../../base/retries/retry-state.ts";
 import type { Wait } from "../../base/retries/wait-warnings.ts";
 import { type BrokerCall, type Brokers, FinalError, isTransient } from "./brokers.ts";
@@ -73,7 +73,7 @@ export class CoordinatorCalls {
 
   /** The coordinator's address, from the cache or one lookup. Does not retry. */
   async find(id: string, signal: AbortSignal): Promise<string> {
-    return this.#addresses.get(id) ?? abandonable(this.#lookUp(id), signal);
+    return this.#addresses.get(id) ?? untilAborted(this.#lookUp(id), signal);
   }
 
   /** Drops the cached coordinator, unless it has changed from `address` already. */
@@ -117,8 +117,7 @@ export class CoordinatorCalls {
 
   async #attempt<T>(id: string, work: BrokerCall<T>, outer: AbortSignal): Promise<T> {
     const address = await this.find(id, outer);
-    const limiter = this.#callLimiters.get(address) ?? new Semaphore(callsPerCoordinatorMax);
-    this.#callLimiters.set(address, limiter);
+    const limiter = getOrInsert(this.#callLimiters, address, () => new Semaphore(callsPerCoordinatorMax));
     const attempt = new AbortController();
     const signal = anySignal([outer, attempt.signal]);
     const silentAtMs = this.#brokers.silentAtMs(address);

@@ -1,7 +1,7 @@
 // Hedged requests: tries brokers in rotation without waiting for a slow one. The first response
 // wins, unless it is only a fallback.
 
-import { ClusterError, type ErrorCode } from "@varve/model";
+import { ClusterError, type ErrorCode, hasCode } from "@varve/model";
 import { type Clock, onAbort, type Timer } from "@varve/runtime";
 import { isAccessError, TlsError } from "@varve/transport-grpc";
 
@@ -25,10 +25,6 @@ const brokerUnavailableCodes: ReadonlySet<ErrorCode> = new Set([
 /** Whether the same request may succeed at another broker. */
 export function isBrokerUnavailable(error: unknown): boolean {
   return error instanceof ClusterError && brokerUnavailableCodes.has(error.code);
-}
-
-function isThrottled(error: unknown): boolean {
-  return error instanceof ClusterError && error.code === "THROTTLING_QUOTA_EXCEEDED";
 }
 
 export interface BrokerResponse<T> {
@@ -123,7 +119,8 @@ export function hedgedRequest<T>(
           if (isSettled) return;
           inFlight -= 1;
           const isTls = error instanceof TlsError;
-          if (!isBrokerUnavailable(error) && !isThrottled(error) && !isTls) return settle(() => reject(error));
+          if (!isBrokerUnavailable(error) && !hasCode(error, "THROTTLING_QUOTA_EXCEEDED") && !isTls)
+            return settle(() => reject(error));
           if (failure === undefined || isTls === prefersTlsError || isTls === failure instanceof TlsError)
             failure = error;
           if (isAccessError(error)) deniedBy.add(address);

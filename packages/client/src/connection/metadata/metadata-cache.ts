@@ -3,10 +3,10 @@
 
 import type { DeletedTopic, Outcome, TopicDescription, TopicOutcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
-import type { Clock, Entropy } from "@varve/runtime";
+import { type Clock, type Entropy, untilAborted } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "../../base/retries/alarm.ts";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import { type BrokerCall, type Brokers, isTransient } from "../brokers/brokers.ts";
 import { type LookupResult, LookupScheduler, lookupBackoffMsMax } from "./lookup-scheduler.ts";
 import { setRecent } from "./recent-entries.ts";
@@ -181,7 +181,7 @@ export class MetadataCache {
       const waitedMs = clock.monotonicMs() - sinceMs;
       const hasFailed = topic === undefined && lookups > 0 && this.#lastError !== undefined;
       if (hasFailed && (waitedMs >= requestTimeoutMs || !isTransient(this.#lastError))) throw this.#lastError;
-      await abandonable(this.refresh(name, waitedMs), signal);
+      await untilAborted(this.refresh(name, waitedMs), signal);
     }
   }
 
@@ -190,13 +190,13 @@ export class MetadataCache {
    * a recreated topic. It backs off only if the topic's previous lookup failed or did not find it.
    */
   async resolveFresh(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
-    if (this.#topics.has(name)) await abandonable(this.#lookups.request(name, "fresh", 0), signal);
+    if (this.#topics.has(name)) await untilAborted(this.#lookups.request(name, "fresh", 0), signal);
     return this.resolve(name, signal);
   }
 
   /** Like `resolveFresh`, but does not back off after a failed lookup either. The caller must pace its own retries. */
   async resolveAtOnce(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
-    await abandonable(this.#lookups.request(name, "at-once", 0), signal);
+    await untilAborted(this.#lookups.request(name, "at-once", 0), signal);
     return this.resolve(name, signal);
   }
 

@@ -3,8 +3,7 @@
 
 import type { Outcome } from "@varve/api";
 import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
-import { onAbort } from "@varve/runtime";
-import { abandonable } from "../../base/retries/deadline.ts";
+import { onAbort, untilAborted } from "@varve/runtime";
 import { silentMsMax } from "../../base/retries/retry-state.ts";
 import { FinalError } from "../brokers/brokers.ts";
 import type { Connection } from "../brokers/connections.ts";
@@ -92,7 +91,7 @@ async function byLeader<Item extends TopicPartition>(
     const { topicId, partitions } = topics[at]!;
     const partition = partitions[item.partition]!;
     if (partition.leader === undefined) {
-      await abandonable(context.metadata.refresh(item.topic), signal);
+      await untilAborted(context.metadata.refresh(item.topic), signal);
       throw new ClusterError("LEADER_NOT_AVAILABLE", `${item.topic}-${item.partition} has no known leader`);
     }
     const entry = { item, id: { topicId, partition: item.partition }, leaderEpoch: partition.leaderEpoch };
@@ -118,7 +117,7 @@ export async function knownTopic(
   try {
     const known = await metadata.resolve(topic, signal);
     if (partition in known.partitions) return known;
-    await abandonable(metadata.refresh(topic), signal);
+    await untilAborted(metadata.refresh(topic), signal);
     const refreshed = await metadata.resolve(topic, signal);
     if (partition in refreshed.partitions) return refreshed;
   } catch (error) {
@@ -159,7 +158,7 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
   }
   if (failed === undefined) return;
   if (isStaleMetadataError(failed.code))
-    await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic))), signal);
+    await untilAborted(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic))), signal);
   throw failed;
 }
 
@@ -206,7 +205,7 @@ async function untilReplaced<Item extends TopicPartition>(
   const sinceMs = clock.monotonicMs() - silentMsMax;
   for (;;) {
     const waitedMs = clock.monotonicMs() - sinceMs;
-    await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic, waitedMs))), signal);
+    await untilAborted(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic, waitedMs))), signal);
     const moved = routed.find(({ item, leaderEpoch }) => {
       const topic = metadata.get(item.topic);
       return topic?.kind === "known" && topic.partitions[item.partition]?.leaderEpoch !== leaderEpoch;

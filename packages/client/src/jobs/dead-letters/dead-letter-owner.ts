@@ -1,7 +1,7 @@
 // Finds where the dead letters of a queue, a `run` group or a pipeline are, and where they may go back to.
 
 import type { GroupDescription } from "@varve/api";
-import { ClusterError, groupIdLengthMax, redriveProgressSuffix, validateTopicName } from "@varve/model";
+import { ClusterError, groupIdLengthMax, ignoring, redriveProgressSuffix, validateTopicName } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeTopics, type IdentifiedPartition, partitionsOf } from "../../connection/routing/partition-ranges.ts";
@@ -114,15 +114,13 @@ async function usualTopic(
   const used = new Set(progress.map(({ topic }) => topic));
   if (used.size === 1) return progress[0]!.topic;
   const name = `dlq.${groupId}`;
-  const found = used.size === 0 && (await describeTopics(context, [name], "skip", signal).catch(ignoreInvalidName));
+  const found =
+    used.size === 0 &&
+    (await describeTopics(context, [name], "skip", signal).catch(ignoring("INVALID_TOPIC_EXCEPTION")));
   if (found && found.length > 0) return name;
   if (deadLetterTopic !== undefined) return deadLetterTopic;
   throw new ClusterError(
     "GROUP_ID_NOT_FOUND",
     `${groupId} is a consumer group, not a queue; name its dead-letter topic with deadLetterTopic (--dead-letter-topic)`,
   );
-}
-
-function ignoreInvalidName(error: unknown): undefined {
-  if (!(error instanceof ClusterError && error.code === "INVALID_TOPIC_EXCEPTION")) throw error;
 }

@@ -4,9 +4,9 @@
 // coordinator admits one member per instance id, frees the id of a dead one, and fences its commits.
 
 import type { AssignedTopic, OffsetCommit, RedriveTarget, TransactionalProducer } from "@varve/api";
-import { ClusterError, type Offset, offsetMetadataBytesMax } from "@varve/model";
-import { anySignal } from "@varve/runtime";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { ClusterError, getOrInsert, type Offset, offsetMetadataBytesMax } from "@varve/model";
+import { anySignal, untilAborted } from "@varve/runtime";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { Session } from "../../log/group/session.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
@@ -59,10 +59,9 @@ export async function withRedriveLock<T>(
   work: (lock: RedriveLock) => Promise<T>,
 ): Promise<T> {
   const groupId = progressGroupOf(owner.groupId);
-  const own = latestCalls.get(context) ?? new Map<string, Promise<unknown>>();
-  latestCalls.set(context, own);
+  const own = getOrInsert(latestCalls, context, () => new Map<string, Promise<unknown>>());
   const earlier = own.get(groupId) ?? Promise.resolve();
-  const result = abandonable(earlier, signal).then(() => hold(context, owner, signal, work));
+  const result = untilAborted(earlier, signal).then(() => hold(context, owner, signal, work));
   const ended: Promise<unknown> = Promise.allSettled([earlier, result]).then(
     () => own.get(groupId) === ended && own.delete(groupId),
   );
@@ -107,7 +106,7 @@ async function hold<T>(
   try {
     const what = `waiting for the coordinator of ${session.groupId}`;
     const waitMs = context.requestTimeoutMs + 2 * sessionTimeoutMs;
-    await withDeadline(clock, waitMs, what, signal, (within) => abandonable(joined, within));
+    await withDeadline(clock, waitMs, what, signal, (within) => untilAborted(joined, within));
     return await work({ signal, prepare });
   } catch (error) {
     if (!(error instanceof ClusterError && error.code === "UNRELEASED_INSTANCE_ID")) throw error;

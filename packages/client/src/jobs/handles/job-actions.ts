@@ -1,7 +1,7 @@
 // Finds, cancels, retries and discards one job, whether it is unfinished or a dead letter.
 
 import type { JobChangeRequest, JobChangeResult, JobState } from "@varve/api";
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, ignoring, type Offset } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -187,7 +187,7 @@ async function findLetters(
   target: JobTarget,
   options: DeadLetterOptions,
 ): Promise<FoundLetters | undefined> {
-  const owner = await findOwner(context, groupId, options).catch(ifNoDeadLetterTopic);
+  const owner = await findOwner(context, groupId, options).catch(ignoring("INVALID_CONFIG"));
   if (owner === undefined) return undefined;
   const originOf = (letter: ConsumerRecord) => {
     const origin = originPositionOf(letter);
@@ -204,10 +204,6 @@ async function findLetters(
     else if (letter.timestamp >= newest.timestamp) letters = [letter];
   }
   return letters.length === 0 ? undefined : { owner, newest: letters[0]!, copies: letters.slice(1) };
-}
-
-function ifNoDeadLetterTopic(error: unknown): undefined {
-  if (!(error instanceof ClusterError && error.code === "INVALID_CONFIG")) throw error;
 }
 
 /**

@@ -1,7 +1,7 @@
 // A client's lookups of single jobs. It runs a few at a time, and shares one watcher per queue.
 
 import type { JobDescription, JobLookup } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, getOrInsert } from "@varve/model";
 import { anySignal, onAbort } from "@varve/runtime";
 import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -41,9 +41,7 @@ export class JobLookups {
       for (const [id, { isIdle }] of this.#watchers) if (isIdle) this.#watchers.delete(id);
       this.#sweptMs = nowMs;
     }
-    const watcher = this.#watchers.get(groupId) ?? new JobWatcher(this.context, groupId);
-    this.#watchers.set(groupId, watcher);
-    return watcher;
+    return getOrInsert(this.#watchers, groupId, () => new JobWatcher(this.context, groupId));
   }
 
   /**

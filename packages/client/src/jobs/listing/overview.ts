@@ -1,8 +1,9 @@
 // A queue's totals over its partitions, its outstanding dead letters, and whether it is held back.
 
 import { ClusterError, parseQueueConfig, queueConfigTable } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import { inParallel } from "../../base/async/in-parallel.ts";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { DeadLetterCounts, type ReadBudget } from "../dead-letters/dead-letter-counts.ts";
 import { queueOwner } from "../dead-letters/dead-letter-owner.ts";
@@ -117,7 +118,7 @@ export class Overviews {
       budget ? listedCountMsMax : countMsMax,
       "counting dead letters",
       signal,
-      (within) => abandonable(this.letters.count(queueOwner(queue), within, budget), within),
+      (within) => untilAborted(this.letters.count(queueOwner(queue), within, budget), within),
     ).catch((error: unknown) => asUnknown(error, signal));
   }
 }

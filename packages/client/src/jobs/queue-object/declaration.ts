@@ -1,9 +1,9 @@
 // Creates a queue object's topic and group on first use, and stores its policy unless it has one.
 
-import { ClusterError, type QueueConfigKey, queueConfigTable, type TopicId } from "@varve/model";
-import { anySignal } from "@varve/runtime";
+import { ClusterError, ignoring, type QueueConfigKey, queueConfigTable, type TopicId } from "@varve/model";
+import { anySignal, untilAborted } from "@varve/runtime";
 import { checkNames } from "../../base/options/option-names.ts";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeTopics, partitionsOf } from "../../connection/routing/partition-ranges.ts";
 import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
@@ -130,7 +130,7 @@ export class Declaration {
     };
     this.#isUpdating = true;
     this.invalidate();
-    await abandonable(this.ensure(), signal).finally(() => {
+    await untilAborted(this.ensure(), signal).finally(() => {
       this.#isUpdating = false;
     });
     await admin.configure(this.#name, { set, unset: policyKeys.filter((key) => !(key in set)) }, { signal });
@@ -148,19 +148,19 @@ export class Declaration {
       );
     const settings = this.#settings(this.#policy);
     // A user who may only add jobs cannot see the queue's settings.
-    const stored = await settings.read(signal).catch(ifGroupDenied);
+    const stored = await settings.read(signal).catch(ignoring("GROUP_AUTHORIZATION_FAILED"));
     if (stored === undefined) return;
     const state = stored.get("share.policy") ?? "workers";
     const wanted = this.#policy.size > 0 ? "declared" : "default";
     if (state === "declared") {
       this.#warnOfDifferences(stored);
-      await settings.storeOrder(stored, signal).catch(ifGroupDenied);
+      await settings.storeOrder(stored, signal).catch(ignoring("GROUP_AUTHORIZATION_FAILED"));
     } else if (state !== wanted) {
       const defaults = Object.entries(newQueue).filter(([key]) => !stored.has(key)) as [QueueConfigKey, string][];
       const storing = this.#settings(new Map([...defaults, ...this.#policy, ["share.policy", wanted]])).store(signal, {
         workerId: "",
       });
-      await (wanted === "declared" ? storing : storing.catch(ifGroupDenied));
+      await (wanted === "declared" ? storing : storing.catch(ignoring("GROUP_AUTHORIZATION_FAILED")));
       // Another client may have been first.
       const declared = await settings.read(signal);
       if (declared.get("share.policy") === "declared") this.#warnOfDifferences(declared);
@@ -169,7 +169,7 @@ export class Declaration {
     if (this.#createdTopicId !== undefined && this.#createdTopicId === partitions[0]?.topicId)
       await this.#settings(new Map([[ownTopicKey, this.#createdTopicId]]))
         .store(signal)
-        .catch(ifGroupDenied);
+        .catch(ignoring("GROUP_AUTHORIZATION_FAILED"));
     const isNewOnOlderTopic = stored.size === 0 && this.#createdTopicId === undefined;
     this.#createdTopicId = undefined;
     await startQueue(context, name, partitions, "earliest", signal).catch(ifDenied);
@@ -215,10 +215,6 @@ export function policySettings(policy: QueuePolicy): Map<QueueConfigKey, string>
   if (perKey.rateLimit !== undefined)
     for (const [key, text] of rateLimitSettings(perKey.rateLimit, "share.key")) settings.set(key, text);
   return settings;
-}
-
-function ifGroupDenied(error: unknown): undefined {
-  if (!(error instanceof ClusterError && error.code === "GROUP_AUTHORIZATION_FAILED")) throw error;
 }
 
 function ifDenied(error: unknown): undefined {

@@ -1,9 +1,9 @@
 // A job queue as one object: typed job names, one policy, and the calls to add, run and manage jobs.
 
 import type { JobState, ScheduleChange } from "@varve/api";
+import { untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { checkNames } from "../../base/options/option-names.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
 import { type InTransaction, isTransaction, type JobTransaction } from "../../log/typed/transactions.ts";
@@ -103,7 +103,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
 
   /** Creates the queue's topic and group now, if needed. Otherwise its first use does that. */
   ready({ signal }: CallOptions = {}): Promise<void> {
-    return abandonable(this.#declaration.ensure(), signal);
+    return untilAborted(this.#declaration.ensure(), signal);
   }
 
   /**

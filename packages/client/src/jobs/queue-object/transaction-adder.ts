@@ -2,11 +2,10 @@
 // request of its own, and the queue deduplicates the jobs when it reads them after the commit.
 
 import { ClusterError, queueHeaders } from "@varve/model";
-import { Backoff, onAbort } from "@varve/runtime";
+import { Backoff, onAbort, untilAborted } from "@varve/runtime";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { DeliveryError } from "../../base/errors/errors.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { retryIndefinitely } from "../../log/consumer/locator.ts";
 import { JobChecks } from "../../log/job-records/job-checks.ts";
@@ -103,11 +102,11 @@ export class TransactionAdder {
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     const wasOpen = !signal.aborted;
     const checked = retryIndefinitely(context, backoff, signal, async () => {
-      await abandonable(declaration.ensure(), signal);
+      await untilAborted(declaration.ensure(), signal);
       await this.#checks.check(this.#name, jobs, signal).catch(async (error: unknown) => {
         if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
         declaration.invalidate();
-        await abandonable(declaration.ensure(), signal);
+        await untilAborted(declaration.ensure(), signal);
         await this.#checks.check(this.#name, jobs, signal);
       });
       return records;

@@ -20,7 +20,6 @@ import {
   type Offset,
   type PartitionId,
   type TopicId,
-  uuidToText,
 } from "@varve/model";
 import { inParallel } from "../../base/async/in-parallel.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
@@ -33,7 +32,6 @@ import { callQueueLeader } from "../queue-state/leader-call.ts";
 import { GroupSettings, newWorkGroup } from "../settings/group-settings.ts";
 import { deadLetterKey } from "../settings/option-settings.ts";
 import { forEachJob, storedCodecsOf } from "../worker/acquired-jobs.ts";
-import { sendHeartbeats } from "../worker/heartbeats.ts";
 import { type AckFailure, type AckOptions, acknowledgeJobs, type JobLocation } from "./raw-acks.ts";
 import { type TakenJob, type TakeOptions, takeJobs } from "./raw-take.ts";
 import { resolvePinned, type TopicPin } from "./topic-pin.ts";
@@ -56,13 +54,6 @@ export interface RawQueueOptions extends CallOptions {
 }
 
 export type StartOptions = Pick<TakeOptions, "from" | "ifOwner" | "signal">;
-
-export interface ListingOptions {
-  readonly clientId: string;
-  readonly leaving: AbortSignal;
-  /** Aborting this signal cancels the heartbeat in flight. */
-  readonly signal: AbortSignal;
-}
 
 const startKey = "share.auto.offset.reset";
 
@@ -173,17 +164,6 @@ export class RawJobs {
       ({ queues }, within) => queues.alterQueueConfig(change, within),
       signal,
     );
-  }
-
-  /**
-   * Sends heartbeats as a member of the queue until `leaving` aborts, which keeps the queue from being
-   * deleted. Never rejects.
-   */
-  stayListed(groupId: string, topic: string, { clientId, leaving, signal }: ListingOptions): Promise<void> {
-    const context = this.#context;
-    const memberId = uuidToText(context.ports.entropy.bytes(16));
-    const member = { groupId, memberId, topicNames: [topic], clientId, clientHost: "" };
-    return sendHeartbeats({ context, member, closing: leaving, ended: signal, onResponse() {} });
   }
 
   /**

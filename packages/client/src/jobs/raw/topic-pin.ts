@@ -1,6 +1,6 @@
 // Looks up one incarnation of a topic, for a caller whose own metadata is newer than the client's.
 
-import { ClusterError, type TopicId } from "@varve/model";
+import { ClusterError, ignoring, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 
@@ -32,9 +32,7 @@ export async function resolvePinned(
   const startMs = clock.monotonicMs();
   for (let isFirst = true; pin.exists(); isFirst = false) {
     const known = await (isFirst ? metadata.resolve(topic, signal) : metadata.resolveFresh(topic, signal)).catch(
-      (error) => {
-        if (!(error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
-      },
+      ignoring("UNKNOWN_TOPIC_OR_PARTITION"),
     );
     if (known?.topicId === pin.topicId) return known;
     if (clock.monotonicMs() - startMs >= lagMsMax)

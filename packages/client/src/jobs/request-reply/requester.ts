@@ -1,13 +1,13 @@
 // `varve.request`: sends a request to a queue and waits for its reply. Each topic has one reply reader.
 
 import { brandClass, ClusterError, uuidToText, validateTopicName } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { type Timer, untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDefaults } from "../../base/options/options.ts";
 import { type ConsumerRecord, detached } from "../../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import { withHeaders } from "../../base/records/with-headers.ts";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { Consumer } from "../../log/consumer/consumer.ts";
@@ -77,7 +77,7 @@ export class Requester {
     const probing = clock.setTimer(Math.max(timeoutMs / 2, timeoutMs - probeLeadMs), () => void reader.probe.refresh());
     try {
       const response = await withDeadline(clock, timeoutMs, `request to ${topic}`, options.signal, async (signal) => {
-        const partition = await abandonable(reader.partition, signal);
+        const partition = await untilAborted(reader.partition, signal);
         const sent = this.#send(
           topic,
           withHeaders(request, {
@@ -91,7 +91,7 @@ export class Requester {
           return reply;
         });
         // The reply may arrive before the ack of the request.
-        return abandonable(Promise.race([reply, replyAfterAck]), signal);
+        return untilAborted(Promise.race([reply, replyAfterAck]), signal);
       });
       const error = response.header(requestHeaders.error);
       if (error !== undefined) throw new RemoteError(error);

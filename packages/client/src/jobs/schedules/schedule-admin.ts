@@ -1,7 +1,7 @@
 // `varve.admin.schedules`: has the cluster write a record at each tick of a cron expression or an interval.
 
 import type { ScheduleChange, ScheduledRecord } from "@varve/api";
-import { ClusterError, scheduleLimits } from "@varve/model";
+import { ClusterError, ignoring, scheduleLimits } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { checkNames } from "../../base/options/option-names.ts";
 import { withDefaults } from "../../base/options/options.ts";
@@ -101,10 +101,7 @@ export class ScheduleAdmin {
 
   /** Returns a schedule with its status and upcoming run times, or undefined if there is no such schedule. */
   get(name: string, options: TickOptions = {}): Promise<Schedule | undefined> {
-    return this.describe(name, options).catch((error: unknown) => {
-      if (error instanceof ClusterError && error.code === "RESOURCE_NOT_FOUND") return undefined;
-      throw error;
-    });
+    return this.describe(name, options).catch(ignoring("RESOURCE_NOT_FOUND"));
   }
 
   /**

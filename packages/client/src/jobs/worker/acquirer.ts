@@ -7,7 +7,7 @@
 // holds and then asks that partition alone, one response at a time, until no suspect is left there.
 
 import type { AcquiredJobs, Outcome } from "@varve/api";
-import { acquireRecordsMax, ClusterError, type NodeId, type PartitionId, toFailure } from "@varve/model";
+import { acquireRecordsMax, ClusterError, isSameList, type NodeId, type PartitionId, toFailure } from "@varve/model";
 import { messageWithTopic } from "../../base/errors/topic-name.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { Alarm } from "../../base/retries/alarm.ts";
@@ -424,8 +424,4 @@ export class Acquirer implements SuspectRunner {
     this.#options.onJobs(partition);
     return received;
   }
-}
-
-function isSameList<Item>(one: readonly Item[], other: readonly Item[]): boolean {
-  return one.length === other.length && one.every((item, at) => item === other[at]);
 }

@@ -1,8 +1,8 @@
 // `work` without a handler: an async iterable of jobs, which the application acknowledges.
 
 import { ClusterError } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { Job } from "../../log/job-records/job.ts";
 import type { JobStream } from "../settings/work-options.ts";
 import type { QueueWorker } from "./queue-worker.ts";
@@ -45,7 +45,7 @@ export class JobLoop implements JobStream {
         if (!worker.start(lease, startMs)) continue;
         yield lease.handOver();
         while (leases.running >= limits.concurrency && !closing.aborted)
-          await abandonable(leases.nextFinished(), closing).catch(() => {});
+          await untilAborted(leases.nextFinished(), closing).catch(() => {});
         buffer.measure(clock.monotonicMs() - startMs);
       }
       // After `close`, the application may still be working on its jobs.

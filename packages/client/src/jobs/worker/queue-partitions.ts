@@ -1,7 +1,7 @@
 // The partitions of a worker's topics, with their current leaders. Sends calls to those leaders.
 
 import type { QueueApi, TopicPartitions } from "@varve/api";
-import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
+import { ClusterError, type Failure, getOrInsert, type NodeId, type PartitionId } from "@varve/model";
 import type { Backoff } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import { RetryState } from "../../base/retries/retry-state.ts";
@@ -91,12 +91,11 @@ export class QueuePartitions {
   }
 
   subscriptionAt(leader: NodeId): LeaderSubscription {
-    let subscription = this.#subscriptions.get(leader);
-    if (subscription === undefined) {
-      subscription = new LeaderSubscription(this.#context, leader, this.#ended.signal);
-      this.#subscriptions.set(leader, subscription);
-    }
-    return subscription;
+    return getOrInsert(
+      this.#subscriptions,
+      leader,
+      () => new LeaderSubscription(this.#context, leader, this.#ended.signal),
+    );
   }
 
   /**

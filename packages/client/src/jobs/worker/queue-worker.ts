@@ -3,10 +3,10 @@
 
 import type { QueueHeartbeatResponse } from "@varve/api";
 import { acquireRecordsMax, ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
-import { Backoff, type Timer, TimeSlicer } from "@varve/runtime";
+import { Backoff, type Timer, TimeSlicer, untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { type Values, withDefaults } from "../../base/options/options.ts";
-import { abandonable, withGrace } from "../../base/retries/deadline.ts";
+import { withGrace } from "../../base/retries/deadline.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { OwnWaits } from "../../connection/waits/wait-reporter.ts";
@@ -265,7 +265,7 @@ export class QueueWorker {
   }
 
   ready({ signal }: CallOptions = {}): Promise<void> {
-    return abandonable(this.#ready.promise, signal);
+    return untilAborted(this.#ready.promise, signal);
   }
 
   /**
@@ -340,7 +340,7 @@ export class QueueWorker {
       this.#partitions.watch();
       this.#isStarted = true;
       heartbeats ??= this.#sendHeartbeats(settings);
-      await abandonable(new Promise(() => {}), closing);
+      await untilAborted(new Promise(() => {}), closing);
     } catch (error) {
       if (!closing.aborted) this.fail(error);
     }
@@ -357,7 +357,7 @@ export class QueueWorker {
    */
   async #awaitFirstHeartbeat(): Promise<void> {
     const timer = this.context.ports.clock.setTimer(firstHeartbeatMsMax, this.#firstHeartbeat.resolve);
-    await abandonable(this.#firstHeartbeat.promise, this.closing).finally(() => timer.cancel());
+    await untilAborted(this.#firstHeartbeat.promise, this.closing).finally(() => timer.cancel());
   }
 
   #sendHeartbeats(settings: GroupSettings): Promise<void> {
@@ -410,10 +410,10 @@ export class QueueWorker {
       Promise.all([this.#acquirer.stop(), heartbeats]),
     ).catch(() => {});
     const jobsEnded = async (signal: AbortSignal) => {
-      while (leases.running > 0) await abandonable(leases.nextFinished(), signal);
+      while (leases.running > 0) await untilAborted(leases.nextFinished(), signal);
     };
     try {
-      await abandonable(this.handlers, abandoned);
+      await untilAborted(this.handlers, abandoned);
       await jobsEnded(abandoned);
     } catch (reason) {
       leases.interruptRunning(reason);

@@ -1,7 +1,15 @@
 // The admin calls on topics. Reads are retried across brokers. A metadata change is sent once,
 // because it may have taken effect even if its response is lost.
 
-import type { ConfigEntry, DeletedTopic, Isolation, Outcome, TopicDescription, TopicSummary } from "@varve/api";
+import {
+  type ConfigEntry,
+  type DeletedTopic,
+  type Isolation,
+  type Outcome,
+  type TopicDescription,
+  type TopicSummary,
+  unwrap,
+} from "@varve/api";
 import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
@@ -228,9 +236,4 @@ export class TopicAdmin {
       options.signal,
     );
   }
-}
-
-function unwrap<T>(outcome: Outcome<T>): T {
-  if (outcome.kind === "ok") return outcome.value;
-  throw new ClusterError(outcome.failure.code, outcome.failure.message);
 }

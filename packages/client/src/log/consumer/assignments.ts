@@ -1,6 +1,6 @@
 // Expands the topics or assignments passed to `consume` into partitions with start positions.
 
-import { ClusterError, type NodeId } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import { anySignal, type Backoff } from "@varve/runtime";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -109,15 +109,10 @@ function byLeader<Item extends TopicPartition>(
   { metadata }: ClientContext,
   items: readonly Item[],
 ): Iterable<readonly Item[]> {
-  const groups = new Map<NodeId | undefined, Item[]>();
-  for (const item of items) {
+  return Map.groupBy(items, (item) => {
     const topic = metadata.get(item.topic);
-    const leader = topic?.kind === "known" ? topic.partitions[item.partition]?.leader : undefined;
-    const group = groups.get(leader);
-    if (group === undefined) groups.set(leader, [item]);
-    else group.push(item);
-  }
-  return groups.values();
+    return topic?.kind === "known" ? topic.partitions[item.partition]?.leader : undefined;
+  }).values();
 }
 
 /**

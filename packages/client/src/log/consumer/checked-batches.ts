@@ -1,6 +1,6 @@
 // Verifies the batches fetched for one partition, up to the first corrupt one.
 
-import type { Compression, Offset } from "@varve/model";
+import { type Compression, joinBytes, type Offset } from "@varve/model";
 import {
   baseOffsetOf,
   batchHeaderBytes,
@@ -95,12 +95,5 @@ function offsetAfterCorruption(
 
 /** Joins chunks of batches. It copies only if there are several. */
 export function concatChunks(chunks: readonly Uint8Array[]): Uint8Array {
-  if (chunks.length === 1) return chunks[0]!;
-  const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
+  return chunks.length === 1 ? chunks[0]! : joinBytes(chunks);
 }

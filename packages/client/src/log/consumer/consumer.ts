@@ -1,9 +1,9 @@
 // The public API of a consumer without a group. The work is done in partition-reader.ts.
 
 import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { findPartition } from "./assignments.ts";
@@ -40,7 +40,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * read.
    */
   ready(options: CallOptions = {}): Promise<void> {
-    return abandonable(this.#reader.started, options.signal);
+    return untilAborted(this.#reader.started, options.signal);
   }
 
   /**
@@ -119,7 +119,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     options: CallOptions = {},
   ): Promise<void> {
     const arrived = this.#reader.seek(this.#position(partition), resolveSeek(this.#context, place));
-    await abandonable(arrived, options.signal);
+    await untilAborted(arrived, options.signal);
   }
 
   /** Stops fetching, and ends any loop or pending `take`. */

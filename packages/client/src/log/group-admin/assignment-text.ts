@@ -9,11 +9,6 @@ export function assignmentText(topics: readonly AssignedTopic[]): string {
   );
 }
 
-/** Lists the first five names, and counts the rest. */
-export function firstNames(names: readonly string[]): string {
-  return names.slice(0, 5).join(", ") + (names.length > 5 ? ` and ${names.length - 5} more` : "");
-}
-
 function ranges(partitions: readonly number[]): string {
   const runs: { first: number; last: number }[] = [];
   for (const partition of partitions.toSorted((a, b) => a - b)) {

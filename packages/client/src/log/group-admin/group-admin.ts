@@ -1,7 +1,7 @@
 // `varve.admin.groups`: inspects, moves and deletes consumer groups.
 
 import type { GroupDescription, GroupSummary } from "@varve/api";
-import { ClusterError, type LogPlaceInput, resolveLogPlace, type TopicId } from "@varve/model";
+import { ignoring, type LogPlaceInput, resolveLogPlace, type TopicId } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { CoordinatorCall } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -73,11 +73,11 @@ export class GroupAdmin {
    * below feature level 9.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND
    */
-  history(groupId: string, options: CallOptions = {}): Promise<readonly GroupEvent[]> {
-    return readOffsetHistory(this.#context, groupId, options.signal).then(eventsOf, (error: unknown) => {
-      if (error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION") return [];
-      throw error;
-    });
+  async history(groupId: string, options: CallOptions = {}): Promise<readonly GroupEvent[]> {
+    const entries = await readOffsetHistory(this.#context, groupId, options.signal).catch(
+      ignoring("UNSUPPORTED_VERSION"),
+    );
+    return eventsOf(entries ?? []);
   }
 
   /**

@@ -1,13 +1,12 @@
 // The notes of a group's lag that concern its progress: stalls, expiring offsets and deleted records.
 
-import { ClusterError, type NodeId, offlinePartitionNote, pendingEndFailure } from "@varve/model";
+import { ClusterError, listFirst, type NodeId, offlinePartitionNote, pendingEndFailure } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { remainingRepeats } from "../../base/records/finished-set.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
-import { firstNames } from "./assignment-text.ts";
 import type { GroupOffset } from "./queries.ts";
 
 const lookupMsMax = 2_000;
@@ -50,7 +49,7 @@ export function deletedRecordNotes(
   const passed = partitions.filter(({ committed, start }) => committed !== undefined && committed < start);
   if (passed.length === 0) return [];
   const count = passed.reduce((sum, { committed, start }) => sum + start - committed!, 0);
-  const list = firstNames(passed.map((item) => `${keyOf(item)} from offset ${item.committed}`));
+  const list = listFirst(passed.map((item) => `${keyOf(item)} from offset ${item.committed}`));
   return [
     `${count} unread ${count === 1 ? "record was" : "records were"} deleted (${list}); the lag does not count deleted records`,
   ];

@@ -1,9 +1,8 @@
 // Counts the records that a seek repeats or skips, and rejects or warns of the seeks that would do so by accident.
 
-import { ClusterError, notePrefix } from "@varve/model";
+import { ClusterError, listFirst, notePrefix } from "@varve/model";
 import { finishedOffsetsOf, remainingRepeats } from "../../base/records/finished-set.ts";
 import { byPartition, keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
-import { firstNames } from "./assignment-text.ts";
 import type { GroupOffset } from "./queries.ts";
 import type { SeekOffset } from "./seek-target.ts";
 
@@ -42,7 +41,7 @@ export function rejectSkips(groupId: string, moves: readonly Move[]): void {
   const skipping = moves.filter(({ skips }) => skips > 0);
   if (skipping.length === 0) return;
   const count = skipping.reduce((sum, { skips }) => sum + skips, 0);
-  const names = firstNames(skipping.map(keyOf));
+  const names = listFirst(skipping.map(keyOf));
   throw new ClusterError(
     "INVALID_CONFIG",
     `group ${groupId} is behind that time in ${names}, so the seek would skip ${count} unread ${count === 1 ? "record" : "records"}; ` +

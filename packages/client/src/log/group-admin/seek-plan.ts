@@ -1,7 +1,7 @@
 // Resolves a seek target to one absolute offset per partition, without changing the group.
 
 import { type GroupHistory, sinkOffsetMetadata } from "@varve/api";
-import { ClusterError, commitOffsetsMax, type Offset } from "@varve/model";
+import { ClusterError, commitOffsetsMax, listFirst, type Offset } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { listPositions } from "../../connection/routing/list-positions.ts";
@@ -14,7 +14,6 @@ import {
   partitionsOf,
   rangesOf,
 } from "../../connection/routing/partition-ranges.ts";
-import { firstNames } from "./assignment-text.ts";
 import {
   addedPartitions,
   type GroupProgress,
@@ -227,14 +226,14 @@ function unplacedWarnings(
   const unplaced = all.filter((item) => !isPlaced.has(keyOf(item)));
   if (unplaced.length === 0) return [];
   return [
-    `group ${groupId} has no offset for ${firstNames(unplaced.map(keyOf))}, so its members start there ` +
+    `group ${groupId} has no offset for ${listFirst(unplaced.map(keyOf))}, so its members start there ` +
       "at their `from` option, by default the end; to read those partitions whole, list them with offset 0",
   ];
 }
 
 function undoWarnings(repeating: readonly TopicPartition[]): string[] {
   if (repeating.length === 0) return [];
-  return [`the group repeats any records that had finished ahead of its commit in ${firstNames(repeating.map(keyOf))}`];
+  return [`the group repeats any records that had finished ahead of its commit in ${listFirst(repeating.map(keyOf))}`];
 }
 
 /**

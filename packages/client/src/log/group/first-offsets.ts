@@ -3,8 +3,8 @@
 
 import type { GroupApi, Isolation, OffsetCommit } from "@varve/api";
 import { internalTopicNames } from "@varve/model";
-import { anySignal, Backoff } from "@varve/runtime";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { anySignal, Backoff, untilAborted } from "@varve/runtime";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { listTopics } from "../../connection/routing/list-topics.ts";
 import { startIndependently } from "../consumer/assignments.ts";
@@ -62,7 +62,7 @@ export class FirstOffsets {
     this.#known = prepared.then(
       async () => new KnownStarts(await this.#call((groups, signal) => groups.exportGroup(groupId, signal))),
     );
-    this.done = abandonable(Promise.all([this.#known, this.#startAll()]), this.#signal)
+    this.done = untilAborted(Promise.all([this.#known, this.#startAll()]), this.#signal)
       .catch(() => {})
       .finally(() => this.#ended.abort());
     const covers = (topic: string, partition: number) =>
@@ -73,7 +73,7 @@ export class FirstOffsets {
   /** Resolves when the member may join: all starts are stored, except those that cannot be looked up now. */
   async beforeJoin(): Promise<void> {
     const { clock } = this.#context.ports;
-    await withDeadline(clock, stragglerMs, "starting", undefined, (signal) => abandonable(this.done, signal)).catch(
+    await withDeadline(clock, stragglerMs, "starting", undefined, (signal) => untilAborted(this.done, signal)).catch(
       () => {},
     );
     await Promise.race([this.done, this.#storing]).catch(() => {});

@@ -1,9 +1,9 @@
 // The public API of a group member that is read with `for await`.
 
 import { ClusterError, type LogPlaceInput, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { findPartition } from "../consumer/assignments.ts";
@@ -130,7 +130,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
     });
     for (const { partition, checkpoint } of commits) partition.store(checkpoint);
     if (ownership !== undefined)
-      await abandonable(ownership.committer.commit(commits.map(({ partition }) => partition)), signal);
+      await untilAborted(ownership.committer.commit(commits.map(({ partition }) => partition)), signal);
   }
 
   /**
@@ -160,7 +160,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
     const target = resolveSeek(this.#member.context, place);
     const owned = findPartition(this.#member.partitions, partition);
     if (owned.position !== undefined) owned.position.repair = undefined;
-    await abandonable(this.#member.ownership!.seek(owned, target), options.signal);
+    await untilAborted(this.#member.ownership!.seek(owned, target), options.signal);
   }
 
   /**

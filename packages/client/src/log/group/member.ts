@@ -3,11 +3,11 @@
 
 import type { MemberSettings } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { anySignal, Backoff, sleep, type Timer, turn } from "@varve/runtime";
+import { anySignal, Backoff, sleep, type Timer, turn, untilAborted } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import { groupBounds, withDefaults } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
-import { abandonable, withGrace } from "../../base/retries/deadline.ts";
+import { withGrace } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { OwnWaits } from "../../connection/waits/wait-reporter.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
@@ -181,7 +181,7 @@ export class Member implements OwnershipHost {
   }
 
   ready(signal: AbortSignal | undefined): Promise<void> {
-    return abandonable(this.#ready.promise, signal);
+    return untilAborted(this.#ready.promise, signal);
   }
 
   assignmentStarted(): void {
@@ -301,7 +301,7 @@ export class Member implements OwnershipHost {
     this.ownership = ownership;
     const ended = anySignal([this.closing, session.signal]);
     try {
-      await abandonable(this.#untilEnd(ownership, ended), ended);
+      await untilAborted(this.#untilEnd(ownership, ended), ended);
       this.close();
     } catch (error) {
       if (!this.closing.aborted && !isFencing(error)) this.fail(error);

@@ -3,8 +3,9 @@
 
 import { type AssignedTopic, type MemberSettings, sinkOffsetMetadata } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
-import { abandonable, withDeadline, withGrace } from "../../base/retries/deadline.ts";
+import { withDeadline, withGrace } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import type { Place } from "../consumer/locator.ts";
@@ -231,12 +232,12 @@ export class Ownership {
   async #drainAndCommit(partitions: readonly OwnedPartition[]): Promise<void> {
     const { abandoned, closing, context, options } = this.#host;
     const { clock } = context.ports;
-    await abandonable(Promise.all(partitions.map((partition) => partition.idle())), abandoned).catch(() => {});
+    await untilAborted(Promise.all(partitions.map((partition) => partition.idle())), abandoned).catch(() => {});
     // Members that start together must not move "latest" forward by passing partitions around.
     const started = Promise.all(
       partitions.filter(({ next }) => next === undefined).map((partition) => partition.started),
     );
-    await withDeadline(clock, startGraceMs, "starting", abandoned, (signal) => abandonable(started, signal)).catch(
+    await withDeadline(clock, startGraceMs, "starting", abandoned, (signal) => untilAborted(started, signal)).catch(
       () => {},
     );
     await this.#callBack(
@@ -285,7 +286,7 @@ export class Ownership {
       host.abandon(new ProcessingTimeoutError(name, processingTimeoutMs)),
     );
     const named = partitions.map(({ topic, partition }) => ({ topic, partition }));
-    await abandonable(
+    await untilAborted(
       host.notify(() => callback(named, this.session.identity)),
       host.abandoned,
     ).catch(() => {});

@@ -2,7 +2,7 @@
 
 import type { JobTopic } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { abandonable } from "../../base/retries/deadline.ts";
+import { untilAborted } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { topicsMax } from "../../connection/metadata/recent-entries.ts";
 import type { PreparedJob } from "./prepare-jobs.ts";
@@ -55,15 +55,15 @@ export class JobChecks {
     if (this.passes(name, jobs)) return;
     const latest = jobs.reduce((one, other) => ((other.dueAgeMs ?? -1) > (one.dueAgeMs ?? -1) ? other : one));
     const { dueAgeMs = -1 } = latest;
-    let topic = await abandonable(this.#lookUp(name, 0, false), signal);
+    let topic = await untilAborted(this.#lookUp(name, 0, false), signal);
     // The settings may have changed.
-    if (delayError(name, latest, topic) !== undefined) topic = await abandonable(this.#lookUp(name, 0, true), signal);
+    if (delayError(name, latest, topic) !== undefined) topic = await untilAborted(this.#lookUp(name, 0, true), signal);
     const error = delayError(name, latest, topic);
     if (error !== undefined) throw error;
     // Rounded up by at most an eighth, so that similar delays share a request.
     const stepMs = 2 ** Math.max(0, Math.floor(Math.log2(Math.max(1, dueAgeMs))) - 3);
     if (dueAgeMs >= (topic.retentionMs ?? Number.POSITIVE_INFINITY))
-      await abandonable(this.#lookUp(name, (Math.floor(dueAgeMs / stepMs) + 1) * stepMs, false), signal);
+      await untilAborted(this.#lookUp(name, (Math.floor(dueAgeMs / stepMs) + 1) * stepMs, false), signal);
   }
 
   #lookUp(name: string, holdMs: number, isFresh: boolean): Promise<JobTopic> {

@@ -10,9 +10,8 @@ import type {
 } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import type { BufferAllocator } from "@varve/record";
-import { release, slabs } from "@varve/runtime";
+import { release, slabs, untilAborted } from "@varve/runtime";
 import { uploadBytesPerMsMin } from "@varve/transport-grpc";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext, ClientPorts } from "../../connection/client-context.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../../connection/routing/leader-calls.ts";
 
@@ -139,7 +138,7 @@ export class RawLog {
       });
     });
     try {
-      const outcomes = await abandonable(response, signal);
+      const outcomes = await untilAborted(response, signal);
       stream.end();
       return outcomes;
     } catch (error) {

@@ -1,9 +1,8 @@
 // What the waiting lines of a producer's topics share: the buffer, the limit on waiting calls, and the timer.
 
 import { ClusterError } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { type Clock, untilAborted } from "@varve/runtime";
 import { DeliveryError } from "../../base/errors/errors.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { MetadataCache } from "../../connection/metadata/metadata-cache.ts";
 import type { BatchQueue } from "./batch-queue.ts";
 import type { FlushTracker } from "./flush-tracker.ts";
@@ -134,7 +133,7 @@ export class SendLines {
   async ready(share: BufferShare | undefined, signal: AbortSignal | undefined): Promise<void> {
     if (this.#isReady(share)) return;
     if (!this.#awaited.has(share)) this.#awaited.set(share, Promise.withResolvers());
-    await abandonable(this.#awaited.get(share)!.promise, signal);
+    await untilAborted(this.#awaited.get(share)!.promise, signal);
   }
 
   newCall(topic: PartitionedTopic): SendCall {

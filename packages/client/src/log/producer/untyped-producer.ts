@@ -2,13 +2,12 @@
 
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec, type Failure, type TopicId, toFailure } from "@varve/model";
-import { onAbort } from "@varve/runtime";
+import { onAbort, untilAborted } from "@varve/runtime";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { DeliveryError, Settled } from "../../base/errors/errors.ts";
 import type { Receipt } from "../../base/receipt.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { Accumulator } from "./accumulator.ts";
 import type { BatchFormat } from "./batch-format.ts";
@@ -271,7 +270,7 @@ export class UntypedProducer implements AsyncDisposable {
   async flush(options: WaitOptions = {}): Promise<void> {
     const settled = new Promise<void>((resolve) => this.#accumulator.flushes.flush(resolve));
     this.#accumulator.wakeAll();
-    await abandonable(settled, options.signal);
+    await untilAborted(settled, options.signal);
     const unreported = this.#unreported;
     this.#unreported = undefined;
     if (unreported !== undefined) throw unreported;
@@ -333,7 +332,7 @@ export class UntypedProducer implements AsyncDisposable {
 
   async #closed(done: Promise<void>, { signal }: WaitOptions): Promise<void> {
     try {
-      await abandonable(done, signal);
+      await untilAborted(done, signal);
     } finally {
       // The caller may close the connections next, so stop sending.
       if (signal?.aborted === true) this.#end("the producer was closed before the record was acknowledged");

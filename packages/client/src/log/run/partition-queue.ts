@@ -3,7 +3,7 @@
 
 import type { Offset } from "@varve/model";
 import { decodeFinished, encodeFinished, type FinishedOffsets, finishedSpanMax } from "@varve/model";
-import { type ConsumerRecord, detached } from "../../base/records/consumer-record.ts";
+import { type ConsumerRecord, detached, recordSize } from "../../base/records/consumer-record.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import type { Checkpoint } from "../group/group-options.ts";
 import { partitionOfKey } from "../producer/partitioner.ts";
@@ -161,7 +161,7 @@ export class PartitionQueue {
       this.#inherited = undefined;
     if (this.#inherited?.has(offset)) return undefined;
     const keyHash = this.#options.isByKey && key !== null ? partitionOfKey(key, keyHashes) : undefined;
-    const task: Task = { record, keyHash, previousEpoch, bytes: heapBytes(record), successor: undefined };
+    const task: Task = { record, keyHash, previousEpoch, bytes: recordSize(record, objectBytes), successor: undefined };
     this.#pending.set(offset, task);
     this.#options.budget.freeBytes -= task.bytes;
     return task;
@@ -178,10 +178,4 @@ export class PartitionQueue {
     this.#cursorEpoch = batch.leaderEpoch;
     this.#options.batchEnded(batch);
   }
-}
-
-function heapBytes({ key, value, headers }: ConsumerRecord): number {
-  let bytes = objectBytes + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += objectBytes + header.key.length + (header.value?.length ?? 0);
-  return bytes;
 }

@@ -1,14 +1,15 @@
 // `varve.admin.security`: manages users, ACLs and quotas.
 
-import type {
-  AccessDecision,
-  AccessKeyDescription,
-  CallerDescription,
-  Outcome,
-  Quota,
-  SecurityApi,
-  UserChange,
-  UserDescription,
+import {
+  type AccessDecision,
+  type AccessKeyDescription,
+  type CallerDescription,
+  type Outcome,
+  type Quota,
+  type SecurityApi,
+  type UserChange,
+  type UserDescription,
+  unwrap,
 } from "@varve/api";
 import { type Acl, type AclFilter, ClusterError, scramMechanisms } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
@@ -258,9 +259,4 @@ export class SecurityAdmin {
   #lookUp<T>(what: string, lookUp: SecurityCall<T>, { signal }: CallOptions): Promise<T> {
     return this.#context.brokers.lookUp(what, ({ security }, within) => lookUp(security, within), signal);
   }
-}
-
-function unwrap<T>(outcome: Outcome<T>): T {
-  if (outcome.kind === "ok") return outcome.value;
-  throw new ClusterError(outcome.failure.code, outcome.failure.message);
 }

@@ -1,9 +1,9 @@
 // Follows a topic for a table, and tracks which writes its rows reflect.
 
 import { ClusterError, toFailure } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { Receipt } from "../../base/receipt.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicAdmin } from "../admin/topic-admin.ts";
 import type { Consumer } from "../consumer/consumer.ts";
@@ -153,7 +153,7 @@ export class LiveTable<Value> implements Table<Value> {
     };
     this.#waiters.add(check);
     check();
-    await abandonable(done.promise, signal).finally(() => this.#waiters.delete(check));
+    await untilAborted(done.promise, signal).finally(() => this.#waiters.delete(check));
   }
 
   async #follow(): Promise<void> {

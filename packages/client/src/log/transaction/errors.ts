@@ -52,10 +52,6 @@ export class TransactionTimeoutError extends ClusterError {
   }
 }
 
-export function hasCode(error: unknown, code: ErrorCode): boolean {
-  return error instanceof ClusterError && error.code === code;
-}
-
 const remediedErrors = new WeakSet<ClusterError>();
 
 /**

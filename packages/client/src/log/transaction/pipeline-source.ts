@@ -1,11 +1,10 @@
 // What a pipeline reads. `{ topics, from }` matches `consume`; in the older `{ from, start }`, `from` names the topics.
 
-import { ClusterError, type LogPlaceInput, parseLogPlace } from "@varve/model";
+import { ClusterError, hasCode, type LogPlaceInput, parseLogPlace } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { Place } from "../consumer/locator.ts";
 import { resolvePlace } from "../consumer/places.ts";
 import type { Subscription } from "../group/group-options.ts";
-import { hasCode } from "./errors.ts";
 import type { PipelineOptions } from "./options.ts";
 
 export const pipelineUsage =

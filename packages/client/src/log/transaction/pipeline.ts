@@ -2,11 +2,11 @@
 // after a failure whether to rewind or to stop.
 
 import { ClusterError, codecs, transactionalIdLengthMax } from "@varve/model";
-import { Backoff, sleep } from "@varve/runtime";
+import { Backoff, sleep, untilAborted } from "@varve/runtime";
 import { blendWithCause, HandlerError } from "../../base/errors/errors.ts";
 import { type Values, withDefaults } from "../../base/options/options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ScopedTransaction } from "../../connection/client-context.ts";
 import { placeOf } from "../../connection/waits/wait-reporter.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
@@ -225,7 +225,7 @@ class PipelineRunner {
     if (record === undefined) return void (await returned);
     try {
       await withDeadline(this.#context.ports.clock, timeouts.closeTimeoutMs, "the handler", abandoned, (signal) =>
-        abandonable(returned, signal),
+        untilAborted(returned, signal),
       );
     } catch {
       throw new HandlerError(

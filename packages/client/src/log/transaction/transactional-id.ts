@@ -2,10 +2,10 @@
 // that begin and end transactions (KIP-890). Calls must not overlap.
 
 import type { ProducerIdentity, TransactionApi, TransactionOutcome } from "@varve/api";
-import { ClusterError, type ErrorCode, uuidToText } from "@varve/model";
+import { ClusterError, type ErrorCode, hasCode, uuidToText } from "@varve/model";
 import type { CoordinatorCalls } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { abortedByCoordinatorError, CommitUnknownError, hasCode } from "./errors.ts";
+import { abortedByCoordinatorError, CommitUnknownError } from "./errors.ts";
 
 /**
  * If the producer's epoch was obtained this long ago, the transactional id is initialized again before the next

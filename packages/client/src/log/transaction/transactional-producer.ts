@@ -1,12 +1,13 @@
 // Runs the transactions of one id, one at a time: begin, body, flush, then commit or abort.
 
 import type { ProducerIdentity, TransactionalProducer as Sender } from "@varve/api";
-import { type Codec, uuidToText } from "@varve/model";
-import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { type Codec, hasCode, uuidToText } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
+import { withDeadline } from "../../base/retries/deadline.ts";
 import type { RedriveRole } from "../producer/send-path.ts";
 import type { TransactionLink } from "../producer/transaction-link.ts";
 import { UntypedProducer } from "../producer/untyped-producer.ts";
-import { abortedByCoordinatorError, CommitUnknownError, hasCode, TransactionTimeoutError } from "./errors.ts";
+import { abortedByCoordinatorError, CommitUnknownError, TransactionTimeoutError } from "./errors.ts";
 import { OpenTransaction } from "./open-transaction.ts";
 import { TransactionalId, type TransactionContext } from "./transactional-id.ts";
 
@@ -77,7 +78,7 @@ export class TransactionalProducer {
    * outcome is unknown. `run` calls this itself.
    */
   async initialize(timeoutMs: number, signal: AbortSignal): Promise<ProducerIdentity> {
-    await abandonable(this.#aborting, signal);
+    await untilAborted(this.#aborting, signal);
     return this.#id.begin(timeoutMs, signal);
   }
 
@@ -153,7 +154,7 @@ export class TransactionalProducer {
     this.#aborting = withDeadline(this.#context.ports.clock, abortMs, "aborting", undefined, (within) =>
       this.#id.abort(within),
     );
-    await abandonable(this.#aborting, signal).catch(() => {});
+    await untilAborted(this.#aborting, signal).catch(() => {});
     // A partition leader cannot tell a timeout from a successor; only the coordinator can.
     if (!hasCode(cause, "INVALID_PRODUCER_EPOCH")) return cause;
     return this.#id.fenced ?? abortedByCoordinatorError(this.#id.name, cause);

@@ -1,9 +1,8 @@
 // `varve.transaction`: gives each call a transactional producer, of its own id or from a pool.
 
 import { ClusterError, codecs, validateTransactionalId } from "@varve/model";
-import { anySignal, Semaphore } from "@varve/runtime";
+import { anySignal, Semaphore, untilAborted } from "@varve/runtime";
 import { withDefaults } from "../../base/options/options.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
 import { CoordinatorCalls, transactionCoordinators } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -96,7 +95,7 @@ export class Transactions {
   async close({ signal }: WaitOptions): Promise<void> {
     this.#isClosed = true;
     try {
-      while (this.#running.size > 0) await abandonable(Promise.allSettled(this.#running), signal);
+      while (this.#running.size > 0) await untilAborted(Promise.allSettled(this.#running), signal);
     } catch (reason) {
       this.#abandoned.abort(reason);
     }
@@ -117,7 +116,7 @@ export class Transactions {
     return named.mutex.run(async () => {
       if (takeOver) {
         // The old producer's abort could otherwise obtain a later epoch than its replacement.
-        await abandonable(named.producer.idle, plan.signal);
+        await untilAborted(named.producer.idle, plan.signal);
         this.#idle.delete(named.producer);
         named.producer.release();
         named.producer = new TransactionalProducer(this.#context, id);

@@ -1,12 +1,12 @@
 // The `tx` that applications get in `transaction` and `pipeline`, which also takes typed topics.
 
 import { ClusterError } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
 import { isThenable, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { Settled } from "../../base/errors/errors.ts";
 import type { Receipt } from "../../base/receipt.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { deliveryErrorOf } from "../producer/settlement.ts";
 import { OpenTransaction } from "../transaction/open-transaction.ts";
@@ -229,7 +229,7 @@ class CallSends {
     // The caller may reuse its buffers.
     const ready =
       records instanceof Promise
-        ? abandonable(records, this.#tx.signal)
+        ? untilAborted(records, this.#tx.signal)
         : Promise.resolve(Array.isArray(records) ? records.map(copyOf) : copyOf(records as ProducerRecord));
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     this.#pendingCount += 1;

@@ -1,6 +1,6 @@
 // The periodic work of a pipeline with state, which runs beside its transactions.
 
-import { type Offset, offsetZero, toFailure } from "@varve/model";
+import { getOrInsert, type Offset, offsetZero, toFailure } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
 import type { Member } from "../../log/group/member.ts";
@@ -93,8 +93,7 @@ async function trimRepartition(
   const due = member.partitions
     .filter(({ topic }) => topic === topics.repartition)
     .flatMap((owned) => {
-      const trimming = trimmed.get(owned) ?? { positions: [], start: 0 };
-      trimmed.set(owned, trimming);
+      const trimming = getOrInsert(trimmed, owned, () => ({ positions: [], start: 0 }));
       trimming.positions.push(owned.next ?? offsetZero);
       const before = trimming.positions.length > keptChecks ? trimming.positions.shift()! : offsetZero;
       return before > trimming.start ? { trimming, partition: owned.partition, before } : [];

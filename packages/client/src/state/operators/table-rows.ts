@@ -1,6 +1,7 @@
 // The rows of a join's table, and the earlier versions that a record from further back in time may still need.
 // The versions of a key are numbered in the order in which they ended, and each is due when it ended.
 
+import { bisect } from "@varve/model";
 import type { RecordJson } from "../../base/records/consumer-record.ts";
 import { dueOf, entryOf, jsonOf, never } from "../stores/entry.ts";
 import type { Arrival } from "../tasks/operator.ts";
@@ -50,13 +51,10 @@ export function rowAt(arrival: Arrival, key: string, timeMs: number): StoredRow 
   const { state } = arrival;
   const count = state.get(`n${key}`);
   if (count === undefined || dueOf(count) <= timeMs) return latestRow(arrival, key);
-  let [low, high] = [0, Number(jsonOf(count)) - 1];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const version = state.get(`v${middle} ${key}`);
-    if (version === undefined || dueOf(version) <= timeMs) low = middle + 1;
-    else high = middle;
-  }
+  const low = bisect(0, Number(jsonOf(count)) - 1, (at) => {
+    const version = state.get(`v${at} ${key}`);
+    return version === undefined || dueOf(version) <= timeMs;
+  });
   const version = state.get(`v${low} ${key}`);
   return version === undefined ? latestRow(arrival, key) : parseRow(state, version);
 }

@@ -1,6 +1,6 @@
 // `stateTable`: a live view of a pipeline's committed state, read from its changelog.
 
-import { toFailure } from "@varve/model";
+import { getOrInsert, hasCode, toFailure, tryParseJson } from "@varve/model";
 import { parseJsonExactly } from "@varve/record";
 import { isThenable } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
@@ -13,7 +13,6 @@ import type { Varve } from "../../facade/varve.ts";
 import type { Table } from "../../log/tables/contract.ts";
 import { type RowSource, type RowSourceHost, rowSourceOption } from "../../log/tables/row-source.ts";
 import { FailedRow } from "../../log/tables/rows.ts";
-import { hasCode } from "../../log/transaction/errors.ts";
 import { schemaProblem } from "../../log/typed/define-topic.ts";
 import { describeRejection, Rejection } from "../../log/typed/errors.ts";
 import { validateExactly } from "../../log/typed/exact-numbers.ts";
@@ -97,8 +96,7 @@ class ChangelogSource implements RowSource {
 
   apply(record: ConsumerRecord): void {
     if (record.partition !== (this.#options.partition ?? record.partition)) return;
-    const partition = this.#partitions.get(record.partition) ?? new ChangelogPartition();
-    this.#partitions.set(record.partition, partition);
+    const partition = getOrInsert(this.#partitions, record.partition, () => new ChangelogPartition());
     const key = record.keyText();
     if (key?.startsWith("k")) partition.pending.set(key.slice(1), record.value && record.text());
     else if (key === "h") this.#publish(partition.commit(this.#headerOf(record), this.#wallMs));
@@ -133,10 +131,7 @@ class ChangelogSource implements RowSource {
   }
 
   #headerOf(record: ConsumerRecord): TableHeader {
-    let header: TableHeader | undefined;
-    try {
-      header = JSON.parse(record.text()!);
-    } catch {}
+    const header = tryParseJson(record.text()!) as TableHeader | undefined;
     if (!header || !headerVersions.includes(header.version))
       throw new StateError(this.#id, "changelog", "its changelog has a format that this client does not know");
     if (keyedSignature.test(header.signature)) return header;

@@ -1,6 +1,6 @@
 // Turns a member's partitions into tasks, and restores their state.
 
-import { discardedStateNote, isSourceNote, partitionKey } from "@varve/model";
+import { discardedStateNote, getOrInsert, isSourceNote, partitionKey } from "@varve/model";
 import { anySignal, Semaphore } from "@varve/runtime";
 import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
 import type { Member } from "../../log/group/member.ts";
@@ -66,12 +66,7 @@ export class TaskSet {
   }
 
   queueOf(partition: OwnedPartition): InputQueue {
-    let queue = this.#queues.get(partition);
-    if (queue === undefined) {
-      queue = new InputQueue(partition, this.#options.member);
-      this.#queues.set(partition, queue);
-    }
-    return queue;
+    return getOrInsert(this.#queues, partition, () => new InputQueue(partition, this.#options.member));
   }
 
   /**

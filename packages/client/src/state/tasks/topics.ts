@@ -1,6 +1,6 @@
 // The topics of a pipeline with state: creates its own, and checks that they still fit its inputs.
 
-import { parseRestoreOrigins, parseStagedEpochs, type RestoreOrigin, validateTopicName } from "@varve/model";
+import { hasCode, parseRestoreOrigins, parseStagedEpochs, type RestoreOrigin, validateTopicName } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import { invalidConfig, rebuildAdvice, repartitionAdvice, StateError } from "../../base/errors/state-errors.ts";
 import { producerBounds } from "../../base/options/options.ts";
@@ -11,7 +11,6 @@ import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import { checkTableRetention } from "../../log/tables/check-retention.ts";
 import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
 import type { TopicSpec } from "../../log/topic-setup/topic-spec.ts";
-import { hasCode } from "../../log/transaction/errors.ts";
 import { topicName } from "../../log/typed/topic.ts";
 import type { Operator } from "./operator.ts";
 

@@ -15,7 +15,7 @@ import {
   type HostedTable,
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, failureOf, invariant } from "@varve/model";
+import { ClusterError, failureOf, getOrInsert, invariant } from "@varve/model";
 import {
   anySignal,
   type LimitUse,
@@ -192,8 +192,7 @@ export class CatalogShard {
   async poll({ table, prefix, after, mayWait }: Omit<CatalogPoll, "id">, signal: AbortSignal): Promise<CatalogUpdates> {
     checkCatalogQuery(table, { prefix });
     const stored = () => tableOf(this.#replicated.state, table);
-    const history = this.#histories.get(table) ?? new History(stored().revision);
-    this.#histories.set(table, history);
+    const history = getOrInsert(this.#histories, table, () => new History(stored().revision));
     if (after === undefined) return this.#replicated.read(() => ({ updates: [], revision: stored().revision }));
 
     let found = history.since(after, prefix);

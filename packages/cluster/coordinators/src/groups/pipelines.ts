@@ -3,7 +3,7 @@
 
 import type { PartitionRestore, PipelinePartition, PipelineStatus, StateFigures } from "@varve/api";
 import { pipelineTopicOf } from "@varve/metadata";
-import { notePrefix, parsePipelineTopic } from "@varve/model";
+import { notePrefix, parsePipelineTopic, tryParseJson } from "@varve/model";
 import { offsetsOf } from "./queries.ts";
 import type { Group } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
@@ -46,12 +46,9 @@ export function pipelineOf(
  */
 function parseFigures(metadata: string, changelogId: string): StateFigures | undefined {
   if (!metadata.startsWith(notePrefix)) return undefined;
-  let note: { readonly changelog?: unknown; readonly status?: Readonly<Record<string, unknown>> | null } | null;
-  try {
-    note = JSON.parse(metadata.slice(notePrefix.length));
-  } catch {
-    return undefined;
-  }
+  const note = tryParseJson(metadata.slice(notePrefix.length)) as
+    | { readonly changelog?: unknown; readonly status?: Readonly<Record<string, unknown>> | null }
+    | undefined;
   if (!note?.status || note.changelog !== changelogId) return undefined;
   const { streamTimeMs, lateRecords, entries, size, hasMisplacedKeys } = note.status;
   return {

@@ -225,15 +225,11 @@ function apply(group: Group, record: GroupRecord): void {
       group.pending = putCounted<PendingOffset>(group, others, key, offset, pendingBytes);
       break;
     }
-    case "repair":
-      group.repairs = putCounted(
-        group,
-        group.repairs,
-        offsetKey(record.topicName, record.partition),
-        record.value,
-        repairBytes,
-      );
+    case "repair": {
+      const key = offsetKey(record.topicName, record.partition);
+      group.repairs = putCounted(group, group.repairs, key, record.value, repairBytes);
       break;
+    }
     case "classic":
       group.heapBytes += classicBytes(record.value) - classicBytes(group.classic);
       group.classic = record.value;

@@ -1,7 +1,7 @@
 // Paces the catch-up reads that a leader sends to throttled replicas. One instance serves all of a
 // broker's replication streams, and has no timer while nothing is throttled.
 
-import type { NodeId } from "@varve/model";
+import { getOrInsert, type NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 /**
@@ -181,8 +181,7 @@ export class CopyThrottle {
     const known = this.#lanes.get(key);
     if (known !== undefined) return known;
     const nowMs = clock.monotonicMs();
-    const shared = this.#outgoing.get(outgoing) ?? new Pace(outgoing, nowMs);
-    this.#outgoing.set(outgoing, shared);
+    const shared = getOrInsert(this.#outgoing, outgoing, () => new Pace(outgoing, nowMs));
     const lane: Lane = {
       follower,
       paces: [shared, new Pace(incoming, nowMs)],

@@ -1,6 +1,6 @@
 // A map keyed by partition. Lookups run for every batch, so they avoid building a string key.
 
-import type { PartitionId, TopicId } from "@varve/model";
+import { getOrInsert, type PartitionId, type TopicId } from "@varve/model";
 
 export class PartitionMap<Value> {
   readonly #topics = new Map<TopicId, Map<number, Value>>();
@@ -15,11 +15,7 @@ export class PartitionMap<Value> {
   }
 
   set({ topicId, partition }: PartitionId, value: Value): void {
-    let topic = this.#topics.get(topicId);
-    if (topic === undefined) {
-      topic = new Map();
-      this.#topics.set(topicId, topic);
-    }
+    const topic = getOrInsert(this.#topics, topicId, () => new Map());
     if (!topic.has(partition)) this.#size += 1;
     topic.set(partition, value);
   }

@@ -2,6 +2,7 @@
 
 import type { DeliveryEnd } from "@varve/gateway";
 import type { Delivery, ExchangeError, HostSession } from "@varve/gateway-exchanges";
+import { bisect } from "@varve/model";
 import { preconditionFailed } from "./errors.ts";
 
 /** Counts the unacked deliveries of one consumer, for its prefetch limit. */
@@ -116,12 +117,7 @@ export class Deliveries {
    */
   #indexOf(tag: number): number {
     const entries = this.#entries;
-    let low = this.#head;
-    for (let high = entries.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (entries[middle]!.tag < tag) low = middle + 1;
-      else high = middle;
-    }
+    const low = bisect(this.#head, entries.length, (at) => entries[at]!.tag < tag);
     if (entries[low]?.tag !== tag || entries[low]!.isAcknowledged)
       throw preconditionFailed(`unknown delivery tag ${tag}`);
     return low;

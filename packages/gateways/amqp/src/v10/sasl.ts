@@ -1,8 +1,7 @@
 // The SASL layer (AMQP 1.0, 5.3): PLAIN (RFC 4616), ANONYMOUS and EXTERNAL.
 
 import { type Connection, type Credentials, passwordOrToken } from "@varve/listener";
-import { ClusterError } from "@varve/model";
-import { textOf } from "./codec/decoder.ts";
+import { ClusterError, exactTextOf } from "@varve/model";
 import { codes } from "./codec/descriptors.ts";
 import { symbols, typed } from "./codec/encoder.ts";
 import { encodeFrame } from "./codec/frames.ts";
@@ -28,7 +27,7 @@ export function credentialsOf(mechanism: string, response: Uint8Array | undefine
   if (mechanism === "ANONYMOUS" || mechanism === "EXTERNAL") return { kind: "none" };
   if (mechanism !== "PLAIN")
     throw new ClusterError("SASL_AUTHENTICATION_FAILED", "the SASL mechanism must be PLAIN, ANONYMOUS or EXTERNAL");
-  const [, user, password, extra] = (response && textOf(response))?.split("\0") ?? [];
+  const [, user, password, extra] = (response && exactTextOf(response))?.split("\0") ?? [];
   if (user === undefined || password === undefined || extra !== undefined)
     throw new ClusterError("SASL_AUTHENTICATION_FAILED", "the SASL PLAIN response is malformed");
   return passwordOrToken(user, password);

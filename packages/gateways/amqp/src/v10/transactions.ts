@@ -2,8 +2,9 @@
 
 import type { AcknowledgeType } from "@varve/gateway";
 import type { Delivery, HeaderValue, Message, Sender } from "@varve/gateway-exchanges";
+import { readUint32 } from "@varve/model";
 import { transactionBytesMax } from "../limits.ts";
-import { readUint32, writeUint32 } from "./codec/encoder.ts";
+import { writeUint32 } from "./codec/encoder.ts";
 import { AmqpError, amqpErrorOf, hasKind } from "./errors.ts";
 import { transactionsMax } from "./limits.ts";
 

@@ -2,11 +2,12 @@
 
 import { FairPool } from "@varve/gateway";
 import type { Message, Subscriber } from "@varve/gateway-exchanges";
+import { joinBytes } from "@varve/model";
 import rhea from "rhea";
 import { describe, expect, test } from "vitest";
 import { Decoder } from "../../src/v10/codec/decoder.ts";
 import { codes } from "../../src/v10/codec/descriptors.ts";
-import { composite, concat, type Field } from "../../src/v10/codec/encoder.ts";
+import { composite, type Field } from "../../src/v10/codec/encoder.ts";
 import { encodeFrame, readFrame } from "../../src/v10/codec/frames.ts";
 import { AmqpError } from "../../src/v10/errors.ts";
 import { toMessage } from "../../src/v10/mapping/incoming.ts";
@@ -220,7 +221,7 @@ describe("for AMQP 1.0 consumers", () => {
 
 describe("a session with 10,000 bytes of memory", () => {
   function frameOf(code: number, fields: Field[], payload: Uint8Array = new Uint8Array()) {
-    const bytes = concat([encodeFrame(0, code, fields, payload.length), payload]);
+    const bytes = joinBytes([encodeFrame(0, code, fields, payload.length), payload]);
     return readFrame(bytes, 0, bytes.length)!;
   }
 

@@ -1,6 +1,6 @@
 // Shares a node-wide limit between callers, so that none of them can use it up.
 
-import { anonymousUser, ClusterError, type Failure } from "@varve/model";
+import { addCount, anonymousUser, ClusterError, type Failure } from "@varve/model";
 import { Allowance, type Holder, isLargeShare, type LimitUse, type MemoryGate, type StateMemory } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
@@ -123,12 +123,12 @@ export class FairPool {
     if (this.#gate !== undefined) this.#requireMemory(this.#gate, holder, amount);
     this.#units.held += amount;
     this.#peak = Math.max(this.#peak, this.total);
-    add(this.#held, holder, amount);
+    addCount(this.#held, holder, amount);
   }
 
   release(holder: string, amount: number): void {
     this.#units.held -= amount;
-    add(this.#held, holder, -amount);
+    addCount(this.#held, holder, -amount);
   }
 
   /**
@@ -151,12 +151,12 @@ export class FairPool {
     else if (!users.has(holder)) {
       // Joining is free, but the holder would keep the unit after the others have left.
       if (this.#heldBy(holder) >= this.#units.max) throw this.#errorFor(holder);
-      add(this.#held, holder, 1);
+      addCount(this.#held, holder, 1);
     }
     this.#shared.set(key, users.set(holder, (users.get(holder) ?? 0) + 1));
     return once(() => {
-      if (add(users, holder, -1) > 0) return;
-      add(this.#held, holder, -1);
+      if (addCount(users, holder, -1) > 0) return;
+      addCount(this.#held, holder, -1);
       if (users.size > 0) return;
       this.#shared.delete(key);
       this.#units.held -= 1;
@@ -173,17 +173,6 @@ export class FairPool {
     const message = `${holder} has used up its share of this node's ${this.#what}, with ${usage}`;
     return new PoolError(message, "Retry with fewer or smaller requests at a time, or spread them over more nodes.");
   }
-}
-
-/**
- * Adds to a count in a map, and removes an entry that falls to zero.
- * @returns the new count.
- */
-function add(counts: Map<string, number>, key: string, amount: number): number {
-  const count = (counts.get(key) ?? 0) + amount;
-  if (count === 0) counts.delete(key);
-  else counts.set(key, count);
-  return count;
 }
 
 function once(release: () => void): Disposable {

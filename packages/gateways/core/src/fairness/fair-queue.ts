@@ -1,5 +1,7 @@
 // A queue that serves users round-robin, so that one with many items does not delay the others.
 
+import { getOrInsert } from "@varve/model";
+
 /**
  * A queue that serves its holders (users or addresses) in turn, and each holder's items in their order of arrival.
  * An item is queued at most once.
@@ -10,11 +12,7 @@ export class FairQueue<Item> {
   readonly #lanes = new Map<string, Set<Item>>();
 
   add(holder: string, item: Item): void {
-    let lane = this.#lanes.get(holder);
-    if (lane === undefined) {
-      lane = new Set();
-      this.#lanes.set(holder, lane);
-    }
+    const lane = getOrInsert(this.#lanes, holder, () => new Set());
     if (!lane.has(item)) this.size += 1;
     lane.add(item);
   }

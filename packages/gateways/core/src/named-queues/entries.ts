@@ -1,9 +1,8 @@
 // Looks up, creates, changes and deletes one registry's named queues or topics (its entries) for callers.
 
 import type { CatalogApi, CatalogQuery, CatalogTable } from "@varve/api";
-import { ClusterError, parseQueueConfig } from "@varve/model";
+import { ClusterError, hasCode, parseQueueConfig } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
-import { hasCode } from "../error-codes.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
 import { claimTopic, requireClaim, topicClaimKey } from "../topic-names.ts";
 import { hasAccess, requireAccess, requireCopy, requireCreation } from "./access.ts";

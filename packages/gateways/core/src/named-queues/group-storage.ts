@@ -1,7 +1,6 @@
 // The settings of an entry's share group, and which existing groups an entry may take over.
 
-import { ClusterError } from "@varve/model";
-import { hasCode } from "../error-codes.ts";
+import { ClusterError, hasCode } from "@varve/model";
 import type { GroupSpec } from "../queues/storage/queue-groups.ts";
 import { type NamedHost, ownerOf, pinOf } from "./host.ts";
 import { namedLocksMax } from "./limits.ts";

@@ -2,9 +2,8 @@
 
 import type { JobAction } from "@varve/api";
 import type { JobLocation, TakenJob } from "@varve/client";
-import { ClusterError } from "@varve/model";
+import { ClusterError, hasCode } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
-import { hasCode } from "../error-codes.ts";
 import { shuttingDown } from "../node-client.ts";
 import { type Poll, PullQueue } from "../queues/pull-queue.ts";
 import { hasAccess, requireAccess } from "./access.ts";

@@ -4,9 +4,8 @@
 // nodes may finish one entry at once, and each node finishes those that it sees stall.
 
 import type { CatalogApi, CatalogTable } from "@varve/api";
-import { failureOf } from "@varve/model";
+import { failureOf, hasCode } from "@varve/model";
 import { withJitter } from "@varve/runtime";
-import { hasCode } from "../error-codes.ts";
 import { Cleaner } from "../queues/storage/cleaner.ts";
 import { ignoreInUse } from "../queues/storage/queue-groups.ts";
 import type { Row } from "./contract.ts";

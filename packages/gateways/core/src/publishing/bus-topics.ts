@@ -2,7 +2,7 @@
 
 import type { Outcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId, type TopicSpec } from "@varve/client";
-import { type Failure, zeromqRepliesTopic } from "@varve/model";
+import { type Failure, getOrInsert, zeromqRepliesTopic } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import type { NodeClient } from "../node-client.ts";
@@ -66,12 +66,7 @@ export class BusTopics {
     const { node, topicOf } = this.#options;
     const known = node.connected && topicOf(name);
     if (known !== undefined) return Promise.resolve(known);
-    let pending = this.#pending.get(name);
-    if (pending === undefined) {
-      pending = this.#ensure(name, config).finally(() => this.#pending.delete(name));
-      this.#pending.set(name, pending);
-    }
-    return pending;
+    return getOrInsert(this.#pending, name, () => this.#ensure(name, config).finally(() => this.#pending.delete(name)));
   }
 
   /**

@@ -5,9 +5,9 @@
 // The caller stores the ticket before the first write, and every repeat uses it.
 
 import type { TopicId } from "@varve/client";
-import { bytesOfSubject, ClusterError, type ErrorCode, type Failure } from "@varve/model";
+import { bytesOfSubject, ClusterError, type ErrorCode, type Failure, getOrInsert } from "@varve/model";
 import { BatchBuilder, partitionForKey, RecordRules, sequencePlus } from "@varve/record";
-import { exactBackoff, retry, sleep } from "@varve/runtime";
+import { exactBackoff, retry, Semaphore, sleep } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import type { Routes } from "../bus/routes.ts";
 import type { ClusterView } from "../cluster-view.ts";
@@ -68,8 +68,7 @@ interface Lane {
 
 interface Lanes {
   readonly idle: Lane[];
-  busy: number;
-  readonly waiting: Set<() => void>;
+  readonly permits: Semaphore;
 }
 
 /**
@@ -148,20 +147,17 @@ export class OnceWriter {
   async #writeNew({ topicId, partitionCount: placedUnder }: KnownTopic, draft: Draft, { store, signal }: OnceOptions) {
     const { ports, cluster } = this.#options;
     const partition = partitionForKey(draft.key, placedUnder);
-    const key = `${topicId}-${partition}`;
-    const lanes = this.#lanes.get(key) ?? { idle: [], busy: 0, waiting: new Set() };
-    this.#lanes.set(key, lanes);
-    await enter(lanes, signal);
-    try {
-      const lane = lanes.idle.pop() ?? { producerId: await cluster.appender.producerId(signal), sequence: 0 };
-      const ticket = { topicId, partition, placedUnder, ...lane, timestamp: ports.clock.wallMs() };
-      await store(ticket);
-      const failure = await this.#append(ticket, draft, false, signal);
-      if (failure === undefined) lanes.idle.push({ ...lane, sequence: sequencePlus(lane.sequence, 1) });
-      return failure;
-    } finally {
-      leave(lanes);
-    }
+    const lanes = getOrInsert(this.#lanes, `${topicId}-${partition}`, () => ({
+      idle: [],
+      permits: new Semaphore(lanesMax),
+    }));
+    using _ = await lanes.permits.acquire(signal);
+    const lane = lanes.idle.pop() ?? { producerId: await cluster.appender.producerId(signal), sequence: 0 };
+    const ticket = { topicId, partition, placedUnder, ...lane, timestamp: ports.clock.wallMs() };
+    await store(ticket);
+    const failure = await this.#append(ticket, draft, false, signal);
+    if (failure === undefined) lanes.idle.push({ ...lane, sequence: sequencePlus(lane.sequence, 1) });
+    return failure;
   }
 
   /**
@@ -196,29 +192,4 @@ export class OnceWriter {
 
 function cannotStore(topic: string, { code, message }: Failure): Failure {
   return { code, message: `topic ${topic} cannot store the message: ${message}` };
-}
-
-async function enter(lanes: Lanes, signal: AbortSignal): Promise<void> {
-  signal.throwIfAborted();
-  if (lanes.busy < lanesMax) {
-    lanes.busy += 1;
-    return;
-  }
-  return new Promise((resolve, reject) => {
-    const end = () => {
-      lanes.waiting.delete(end);
-      signal.removeEventListener("abort", end);
-      if (signal.aborted) reject(signal.reason);
-      else resolve();
-    };
-    lanes.waiting.add(end);
-    signal.addEventListener("abort", end);
-  });
-}
-
-/** Ends one exactly-once write to a partition, so that the oldest waiting write can start. */
-function leave(lanes: Lanes): void {
-  const [next] = lanes.waiting;
-  if (next === undefined) lanes.busy -= 1;
-  else next();
 }

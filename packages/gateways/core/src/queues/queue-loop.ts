@@ -1,9 +1,8 @@
 // Distributes the jobs of one share group round-robin among a node's consumers, and keeps the group open for
 // them.
 
-import { ClusterError, uuidToText } from "@varve/model";
+import { ClusterError, hasCode, uuidToText } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
-import { hasCode } from "../error-codes.ts";
 import type { GatewayPorts } from "../options.ts";
 import type { ReceivedJob } from "./held-job.ts";
 import type { HeldJobs } from "./held-jobs.ts";

@@ -1,7 +1,7 @@
 // Scans offset ranges of a topic for the records that pass a filter, within a budget.
 
 import type { ConsumerRecord, DecodedRecord, Varve } from "@varve/client";
-import { decodedSize } from "@varve/client/tooling";
+import { decodedSize, recordSize } from "@varve/client/tooling";
 import { ClusterError, isInTimeRange, type TimeRange } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
 import { type Clock, TimeSlicer } from "@varve/runtime";
@@ -43,11 +43,8 @@ const fetchBytesMax = 1_048_576;
  */
 const lateBatchMs = 250;
 
-export function sizeOf({ key, value, headers, decoded }: ReadRecord): number {
-  let bytes = recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0);
-  if (decoded !== undefined) bytes += decodedSize(decoded);
-  for (const header of headers) bytes += recordOverheadBytes + header.key.length + (header.value?.length ?? 0);
-  return bytes;
+export function sizeOf(record: ReadRecord): number {
+  return recordSize(record, recordOverheadBytes) + (record.decoded === undefined ? 0 : decodedSize(record.decoded));
 }
 
 export class Scanner {

@@ -1,6 +1,6 @@
 // Lists and closes the AMQP connections of all nodes. Without an ACL on the cluster, a user reaches only its own.
 
-import type { BusCaller } from "@varve/gateway";
+import { type BusCaller, callJson } from "@varve/gateway";
 import { clusterResource, type NodeId } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import {
@@ -13,7 +13,6 @@ import {
   type ListedConsumer,
 } from "../session/directory.ts";
 import type { Model } from "../topology/model.ts";
-import { callJson } from "../topology/node-calls.ts";
 import { audited } from "./audit.ts";
 
 const callMsMax = 3_000;

@@ -1,5 +1,6 @@
 // Converts between argument tables and the JSON objects of the Exchanges service.
 
+import { parseJsonObject } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { declarationBytesMax } from "../limits.ts";
 import type { HeaderTable, HeaderValue } from "../message/message.ts";
@@ -28,18 +29,13 @@ export function parsePolicy(json: string): Policy | undefined {
  * string.
  */
 export function argumentsJson(table: HeaderTable): string {
-  return JSON.stringify(plainOf({ kind: "table", entries: table }));
+  return JSON.stringify(plainValueOf({ kind: "table", entries: table }, Array.from));
 }
 
 function parseObject(json: string): object {
   if (json.length > declarationBytesMax) throw invalid(`a declaration may have at most ${declarationBytesMax} bytes`);
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(json || "{}");
-  } catch {
-    // Rejected below.
-  }
-  if (typeof parsed === "object" && parsed !== null && !Array.isArray(parsed)) return parsed;
+  const parsed = parseJsonObject(json || "{}");
+  if (parsed !== undefined) return parsed;
   throw invalid("arguments must be a JSON object");
 }
 
@@ -55,13 +51,14 @@ function headerValueOf(value: unknown, depth: number): HeaderValue {
   return { kind: "table", entries: tableOf(value, depth + 1) };
 }
 
-function plainOf(value: HeaderValue): unknown {
+/** Converts a header's value to one that JSON can hold. */
+export function plainValueOf(value: HeaderValue, ofBytes: (bytes: Uint8Array) => unknown): unknown {
   if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
   if (typeof value !== "object" || value === null) return value;
-  if (value instanceof Uint8Array) return Array.from(value);
+  if (value instanceof Uint8Array) return ofBytes(value);
   if (value.kind === "timestamp") return value.ms;
-  if (value.kind === "list") return value.items.map(plainOf);
-  return Object.fromEntries(value.entries.map(([name, item]) => [name, plainOf(item)]));
+  if (value.kind === "list") return value.items.map((item) => plainValueOf(item, ofBytes));
+  return Object.fromEntries(value.entries.map(([name, item]) => [name, plainValueOf(item, ofBytes)]));
 }
 
 function invalid(problem: string): ExchangeError {

@@ -1,10 +1,10 @@
 // Counts the messages of any queue from any node. Only its owner's node knows those of an exclusive one.
 
+import { callJson, serveJson } from "@varve/gateway";
 import type { Claims } from "../session/claims.ts";
 import type { QueueFigures, QueueStore } from "../stores/contract.ts";
 import type { QueueEntry } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
-import { callJson, serveJson } from "../topology/node-calls.ts";
 
 const service = "amqp.exclusive-figures";
 

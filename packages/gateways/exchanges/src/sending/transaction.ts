@@ -1,8 +1,8 @@
 // Stores the copies of a commit in one short transaction.
 
 import { CommitUnknownError, type Receipt, type Varve } from "@varve/client";
-import { type DirectRecord, type Gateway, hasCode, producedBytes } from "@varve/gateway";
-import { ClusterError, failureOf } from "@varve/model";
+import { type DirectRecord, type Gateway, producedBytes } from "@varve/gateway";
+import { ClusterError, failureOf, hasCode } from "@varve/model";
 import { sleep, TimeSlicer, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import { ExchangeError } from "../errors.ts";

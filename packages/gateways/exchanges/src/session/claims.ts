@@ -2,6 +2,7 @@
 // which shows those consumers to the other nodes.
 
 import type { CatalogOwner } from "@varve/api";
+import { getOrInsert } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import type { Queue } from "../topology/contract.ts";
 import { type ClaimEntry, type Entry, keys, type QueueEntry } from "../topology/entries.ts";
@@ -144,9 +145,7 @@ export class Claims {
   }
 
   #localOf(id: string): QueueConsumers {
-    const local = this.#local.get(id) ?? new QueueConsumers();
-    this.#local.set(id, local);
-    return local;
+    return getOrInsert(this.#local, id, () => new QueueConsumers());
   }
 
   #forgetIfIdle(id: string, { members, browsers, running }: QueueConsumers): void {

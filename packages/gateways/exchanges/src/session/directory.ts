@@ -1,11 +1,10 @@
 // The AMQP connections of this node, which the management API of any node lists and closes.
 
-import type { BusCaller, Gateway } from "@varve/gateway";
+import { type BusCaller, type Gateway, serveJson } from "@varve/gateway";
 import type { NodeId } from "@varve/model";
 import { argumentsJson } from "../admin/json-arguments.ts";
 import type { ClientConnection, ConsumerDetails } from "../contract.ts";
 import { nodeNameOf } from "../rabbitmq.ts";
-import { serveJson } from "../topology/node-calls.ts";
 
 export const connectionsService = "amqp.connections";
 export const consumersService = "amqp.consumers";

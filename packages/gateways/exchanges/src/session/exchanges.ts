@@ -1,6 +1,7 @@
 // Joins the declarations, the stores and the senders of one node.
 
 import type { BusCaller, Gateway, ProtocolContext } from "@varve/gateway";
+import { getOrInsert } from "@varve/model";
 import { anySignal, untilAborted } from "@varve/runtime";
 import { serveExclusiveFigures } from "../admin/queue-figures.ts";
 import type { Exchanges, HostSession, SessionOptions } from "../contract.ts";
@@ -25,9 +26,7 @@ const nodes = new WeakMap<Gateway, Exchanges>();
  * dead letters.
  */
 export function exchangesOf(context: ProtocolContext): Exchanges {
-  const exchanges = nodes.get(context.gateway) ?? new NodeExchanges(context);
-  nodes.set(context.gateway, exchanges);
-  return exchanges;
+  return getOrInsert(nodes, context.gateway, () => new NodeExchanges(context));
 }
 
 class NodeExchanges implements Exchanges {

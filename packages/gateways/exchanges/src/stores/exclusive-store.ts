@@ -2,7 +2,7 @@
 // node tracks the rest in memory, since the queues end with their connection.
 
 import type { BusCaller, ProtocolContext, SharedRecord } from "@varve/gateway";
-import { failureOf } from "@varve/model";
+import { failureOf, getOrInsert } from "@varve/model";
 import { ThrottledLogger, untilAborted } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -66,12 +66,7 @@ export class ExclusiveStore implements TemporaryStore {
       positions: 0,
       isDraining: () => gateway.queueNode.isDraining,
       messageOf(shared, queue) {
-        let message = decoded.get(shared);
-        if (message === undefined) {
-          message = topology.messageOf(shared.record, queue.name);
-          decoded.set(shared, message);
-        }
-        return message;
+        return getOrInsert(decoded, shared, () => topology.messageOf(shared.record, queue.name));
       },
       schedule: (task) => gateway.subscriptions.feeds.scheduler.schedule("(exclusive queues)", task),
       caughtUp: async () => {

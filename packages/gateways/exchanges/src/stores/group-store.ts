@@ -7,13 +7,12 @@ import {
   consumedBytes,
   type Gateway,
   type GroupSpec,
-  hasCode,
   type ProtocolContext,
   QueueLoop,
   Suspects,
   takeOne,
 } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { ClusterError, hasCode } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";

@@ -1,5 +1,6 @@
 // The decoded entries and their indexes. Entries may arrive in any order, and may name one that is gone.
 
+import { getOrInsert } from "@varve/model";
 import {
   type BindingEntry,
   type ClaimEntry,
@@ -202,13 +203,11 @@ export class Declarations {
     if (entry.kind === "claim") addTo(this.#claims, entry.queueId, entry);
     else if (entry.kind === "policy") addTo(this.#policies, entry.virtualHost, entry);
     else if (entry.kind === "binding") {
-      const index = this.#bySource.get(entry.sourceId) ?? new BindingIndex(entry.routing);
-      this.#bySource.set(entry.sourceId, index);
+      const index = getOrInsert(this.#bySource, entry.sourceId, () => new BindingIndex(entry.routing));
       index.add(entry);
       addTo(this.#byDestination, entry.destinationId, entry);
     } else if (entry.kind === "exchange" || (entry.kind === "queue" && !entry.isCreating)) {
-      const host = this.#hosts.get(entry.virtualHost) ?? { exchanges: new Map(), queues: new Map() };
-      this.#hosts.set(entry.virtualHost, host);
+      const host = getOrInsert(this.#hosts, entry.virtualHost, () => ({ exchanges: new Map(), queues: new Map() }));
       this.#byId.set(entry.id, entry);
       if (entry.kind === "exchange") return void host.exchanges.set(entry.name, entry);
       host.queues.set(entry.name, entry);

@@ -3,6 +3,7 @@
 import { type CatalogOwner, exchangesTable } from "@varve/api";
 import type { ConsumerRecord } from "@varve/client";
 import type { BusCaller, Gateway, ProtocolContext, QueueTopics } from "@varve/gateway";
+import { getOrInsert } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 import type { Message } from "../message/message.ts";
@@ -32,9 +33,7 @@ const models = new WeakMap<Gateway, Model>();
  * the node shuts down.
  */
 export function modelOf(context: ProtocolContext): Model {
-  const model = models.get(context.gateway) ?? new Model(context);
-  models.set(context.gateway, model);
-  return model;
+  return getOrInsert(models, context.gateway, () => new Model(context));
 }
 
 export class Model implements Topology {

@@ -1,6 +1,6 @@
 // Finds the policy of a queue or an exchange, and stores its effect in the entry.
 
-import { type AmqpPolicy, matchingPolicies, policyArguments } from "@varve/model";
+import { type AmqpPolicy, getOrInsert, matchingPolicies, policyArguments } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
 import { argumentsJson } from "../admin/json-arguments.ts";
 import type { ExchangeSpec, QueueSpec } from "../contract.ts";
@@ -24,9 +24,7 @@ import type { Policy } from "./values.ts";
 const compiled = new WeakMap<PolicyEntry, AmqpPolicy>();
 
 function compile(entry: PolicyEntry): AmqpPolicy {
-  const policy = compiled.get(entry) ?? { ...entry, isOperator: false, pattern: compilePattern(entry.pattern) };
-  compiled.set(entry, policy);
-  return policy;
+  return getOrInsert(compiled, entry, () => ({ ...entry, isOperator: false, pattern: compilePattern(entry.pattern) }));
 }
 
 function matchesName(policy: PolicyEntry, name: string): boolean {

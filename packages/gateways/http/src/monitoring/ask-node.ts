@@ -1,7 +1,7 @@
 // Asks a node for figures that a page can do without.
 
 import { ClusterError } from "@varve/model";
-import { anySignal } from "@varve/runtime";
+import { untilAborted } from "@varve/runtime";
 import { withinDeadline } from "../deadline.ts";
 import { nodeResponseMs } from "./limits.ts";
 
@@ -11,13 +11,8 @@ export function askNode<Result>(
   call: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result | undefined> {
   // This node's own call ignores its signal while the disk stalls.
-  const untilAborted = (within: AbortSignal) =>
-    new Promise<Result>((resolve, reject) => {
-      within.addEventListener("abort", () => reject(within.reason));
-      call(within).then(resolve, reject);
-    });
-  // A derived signal keeps one listener per node off the caller's.
-  return withinDeadline(nodeResponseMs, "asking a node", anySignal([signal]), untilAborted).catch((error) => {
+  const work = (within: AbortSignal) => untilAborted(call(within), within);
+  return withinDeadline(nodeResponseMs, "asking a node", signal, work).catch((error) => {
     if (error instanceof ClusterError) return undefined;
     throw error;
   });

@@ -72,19 +72,10 @@ export function seekRoute(app: App, { gateway }: AppContext): void {
     const { topics, skipUnread, dryRun } = body;
     const plan = await groups.planSeek(params.group, to, { topics, partitions: body.partitions, skipUnread, signal });
     if (!dryRun) await groups.applySeek(plan, { signal });
-    const partitions = plan.partitions.map(
-      ({ topic, partition, start, end, committed = null, requested, offset, rereads, skips }) => ({
-        topic,
-        partition,
-        startOffset: start,
-        endOffset: end,
-        committed,
-        requested,
-        offset,
-        rereads,
-        skips,
-      }),
-    );
+    const partitions = plan.partitions.map((move) => {
+      const { topic, partition, start, end, committed = null, requested, offset, rereads, skips } = move;
+      return { topic, partition, startOffset: start, endOffset: end, committed, requested, offset, rereads, skips };
+    });
     const { groupId, isNewGroup, memberCount, warnings } = plan;
     return { groupId, isNewGroup, memberCount, applied: !dryRun, partitions, warnings };
   });

@@ -1,6 +1,6 @@
 // Encodes the packets that a server sends. Callers give the codes of MQTT 5, whatever the version.
 
-import { ByteWriter, type Subject } from "@varve/model";
+import { ByteWriter, type Subject, writeUnsignedVarint } from "@varve/model";
 import { returnCodeOf } from "../errors.ts";
 import { type AckType, type Properties, type ProtocolVersion, packetTypes, type Qos } from "./packets.ts";
 import { encodePropertyList, noProperties } from "./properties.ts";
@@ -113,13 +113,13 @@ export function encodePublish(
   const length = 2 + topic.length + (qos > 0 ? 2 : 0) + propertiesLength + payload.length;
   const bytes = new Uint8Array(1 + varintLength(length) + length);
   bytes[0] = (packetTypes.publish << 4) | (qos << 1) | (retain ? 1 : 0);
-  let at = writeVarint(bytes, 1, length);
+  let at = writeUnsignedVarint(bytes, 1, length);
   bytes[at++] = topic.length >> 8;
   bytes[at++] = topic.length;
   for (let index = 0; index < topic.length; index += 1) bytes[at++] = topic.charCodeAt(index);
   if (qos > 0) at += 2;
   if (propertyLists !== undefined) {
-    at = writeVarint(bytes, at, listsLength);
+    at = writeUnsignedVarint(bytes, at, listsLength);
     for (const list of propertyLists) {
       bytes.set(list, at);
       at += list.length;
@@ -141,16 +141,4 @@ export function setPacketId(publish: Uint8Array, packetId: number, dup: boolean)
 
 function varintLength(value: number): number {
   return value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4;
-}
-
-/**
- * Writes a variable byte integer.
- * @returns the position after it.
- */
-function writeVarint(bytes: Uint8Array, start: number, value: number): number {
-  let at = start;
-  let rest = value;
-  for (; rest > 0x7f; rest >>>= 7) bytes[at++] = rest | 0x80;
-  bytes[at] = rest;
-  return at + 1;
 }

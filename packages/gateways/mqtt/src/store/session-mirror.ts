@@ -2,7 +2,7 @@
 
 import type { CatalogApi, CatalogEntry, CatalogTable, CatalogUpdate } from "@varve/api";
 import { type GatewayPorts, type TableCopy, TableFollower } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { addCount, ClusterError } from "@varve/model";
 import type { LimitUse } from "@varve/runtime";
 import { sessionOverheadBytes, sessionReserveShare } from "../limits.ts";
 import { sessionTable, userOfKey } from "./stored-session.ts";
@@ -154,10 +154,7 @@ export class SessionMirror {
   }
 
   #count(key: string, change: number): void {
-    const user = userOfKey(key);
-    const held = (this.#bytesByUser.get(user) ?? 0) + change;
-    if (held === 0) this.#bytesByUser.delete(user);
-    else this.#bytesByUser.set(user, held);
+    addCount(this.#bytesByUser, userOfKey(key), change);
     this.#bytes += change;
   }
 }

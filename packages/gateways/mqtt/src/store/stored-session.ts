@@ -2,7 +2,7 @@
 
 import { type CatalogEntry, type CatalogTable, catalogKeySeparator } from "@varve/api";
 import type { BusCursor, RecordPosition, WriteTicket } from "@varve/gateway";
-import { ClusterError, type Subject } from "@varve/model";
+import { ClusterError, hashText, type Subject } from "@varve/model";
 import type { Principal } from "@varve/security";
 import type { Qos } from "../codec/index.ts";
 
@@ -133,9 +133,7 @@ export function sessionKey(user: string, clientId: string): string {
 
 /** Hashes text to 16 bits: the upper half of its FNV-1a hash. */
 export function hashOf(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
-  return hash >>> 16;
+  return hashText(text) >>> 16;
 }
 
 export function userOfKey(key: string): string {

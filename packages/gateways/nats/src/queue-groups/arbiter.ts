@@ -3,11 +3,11 @@
 // what it has ruled on before. All proposals leave an arbiter that no node skips with the same views, so
 // the nodes agree as long as one arbiter stays up. Design: docs/decisions/0041-subject-bus.md.
 
-import type { Gateway } from "@varve/gateway";
+import { type Gateway, serveJson } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { arbiterBackoffMs, arbiterBytesMax, arbiterCallBytes, arbiterCallMs, arbitersMax } from "../limits.ts";
-import { callNode, serveJson } from "./calls.ts";
+import { callNode } from "./calls.ts";
 import { type Proposal, type Ruling, Rulings, rulingBytes } from "./rulings.ts";
 import type { View } from "./view.ts";
 import { forgottenView, ViewNames } from "./view-names.ts";
@@ -63,7 +63,7 @@ export class Arbiter {
       shed: () => this.#rulings.forgetIdle(gateway.ports.clock.monotonicMs()),
     });
     this.#names = new ViewNames(gateway);
-    this.#serving = serveJson(gateway, ruleService, (request: RuleRequest) => this.#rule(request));
+    this.#serving = serveJson(gateway.links, ruleService, (request: RuleRequest) => this.#rule(request));
   }
 
   /** Gets the agreed membership of queue groups for ranges of offsets. Never rejects. */

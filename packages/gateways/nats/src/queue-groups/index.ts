@@ -1,13 +1,20 @@
 // A node's queue groups. Each record goes to exactly one member of a group, on whichever node; no choice is
 // stored, so records from any producer or a replay are treated alike. Design: docs/decisions/0041-subject-bus.md.
 
-import { type BusCursor, catchUp, type Gateway, type InterestTable, type RecordPosition } from "@varve/gateway";
-import { failureOf, type NodeId } from "@varve/model";
+import {
+  type BusCursor,
+  catchUp,
+  type Gateway,
+  type InterestTable,
+  type RecordPosition,
+  serveJson,
+} from "@varve/gateway";
+import { failureOf, getOrInsert, type NodeId } from "@varve/model";
 import { turn } from "@varve/runtime";
 import { allPermissions, gatewayNodePrincipal, type RateQuota } from "@varve/security";
 import { arbiterGraceMs, leavingBatchMax, offerCallMs } from "../limits.ts";
 import { Arbiter } from "./arbiter.ts";
-import { callNode, serveJson } from "./calls.ts";
+import { callNode } from "./calls.ts";
 import { Dealer } from "./dealer.ts";
 import { type GroupHost, type Member, QueueGroup } from "./group.ts";
 import { viewOf } from "./view.ts";
@@ -61,7 +68,7 @@ export class QueueGroups {
         return size > 0 ? [{ name: `${size} NATS queue groups`, amount: size * groupBytes }] : [];
       },
     });
-    this.#serving = serveJson(gateway, offerService, (offer: Offer, signal) => this.#takeOffer(offer, signal));
+    this.#serving = serveJson(gateway.links, offerService, (offer: Offer, signal) => this.#takeOffer(offer, signal));
   }
 
   /**
@@ -69,8 +76,7 @@ export class QueueGroups {
    * @param start from `bus.locate`.
    */
   join(queue: string, member: Member, start: BusCursor): Promise<void> {
-    const group = this.#groups.get(queue) ?? new QueueGroup(this.#host, queue);
-    this.#groups.set(queue, group);
+    const group = getOrInsert(this.#groups, queue, () => new QueueGroup(this.#host, queue));
     return group.join(member, start);
   }
 

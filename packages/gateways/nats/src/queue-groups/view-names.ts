@@ -1,11 +1,11 @@
 // Keeps calls between nodes small whatever a queue group's size: a long membership (view) is sent as its digest,
 // and a node that lacks its text fetches that from another.
 
-import type { Gateway } from "@varve/gateway";
+import { type Gateway, serveJson } from "@varve/gateway";
 import { failureOf, type NodeId } from "@varve/model";
 import type { Allowance } from "@varve/runtime";
 import { arbiterCallBytes, inlineViewBytesMax, longViewsBytesMax, offerCallMs } from "../limits.ts";
-import { callNode, serveJson } from "./calls.ts";
+import { callNode } from "./calls.ts";
 import type { View } from "./view.ts";
 
 /**
@@ -38,7 +38,7 @@ export class ViewNames {
     this.#gateway = gateway;
     this.#bytes = gateway.memory.allowance(longViewsBytesMax);
     this.#serving = serveJson(
-      gateway,
+      gateway.links,
       partService,
       ({ key, from }: PartRequest) => this.#long.get(key)?.slice(from, from + arbiterCallBytes) ?? null,
     );

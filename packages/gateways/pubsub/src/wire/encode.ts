@@ -1,6 +1,7 @@
 // Encodes a protobuf message by its schema. It writes from the end to the start, so that the length of a
 // nested message is known when its prefix is due.
 
+import { getOrInsert } from "@varve/model";
 import { type Encodable, type FieldType, isRepeatedMessage, type Schema, wireLength, wireVarint } from "./schema.ts";
 
 type Values = Readonly<Record<string, unknown>>;
@@ -36,11 +37,7 @@ class BackwardWriter {
   }
 
   fields(schema: Schema, values: Values): void {
-    let fields = reversedFields.get(schema);
-    if (fields === undefined) {
-      fields = Object.entries(schema).reverse();
-      reversedFields.set(schema, fields);
-    }
+    const fields = getOrInsert(reversedFields, schema, () => Object.entries(schema).reverse());
     for (const [name, [number, type]] of fields) {
       const value = values[name];
       if (value !== undefined) this.#field(number, type, value);

@@ -1,9 +1,10 @@
 // Decides which consumer of a subscription's partition gets a message. It does no I/O.
 
+import { avalanche } from "@varve/model";
 import { PulsarError } from "../errors.ts";
 import type { Message } from "../mapping/outgoing.ts";
 import type { Command, SubscriptionType } from "../wire/commands.ts";
-import { keyHashOf, mix } from "./key-hash.ts";
+import { keyHashOf } from "./key-hash.ts";
 
 export interface Candidate {
   readonly name: string;
@@ -136,7 +137,10 @@ export class Assignment<Consumer extends Candidate> {
     let owner: Consumer | undefined;
     for (const consumer of this.consumers) {
       if (consumer.ranges?.some(({ start, end }) => start <= slot && slot <= end)) return consumer;
-      if (consumer.ranges === undefined && (owner === undefined || mix(hash ^ consumer.seed) > mix(hash ^ owner.seed)))
+      if (
+        consumer.ranges === undefined &&
+        (owner === undefined || avalanche(hash ^ consumer.seed) > avalanche(hash ^ owner.seed))
+      )
         owner = consumer;
     }
     return owner;

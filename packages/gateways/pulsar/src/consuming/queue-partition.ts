@@ -2,10 +2,18 @@
 //
 // Every leader locks jobs under the same member id, so it can return those that a predecessor still held.
 
-import type { Acknowledgement, AcquireRequest, JobAction, JobState, JobSubscription, QueueApi } from "@varve/api";
-import { acknowledgementsMax, acquireRecordsMax, ClusterError, type Offset } from "@varve/model";
+import {
+  type Acknowledgement,
+  type AcquireRequest,
+  type JobAction,
+  type JobState,
+  type JobSubscription,
+  type QueueApi,
+  unwrap,
+} from "@varve/api";
+import { acknowledgementsMax, acquireRecordsMax, ClusterError, getOrInsert, type Offset } from "@varve/model";
 import { turn } from "@varve/runtime";
-import { type LedPartition, unwrap } from "../led-partition.ts";
+import type { LedPartition } from "../led-partition.ts";
 import { type Message, messageOf } from "../mapping/outgoing.ts";
 
 /** The pooled buffers of one acquire response. The response's messages are views of them. */
@@ -133,8 +141,7 @@ export class QueuePartition {
    */
   settle(ackType: AcknowledgeType, offsets: Iterable<number>): Promise<void> {
     if (this.#waiting.size === 0) this.#lastRound = this.#lastRound.then(() => this.#storeRound());
-    const waiting = this.#waiting.get(ackType) ?? [];
-    this.#waiting.set(ackType, waiting);
+    const waiting = getOrInsert(this.#waiting, ackType, () => []);
     for (const offset of offsets) waiting.push(offset);
     return this.#lastRound;
   }

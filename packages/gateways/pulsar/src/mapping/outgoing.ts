@@ -1,7 +1,7 @@
 // Turns records of any producer into what a consumer receives. Format: docs/formats/pulsar.md.
 
 import { FrameError } from "@varve/listener";
-import { isQueueHeader, subjectOfBytes } from "@varve/model";
+import { isQueueHeader, isSameList, isUtf8, subjectOfBytes } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { pulsarFramePaddingBytes, pulsarHeadBytesMax, pulsarMessageBytesMax, pulsarPropertiesMax } from "../limits.ts";
 import type { Entry, OutgoingEntry } from "../wire/frames.ts";
@@ -31,7 +31,6 @@ const entryBytesMax = pulsarMessageBytesMax + pulsarFramePaddingBytes / 2;
 const chunkBytes = 1_048_576;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-const strictDecoder = new TextDecoder("utf-8", { fatal: true });
 const foreignProducer = encoder.encode("varve");
 const memberWriter = new Writer(65_536);
 const noBytes = new Uint8Array(0);
@@ -60,7 +59,7 @@ export function messageOf(record: LogRecord): Message {
   if (!isOpaque(stored)) metadata.uncompressedSize = payload.length;
   const key = record.key !== null && record.key.length <= pulsarHeadBytesMax ? record.key : null;
   if (key !== null) {
-    if (!metadata.isKeyBase64 && !isUtf8(key)) metadata.isKeyBase64 = true;
+    if (!metadata.isKeyBase64 && !(key.every((byte) => byte < 128) || isUtf8(key))) metadata.isKeyBase64 = true;
     metadata.key = metadata.isKeyBase64 ? encoder.encode(btoa(subjectOfBytes(key))) : key;
   }
   const headBytes = fixedBytes + (found?.bytes ?? 0) + (metadata.key?.length ?? 0) + addProperties(metadata, record);
@@ -89,16 +88,6 @@ function addProperties(metadata: EntryMetadata, { headers }: LogRecord): number 
 function utf8Length(text: string): number {
   for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 127) return encoder.encode(text).length;
   return text.length;
-}
-
-function isUtf8(bytes: Uint8Array): boolean {
-  if (bytes.every((byte) => byte < 128)) return true;
-  try {
-    strictDecoder.decode(bytes);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** Whether the messages fit into one frame. */
@@ -157,10 +146,7 @@ export function continuesBatch(last: Message, next: Message): boolean {
 }
 
 function isSame(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
-  if (one === other) return true;
-  if (one === undefined || one.length !== other?.length) return false;
-  for (let at = 0; at < one.length; at += 1) if (one[at] !== other[at]) return false;
-  return true;
+  return one === other || (one !== undefined && other !== undefined && isSameList(one, other));
 }
 
 /** Groups the messages of each batch that is whole and fits into a frame. Every other message comes alone. */

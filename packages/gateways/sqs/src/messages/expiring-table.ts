@@ -1,10 +1,10 @@
 // A catalog table of JSON values that expire, spread over the catalog's shards by a hash of their keys.
 
 import type { CatalogApi, CatalogEntry, CatalogTable } from "@varve/api";
-import { ClusterError, failureOf } from "@varve/model";
+import { ClusterError, exactTextOf, failureOf } from "@varve/model";
 import { sqsDeduplicationIdsMax, sqsOptionalWriteMsMax } from "../limits.ts";
 import type { SqsPorts } from "../ports.ts";
-import { textOf, toBase64, utf8 } from "../wire/bytes.ts";
+import { toBase64, utf8 } from "../wire/bytes.ts";
 
 export interface Expiring<Value> {
   readonly key: string;
@@ -68,5 +68,5 @@ export class ExpiringTable<Value> {
 }
 
 function decode<Value>({ key, value, expiresAtMs = 0, version }: CatalogEntry): Expiring<Value> {
-  return { key, value: JSON.parse(textOf(value) ?? "") as Value, expiresAtMs, version };
+  return { key, value: JSON.parse(exactTextOf(value) ?? "") as Value, expiresAtMs, version };
 }

@@ -1,9 +1,10 @@
 // The attributes of a message: AWS's rules for them, their digest, and the choice of those to return.
 
+import { exactTextOf } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { invalidValue, quoted, SqsError } from "../errors.ts";
 import { sqsAttributePrefixesMax, sqsMessageAttributesMax } from "../limits.ts";
-import { fromBase64, hexOf, isAllowedText, textOf, toBase64, utf8 } from "../wire/bytes.ts";
+import { fromBase64, hexOf, isAllowedText, toBase64, utf8 } from "../wire/bytes.ts";
 import type { Output } from "../wire/codec.ts";
 import type { Input } from "../wire/input.ts";
 
@@ -118,7 +119,7 @@ export function attributesOutput(attributes: readonly MessageAttribute[]): Outpu
       name,
       isBinaryType(type)
         ? { BinaryValue: toBase64(value), DataType: type }
-        : { StringValue: textOf(value), DataType: type },
+        : { StringValue: exactTextOf(value), DataType: type },
     ]),
   );
 }

@@ -1,5 +1,6 @@
 // The attributes that a client can set on a queue: their defaults, and AWS's rules for their values.
 
+import { tryParseJson } from "@varve/model";
 import { invalidValue, quoted, SqsError } from "../errors.ts";
 import {
   sqsDelaySecondsMax,
@@ -74,12 +75,8 @@ const json =
   (read: (input: Input) => object | undefined): Rule["parse"] =>
   (text, name) => {
     if (anyText(text, name) === "") return "";
-    let value: unknown;
-    try {
-      value = JSON.parse(text);
-    } catch {
-      throw badValue(name, "a JSON object");
-    }
+    const value = tryParseJson(text);
+    if (value === undefined) throw badValue(name, "a JSON object");
     const canonical = read(new Input(value, name));
     return canonical === undefined ? text : JSON.stringify(canonical);
   };

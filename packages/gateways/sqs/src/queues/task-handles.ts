@@ -1,7 +1,8 @@
 // The handle of a move task. Varve's form is QUEUE:ID. AWS's form, which `sqs.strict` hands out, is JSON in base64.
 
+import { exactTextOf } from "@varve/model";
 import type { Call } from "../call.ts";
-import { fromBase64, textOf, toBase64, utf8 } from "../wire/bytes.ts";
+import { fromBase64, toBase64, utf8 } from "../wire/bytes.ts";
 import { arnOf } from "./names.ts";
 
 const awsForm = /^\{"taskId":"([^"]*)","sourceArn":"[^"]*:([^":]*)"\}$/;
@@ -20,6 +21,6 @@ export function parseTaskHandle(handle: string): { readonly queueName: string; r
   const [name = "", id] = handle.split(":", 2);
   if (id !== undefined) return { queueName: name, taskId: id };
   const bytes = fromBase64(handle);
-  const [, taskId, queueName] = awsForm.exec((bytes && textOf(bytes)) ?? "") ?? [];
+  const [, taskId, queueName] = awsForm.exec((bytes && exactTextOf(bytes)) ?? "") ?? [];
   return taskId === undefined || queueName === undefined ? undefined : { queueName, taskId };
 }

@@ -1,5 +1,6 @@
 // The attributes that a client can set on a topic or a subscription. Any other is rejected.
 
+import { parseJsonObject } from "@varve/model";
 import { invalidValue, quoted } from "../errors.ts";
 import { snsPolicyLengthMax } from "../limits.ts";
 import { isFifoName, nameOfArn } from "../queues/names.ts";
@@ -39,9 +40,7 @@ const shortText =
 
 const jsonObject: Parse = (text, name) => {
   if (shortText(snsPolicyLengthMax)(text, name) === "") return "";
-  try {
-    if (text.trimStart().startsWith("{") && JSON.parse(text)) return text;
-  } catch {}
+  if (parseJsonObject(text) !== undefined) return text;
   throw invalidValue(`${name} must be a JSON object`);
 };
 

@@ -6,11 +6,11 @@
 // and needs no lease. A new leader first waits for the publishes that its predecessors granted.
 
 import type { Gateway, LocalBroker, ProtocolContext, TopicRef } from "@varve/gateway";
-import { ClusterError, failureOf, type NodeId } from "@varve/model";
+import { ClusterError, exactTextOf, failureOf, type NodeId } from "@varve/model";
 import { KeyedMutex, sleep } from "@varve/runtime";
 import { noSuchTopic, SqsError } from "../errors.ts";
 import { snsLockCallsMax, snsLockWaitMsMax, snsTopicsMax } from "../limits.ts";
-import { hexOf, textOf, utf8 } from "../wire/bytes.ts";
+import { hexOf, utf8 } from "../wire/bytes.ts";
 
 /**
  * One leader epoch of an SNS FIFO topic's first partition, whose leader grants the locks of the topic's message
@@ -66,7 +66,7 @@ export class GroupSequencer {
     this.#gateway = gateway;
     this.#broker = broker;
     this.#serving = gateway.links.serve(service, async (from, bytes) => {
-      await this.#handle(from, JSON.parse(textOf(bytes) ?? "") as Request);
+      await this.#handle(from, JSON.parse(exactTextOf(bytes) ?? "") as Request);
       return new Uint8Array(0);
     });
   }

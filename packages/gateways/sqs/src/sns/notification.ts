@@ -1,6 +1,7 @@
 // Reads and checks a message that a client publishes, and gives the forms in which filters and queues see it.
 
 import { formatTime } from "@varve/gateway";
+import { exactTextOf, tryParseJson } from "@varve/model";
 import type { Call } from "../call.ts";
 import { invalidValue, SqsError } from "../errors.ts";
 import { snsMessageAttributesMax, snsMessageBytesMax } from "../limits.ts";
@@ -13,7 +14,7 @@ import {
 import { type NewMessage, tokenOf, traceOfHeader } from "../messages/new-message.ts";
 import type { Appended, Stored } from "../messages/store.ts";
 import { isFifoName } from "../queues/names.ts";
-import { hexOf, textOf, toBase64, utf8 } from "../wire/bytes.ts";
+import { hexOf, toBase64, utf8 } from "../wire/bytes.ts";
 import type { Input } from "../wire/input.ts";
 import { isObject } from "./filter-conditions.ts";
 import { topicArnOf } from "./names.ts";
@@ -75,7 +76,7 @@ export function envelopeOf(topic: Topic, subscriptionKey: string, message: Publi
   const { origin, region } = message;
   const attributes = message.attributes.map(({ name, type, value }) => [
     name,
-    { Type: type, Value: isBinaryType(type) ? toBase64(value) : textOf(value) },
+    { Type: type, Value: isBinaryType(type) ? toBase64(value) : exactTextOf(value) },
   ]);
   return JSON.stringify({
     Type: "Notification",
@@ -102,16 +103,18 @@ export function envelopeOf(topic: Topic, subscriptionKey: string, message: Publi
  */
 export function documentOf({ text, attributes }: Notification, isBody: boolean): object | undefined {
   if (isBody) {
-    const body = parseJson(text);
+    const body = tryParseJson(text);
     return isObject(body) ? body : undefined;
   }
   const texts = attributes.filter(({ type }) => !isBinaryType(type));
-  return Object.fromEntries(texts.map(({ name, type, value }) => [name, filteredValueOf(type, textOf(value) ?? "")]));
+  return Object.fromEntries(
+    texts.map(({ name, type, value }) => [name, filteredValueOf(type, exactTextOf(value) ?? "")]),
+  );
 }
 
 function filteredValueOf(type: string, text: string): unknown {
   if (type.startsWith("Number")) return Number(text);
-  const items = type === "String.Array" ? parseJson(text) : undefined;
+  const items = type === "String.Array" ? tryParseJson(text) : undefined;
   return Array.isArray(items) ? items : text;
 }
 
@@ -127,16 +130,8 @@ function attributesOf(input: Input): MessageAttribute[] {
 function textForQueues(message: string, structure: string | undefined): string {
   if (!structure) return message;
   if (structure !== "json") throw invalidValue("MessageStructure must be json, or absent");
-  const texts = parseJson(message);
+  const texts = tryParseJson(message);
   if (!isObject(texts) || typeof texts.default !== "string")
     throw invalidValue('with MessageStructure, the message must be a JSON object with the string "default"');
   return typeof texts.sqs === "string" ? texts.sqs : texts.default;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

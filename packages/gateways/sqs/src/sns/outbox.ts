@@ -2,13 +2,14 @@
 // topics' logs. Format: docs/formats/sqs.md.
 
 import type { Catalog, CatalogChange, CatalogEntry, CatalogTable } from "@varve/api";
-import { hasCode, type Listing, type RecordPosition } from "@varve/gateway";
+import type { Listing, RecordPosition } from "@varve/gateway";
+import { exactTextOf, hasCode } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { SqsError } from "../errors.ts";
 import { snsOutboxBytesMax, snsOutboxEntriesMax, sqsDeduplicationMs } from "../limits.ts";
 import type { Claim } from "../messages/deduplication.ts";
 import { sequenceNumberOf } from "../messages/records.ts";
-import { textOf, utf8 } from "../wire/bytes.ts";
+import { utf8 } from "../wire/bytes.ts";
 import type { Topic } from "./topics.ts";
 
 /**
@@ -63,7 +64,7 @@ const pageSize = 256;
 /** The longest origin that is stored: a scheme, DNS name and port. A client can send a far longer `Host`. */
 const originLengthMax = 267;
 
-const parse = <Value>({ value }: CatalogEntry): Value => JSON.parse(textOf(value) ?? "") as Value;
+const parse = <Value>({ value }: CatalogEntry): Value => JSON.parse(exactTextOf(value) ?? "") as Value;
 const decode = (entry: CatalogEntry): Pending => ({ ...parse<Pending>(entry), key: entry.key });
 /**
  * Returns the key prefix that one subscription's undelivered publishes share, or the last publishes of one topic's

@@ -2,11 +2,10 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import { gatewayDeliveryMs } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { ClusterError, exactTextOf } from "@varve/model";
 import { traceOfHeader } from "../messages/new-message.ts";
 import { StoredMessage, sequenceNumberOf, sqsHeaders } from "../messages/records.ts";
 import { isFifoName } from "../queues/names.ts";
-import { textOf } from "../wire/bytes.ts";
 import { type Delivery, deliver, report } from "./delivery.ts";
 import type { Published } from "./notification.ts";
 import type { Original, Pending } from "./outbox.ts";
@@ -113,7 +112,7 @@ function messageOf(
     ...original,
     ...(isFifoName(topic.name) && { sequenceNumber: sequenceNumberOf(record.offset) }),
     body,
-    text: textOf(body) ?? "",
+    text: exactTextOf(body) ?? "",
     attributes: stored.attributes(),
     sender: stored.text(sqsHeaders.sender),
     trace: traceOfHeader(stored.text(sqsHeaders.trace)),

@@ -1,29 +1,19 @@
 // Conversions between bytes and the text forms that SQS uses.
 
-import { bytesOfSubject, subjectOfBytes } from "@varve/model";
+import { bytesOfSubject, exactTextOf, subjectOfBytes } from "@varve/model";
 
 const encoder = new TextEncoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const hexPairs = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 /** Matches a character that XML 1.0 cannot carry, and that SQS therefore forbids in both protocols. */
 const forbiddenCharacter = /[^\t\n\r -\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 
 export const utf8 = (text: string): Uint8Array => encoder.encode(text);
 
-/** Decodes UTF-8 text, or returns undefined if the bytes are not valid. */
-export function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
-
 export const isAllowedText = (text: string): boolean => !forbiddenCharacter.test(text);
 
 /** Decodes UTF-8 text, or returns undefined unless it is text that SQS allows. */
 export function allowedTextOf(bytes: Uint8Array): string | undefined {
-  const text = textOf(bytes);
+  const text = exactTextOf(bytes);
   return text !== undefined && isAllowedText(text) ? text : undefined;
 }
 

@@ -1,9 +1,9 @@
 // AWS's JSON 1.0 protocol, which SDKs have used since late 2023.
 
 import { hasTooManyJsonValues } from "@varve/gateway";
+import { exactTextOf, tryParseJson } from "@varve/model";
 import { invalidValue, quoted, SqsError } from "../errors.ts";
 import { sqsJsonValuesMax } from "../limits.ts";
-import { textOf } from "./bytes.ts";
 import type { Codec } from "./codec.ts";
 import { Input } from "./input.ts";
 
@@ -34,12 +34,10 @@ export const jsonCodec: Codec = {
 };
 
 function parse(body: Uint8Array): unknown {
-  const text = textOf(body) ?? "";
+  const text = exactTextOf(body) ?? "";
   if (hasTooManyJsonValues(text, sqsJsonValuesMax))
     throw invalidValue(`the request has over ${sqsJsonValuesMax} values`);
-  try {
-    return body.length === 0 ? {} : JSON.parse(text);
-  } catch {
-    throw new SqsError("SerializationException", "the request body is not JSON in UTF-8");
-  }
+  const input = body.length === 0 ? {} : tryParseJson(text);
+  if (input === undefined) throw new SqsError("SerializationException", "the request body is not JSON in UTF-8");
+  return input;
 }

@@ -2,8 +2,8 @@
 // With `sqs.strict`, SQS also responds in JSON, to a client that accepts nothing else.
 
 import type { HttpRequest, HttpResponse } from "@varve/listener";
+import { exactTextOf } from "@varve/model";
 import { SqsError } from "../errors.ts";
-import { textOf } from "./bytes.ts";
 import type { ApiName, Codec, Output } from "./codec.ts";
 import { type Parameter, parseForm, splitTarget } from "./form.ts";
 import { Input, missing } from "./input.ts";
@@ -131,7 +131,7 @@ function formOf({ method, headers, body }: HttpRequest): string {
   // Here a GET has effects, and a browser sends one for any page's image without saying whose it is.
   if (method === "GET" && headers.get("user-agent")?.startsWith("Mozilla/"))
     throw new SqsError("AccessDenied", "this is an Amazon SQS endpoint, which browsers may not use");
-  const text = textOf(body);
+  const text = exactTextOf(body);
   if (text === undefined) throw new SqsError("MalformedQueryString", "the request body is not UTF-8");
   return text;
 }

@@ -4,7 +4,7 @@
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { NodeHttpHandlerOptions } from "@smithy/node-http-handler";
-import type { ServerConfig } from "@varve/model";
+import { parseJsonObject, type ServerConfig } from "@varve/model";
 import { ConfigError } from "../../config/config-error.ts";
 import { readSettingFile } from "../setting-file.ts";
 import type { CredentialSource, Credentials } from "./credential-cache.ts";
@@ -173,14 +173,8 @@ async function readInstanceRole(base: string): Promise<Credentials> {
   const headers = { "x-aws-ec2-metadata-token": token };
   const roles = "meta-data/iam/security-credentials/";
   const role = await call("GET", roles, headers);
-  const text = await call("GET", roles + encodeURIComponent(role), headers);
-  let keys: Record<string, unknown>;
-  try {
-    keys = Object(JSON.parse(text));
-  } catch {
-    // The parser's message would quote the keys.
-    throw new Error("the instance metadata service did not respond with JSON");
-  }
+  const keys = parseJsonObject(await call("GET", roles + encodeURIComponent(role), headers));
+  if (keys === undefined) throw new Error("the instance metadata service did not respond with JSON");
   return checked("the instance's role", keys.AccessKeyId, keys.SecretAccessKey, keys.Token);
 }
 

@@ -1,7 +1,7 @@
 // A temporary file of buckets, each a list of offsets with their keys, in offset order. Every bucket
 // fills a chunk in memory, and full chunks are appended to the file. Only this object can read it back.
 
-import { type Compression, CorruptionError } from "@varve/model";
+import { type Compression, CorruptionError, writeUnsignedVarint } from "@varve/model";
 import { type Disk, DiskError } from "@varve/runtime";
 import { openOrCreate, syncTemporary, unlinkIfExists, unsyncedTemporaryBytesMax } from "../io/files.ts";
 
@@ -72,8 +72,8 @@ export class BucketFile {
       bucket.usedBytes = 0;
     }
     const { chunk } = bucket;
-    let at = writeVarint(chunk, bucket.usedBytes, offset - bucket.lastOffset);
-    at = writeVarint(chunk, at, 2 * (end - start) + Number(flag));
+    let at = writeUnsignedVarint(chunk, bucket.usedBytes, offset - bucket.lastOffset);
+    at = writeUnsignedVarint(chunk, at, 2 * (end - start) + Number(flag));
     for (let from = start; from < end; from++) chunk[at++] = bytes[from]!;
     bucket.usedBytes = at;
     bucket.lastOffset = offset;
@@ -193,16 +193,4 @@ export class BucketCursor {
       if (byte < 128) return value;
     }
   }
-}
-
-/**
- * Writes a safe, non-negative integer as a varint.
- * @returns the position after it.
- */
-function writeVarint(bytes: Uint8Array, start: number, value: number): number {
-  let at = start;
-  let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = rest | 128;
-  bytes[at] = rest;
-  return at + 1;
 }

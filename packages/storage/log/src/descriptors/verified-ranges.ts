@@ -3,6 +3,7 @@
 // kernel's readahead loads them unasked. So before each read of a file, ranges that have lost a page
 // are dropped, as far ahead as readahead reaches.
 
+import { countWhile } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isRedriven, lastOffsetOf, recordCountOf } from "@varve/record";
 import { type CachedPages, type Clock, type DiskFile, machineTimeMs } from "@varve/runtime";
 
@@ -145,7 +146,7 @@ export class VerifiedRanges {
    */
   wholeBatchBytes(path: string, position: number, bytesMax: number): number | undefined {
     const spans = this.#files.get(path)?.spans ?? [];
-    const crossing = spans[firstIndex(spans, (span) => span.end > position + bytesMax)];
+    const crossing = spans[countWhile(spans, (span) => span.end <= position + bytesMax)];
     if (crossing === undefined || crossing.position > position + bytesMax) return undefined;
     const isOneBatch = crossing.end - crossing.position > spanBytesMax;
     if (crossing.position <= position) return isOneBatch ? crossing.end - position : undefined;
@@ -168,7 +169,7 @@ export class VerifiedRanges {
     const { spans } = file;
     const countBefore = spans.length;
     const isAppend = countBefore === 0 || spans[countBefore - 1]!.end <= start;
-    let index = isAppend ? countBefore : firstIndex(spans, (span) => span.end > start);
+    let index = isAppend ? countBefore : countWhile(spans, (span) => span.end <= start);
     for (let at = 0, size = 0; at < batches.length; at += size) {
       size = batchSize(batches, at);
       const position = start + at;
@@ -208,9 +209,9 @@ export class VerifiedRanges {
     const nowMs = Math.floor(this.#clock.monotonicMs());
     const isDue = (span: TrackedSpan) =>
       (span.end > position && span.position < end) || nowMs - span.checkedMs >= recheckMs;
-    const low = firstIndex(spans, (span) => span.end > position - pageBytesMax);
+    const low = countWhile(spans, (span) => span.end <= position - pageBytesMax);
     // Backwards, so that a removal does not move the spans that are still to come.
-    for (let past = firstIndex(spans, (span) => span.position >= end + readaheadBytesMax); past > low; ) {
+    for (let past = countWhile(spans, (span) => span.position < end + readaheadBytesMax); past > low; ) {
       let first = past - 1;
       if (isDue(spans[first]!)) {
         while (first > low && spans[first - 1]!.end === spans[first]!.position && isDue(spans[first - 1]!)) first--;
@@ -250,7 +251,7 @@ function select(
   bytesMax: number,
   below: number,
 ): Span | undefined {
-  const first = firstIndex(spans, (span) => span.nextOffset > from);
+  const first = countWhile(spans, (span) => span.nextOffset <= from);
   const start = spans[first];
   if (start === undefined || start.offset > from) return undefined;
   const position = start.offset === from ? start.position : hint;
@@ -265,18 +266,4 @@ function select(
     found.nextOffset = span.nextOffset;
   }
   return found.end === position ? undefined : found;
-}
-
-/**
- * Finds the first matching span by binary search.
- * @param matches false for a prefix of the spans, and true for the rest.
- */
-function firstIndex(spans: readonly Span[], matches: (span: Span) => boolean): number {
-  let low = 0;
-  for (let high = spans.length; low < high; ) {
-    const middle = (low + high) >> 1;
-    if (matches(spans[middle]!)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

@@ -1,7 +1,7 @@
 // The leader epoch cache and its checkpoint file, in Kafka's format. Epochs and offsets strictly
 // increase.
 
-import type { Offset } from "@varve/model";
+import { countWhile, type Offset } from "@varve/model";
 import type { EpochEnd } from "../log.ts";
 import type { EpochStart } from "../log-tiering.ts";
 
@@ -110,14 +110,7 @@ export class EpochCache {
    * is none.
    */
   #find(isAtOrBefore: (entry: EpochStart) => boolean): number {
-    let low = 0;
-    let past = this.#entries.length;
-    while (low < past) {
-      const middle = (low + past) >> 1;
-      if (isAtOrBefore(this.#entries[middle]!)) low = middle + 1;
-      else past = middle;
-    }
-    return low - 1;
+    return countWhile(this.#entries, isAtOrBefore) - 1;
   }
 }
 

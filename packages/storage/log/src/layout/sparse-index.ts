@@ -1,7 +1,7 @@
 // The `.index` (offset → position) and `.timeindex` (timestamp → offset) formats. They have no
 // checksum, so entries are checked for consistency instead. Layout: docs/formats/segment.md.
 
-import { type Offset, readInt32, readInt64, writeInt32, writeInt64 } from "@varve/model";
+import { bisect, type Offset, readInt32, readInt64, writeInt32, writeInt64 } from "@varve/model";
 import { type Disk, DiskError } from "@varve/runtime";
 import type { IndexCache } from "./index-cache.ts";
 import { segmentPath } from "./names.ts";
@@ -63,14 +63,7 @@ function isConsistentTimeEntry(bytes: Uint8Array, entry: number, bounds: IndexBo
 /** The last entry at or below `key`, a relative offset or a timestamp; -1 if there is none. */
 export function floorEntry(format: IndexFormat, bytes: Uint8Array, count: number, key: number): number {
   const readKey = format === offsetFormat ? readInt32 : readInt64;
-  let low = 0;
-  let past = count;
-  while (low < past) {
-    const middle = (low + past) >> 1;
-    if (readKey(bytes, middle * format.entryBytes) <= key) low = middle + 1;
-    else past = middle;
-  }
-  return low - 1;
+  return bisect(0, count, (at) => readKey(bytes, at * format.entryBytes) <= key) - 1;
 }
 
 /** An index of the active segment: the file holds the first `flushed` entries, memory the rest. */

@@ -1,7 +1,7 @@
 // The aborted transactions whose markers lie in one segment, as fixed-size entries in marker order.
 // Memory and snapshots use the same bytes. Layout: docs/formats/segment.md, "Transactions".
 
-import { type Offset, readInt64, writeInt64 } from "@varve/model";
+import { bisect, type Offset, readInt64, writeInt64 } from "@varve/model";
 
 /** One aborted transaction: the producer's batches in [firstOffset, markerOffset). */
 export interface AbortedRange {
@@ -83,12 +83,6 @@ export function collectAborted(entries: Uint8Array, from: number, below: number,
 
 /** The byte position of the first entry whose marker is at or above `offset`. */
 function firstAtOrAbove(entries: Uint8Array, offset: number): number {
-  let low = 0;
-  let past = entries.length / abortEntryBytes;
-  while (low < past) {
-    const middle = (low + past) >> 1;
-    if (readInt64(entries, middle * abortEntryBytes + markerOffsetAt) < offset) low = middle + 1;
-    else past = middle;
-  }
-  return low * abortEntryBytes;
+  const isBelow = (at: number) => readInt64(entries, at * abortEntryBytes + markerOffsetAt) < offset;
+  return bisect(0, entries.length / abortEntryBytes, isBelow) * abortEntryBytes;
 }

@@ -4,7 +4,7 @@
 // Read-ahead needs no state per reader: a prefetched block remembers the window that loaded it, and
 // its first use doubles that window. A miss starts again with a small one.
 
-import { ClusterError, invariant, type Offset, type PartitionId } from "@varve/model";
+import { ClusterError, countWhile, invariant, type Offset, type PartitionId } from "@varve/model";
 import { batchSize, lastOffsetOf, maxTimestampOf } from "@varve/record";
 import { anySignal, release, retain, Semaphore, untilAborted } from "@varve/runtime";
 import type { RemoteBatches, RemoteReader, RemoteSegment, SegmentState } from "../contract.ts";
@@ -89,7 +89,7 @@ export class BlockReader implements RemoteReader {
     const chunks: Uint8Array[] = [];
     let byteLength = 0;
     let nextOffset = from;
-    const first = blockAt(blocks, from);
+    const first = countWhile(blocks, ({ endOffset }) => endOffset <= from);
     invariant(first < blocks.length, `offset ${from} is not in ${key}`);
     for (let index = first, block = blocks[index]; block !== undefined; block = blocks[++index]) {
       const blockKey = blockKeyOf(key, block);
@@ -233,16 +233,4 @@ export class BlockReader implements RemoteReader {
 
 function blockKeyOf(key: string, { position }: Block): string {
   return `${key}@${position}`;
-}
-
-/** The index of the first block that ends after `offset`. */
-function blockAt(blocks: readonly Block[], offset: Offset): number {
-  let low = 0;
-  let past = blocks.length;
-  while (low < past) {
-    const middle = (low + past) >> 1;
-    if ((blocks[middle] as Block).endOffset <= offset) low = middle + 1;
-    else past = middle;
-  }
-  return low;
 }

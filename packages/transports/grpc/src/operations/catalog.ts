@@ -8,6 +8,7 @@ import {
   catalogLimits,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import { oneOf } from "../security/values.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as wire from "./values.gen.ts";
 import { catalogService } from "./values.gen.ts";
@@ -102,10 +103,4 @@ function toOwnership({ nodeId, epoch, isReleased }: wire.CatalogOwnership): Cata
 
 function fromOwnership({ nodeId, epoch, onFenced }: CatalogOwnership): wire.CatalogOwnershipInput {
   return { nodeId, epoch, isReleased: onFenced === "release" };
-}
-
-function oneOf<const Name extends string>(names: readonly Name[], text: string, field: string): Name {
-  const name = names.find((known) => known === text);
-  if (name === undefined) throw new ClusterError("INVALID_REQUEST", `${field} is not one of ${names.join(", ")}`);
-  return name;
 }

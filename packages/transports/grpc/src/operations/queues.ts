@@ -20,6 +20,7 @@ import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../a
 import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
 import { checkRange, fromAcknowledgement, toAcknowledgement, withinRequestLimits } from "../queues/acknowledgements.ts";
+import { oneOf } from "../security/values.ts";
 import { repeatedPartition } from "../server/request-validation.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
@@ -178,12 +179,6 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
     },
   },
 );
-
-function oneOf<Choice extends string>(choices: readonly Choice[], text: string, field: string): Choice {
-  const choice = choices.find((each) => each === text);
-  if (choice === undefined) throw invalidRequest(`${field} must be one of ${choices.join(", ")}`);
-  return choice;
-}
 
 function toPurgedState(text: string): JobState | "reopened" {
   return text === "reopened" ? text : toJobState(text);

@@ -12,8 +12,8 @@ import {
   schemaFormats,
   type VersionedSchema,
 } from "@varve/api";
-import { ClusterError } from "@varve/model";
 import { required } from "../admin/values.ts";
+import { oneOf } from "../security/values.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type SchemaService, schemaService } from "./values.gen.ts";
@@ -114,11 +114,6 @@ export const schemaOperations: Operations<SchemaServiceApi> = defineOperations<S
     },
   },
 );
-
-function oneOf<Name extends string>(names: readonly Name[], given: string, field: string): Name {
-  if (names.includes(given as Name)) return given as Name;
-  throw new ClusterError("INVALID_REQUEST", `${field} must be one of ${names.join(", ")}`);
-}
 
 function toDefinition(message: values.SchemaDefinition | undefined): SchemaDefinition {
   const definition = required(message, "schema");

@@ -1,5 +1,6 @@
 // Queues the streams of a user who is over a byte-rate quota, and resumes them in arrival order.
 
+import { getOrInsert } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import { quotaDebtMsMax } from "../limits.ts";
@@ -81,8 +82,6 @@ export class Throttles {
   }
 
   of(quota: RateQuota): Throttle {
-    const throttle = this.#byQuota.get(quota) ?? new Throttle(this.#clock, quota);
-    this.#byQuota.set(quota, throttle);
-    return throttle;
+    return getOrInsert(this.#byQuota, quota, () => new Throttle(this.#clock, quota));
   }
 }

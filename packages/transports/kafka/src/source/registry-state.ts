@@ -8,7 +8,7 @@ import {
   schemaFormats,
   type VersionedSchema,
 } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, parseJsonObject } from "@varve/model";
 
 /** The limit on the total size of the records whose schemas are held. */
 const bytesMax = 268_435_456;
@@ -134,9 +134,5 @@ function keyOf({ subject, version }: SubjectVersion): string {
 }
 
 function parseObject(bytes: Uint8Array | null): Json {
-  try {
-    return Object(JSON.parse(bytes === null ? "null" : decoder.decode(bytes))) as Json;
-  } catch {
-    return {};
-  }
+  return (bytes && parseJsonObject(decoder.decode(bytes))) ?? {};
 }

@@ -1,11 +1,12 @@
 // Codecs for primitives and arrays, in the classic and the flexible encoding.
 
 import { type Steps, type TopicId, TopicIds } from "@varve/model";
+import { byteLengthOf } from "@varve/runtime";
 import type { StepCounter } from "../steps.ts";
 import { ProtocolError } from "./protocol-error.ts";
 import type { Reader } from "./reader.ts";
 import { type Primitives, zeroUuid } from "./schema.ts";
-import { byteLengthOf, type Writer } from "./writer.ts";
+import type { Writer } from "./writer.ts";
 
 export interface Codec<T = unknown> {
   /** The default of a field that declares none. */

@@ -1,8 +1,9 @@
 // The fields of one version of a struct, and the encoding of its tagged ones.
 
+import { byteLengthOf } from "@varve/runtime";
 import type { Codec } from "./field-codecs.ts";
 import type { Reader } from "./reader.ts";
-import { byteLengthOf, Writer } from "./writer.ts";
+import { Writer } from "./writer.ts";
 
 export type Values = Record<string, unknown>;
 

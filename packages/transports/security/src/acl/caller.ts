@@ -6,7 +6,6 @@ import {
   type AclResource,
   type AclResourceType,
   aclResourceNameBytesMax,
-  ClusterError,
   canonicalIp,
   describeResource,
   type ErrorCode,
@@ -15,6 +14,7 @@ import {
   principalOf,
   type Subject,
   textOfSubject,
+  throwIfFailed,
 } from "@varve/model";
 import type { AuditLog } from "../audit-log.ts";
 import type { ClientConnection, KeyOperation, Permissions } from "../gatekeeper.ts";
@@ -228,8 +228,4 @@ export class Caller implements Permissions, Requester {
 
 function shortText(key: Subject): string {
   return textOfSubject(key.slice(0, aclResourceNameBytesMax));
-}
-
-export function throwIfFailed(failure: Failure | undefined): void {
-  if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
 }

@@ -1,6 +1,6 @@
 // The keys of one topic that one caller may read, or write: its ACLs, reduced for fast checks.
 
-import type { Subject } from "@varve/model";
+import { countWhile, type Subject } from "@varve/model";
 
 const none: readonly Subject[] = [];
 
@@ -54,22 +54,11 @@ function outermost(prefixes: readonly Subject[]): readonly Subject[] {
  */
 function covers(prefixes: readonly Subject[], key: Subject): boolean {
   if (prefixes.length === 1) return key.startsWith(prefixes[0]!);
-  const at = countUpTo(prefixes, key);
+  const at = countWhile(prefixes, (each) => each <= key);
   return at > 0 && key.startsWith(prefixes[at - 1]!);
 }
 
 /** Whether an entry is longer than `prefix`, and starts with it. */
 function hasEntryUnder(prefixes: readonly Subject[], prefix: Subject): boolean {
-  return prefixes[countUpTo(prefixes, prefix)]?.startsWith(prefix) === true;
-}
-
-function countUpTo(sorted: readonly Subject[], key: Subject): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! <= key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return prefixes[countWhile(prefixes, (each) => each <= prefix)]?.startsWith(prefix) === true;
 }

@@ -1,6 +1,6 @@
 // Finds the ACLs whose pattern matches a resource name, in time independent of their total number.
 
-import { type Acl, aclKey, canonicalIp, type KeyPrefixTemplate, parseKeyPrefix } from "@varve/model";
+import { type Acl, aclKey, addCount, canonicalIp, type KeyPrefixTemplate, parseKeyPrefix } from "@varve/model";
 
 export interface IndexedAcl {
   readonly acl: Acl;
@@ -55,9 +55,6 @@ export class PatternIndex {
   }
 
   #countPrefix({ patternType, resourceName: { length } }: Acl, change: number): void {
-    if (patternType !== "prefixed") return;
-    const count = (this.#prefixLengths.get(length) ?? 0) + change;
-    if (count === 0) this.#prefixLengths.delete(length);
-    else this.#prefixLengths.set(length, count);
+    if (patternType === "prefixed") addCount(this.#prefixLengths, length, change);
   }
 }

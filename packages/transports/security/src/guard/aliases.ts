@@ -1,8 +1,8 @@
 // The permissions for topic settings that give a topic another's name: docs/decisions/0022-security.md.
 
 import type { BrokerApi, ConfigChange } from "@varve/api";
-import { aliasedTopicOf, clusterResource, type Failure } from "@varve/model";
-import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { aliasedTopicOf, clusterResource, type Failure, throwIfFailed } from "@varve/model";
+import type { Caller } from "../acl/caller.ts";
 
 /**
  * Checks the permissions for a topic's aliases, which are settings that give it another topic's Pulsar name. An

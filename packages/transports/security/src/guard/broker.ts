@@ -16,10 +16,11 @@ import {
   offsetsTopicName,
   type PartitionId,
   parseMirrorConfig,
+  throwIfFailed,
   transactionTopicName,
 } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
-import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import type { Caller } from "../acl/caller.ts";
 import { checkAliases, requireNewAliases, setsAlias } from "./aliases.ts";
 import { auditEach, auditOne, describeSettings, runAllowed } from "./batches.ts";
 import { guardInspection } from "./inspection.ts";

@@ -10,8 +10,8 @@ import {
   joinEpoch,
   type TopicPartitions,
 } from "@varve/api";
-import { type AclOperation, clusterResource } from "@varve/model";
-import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { type AclOperation, clusterResource, throwIfFailed } from "@varve/model";
+import type { Caller } from "../acl/caller.ts";
 import { auditEach, auditOne, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";

@@ -2,8 +2,8 @@
 // transport that forgets to report the denial still reveals nothing.
 
 import type { InspectionApi, TopicView } from "@varve/api";
-import { clusterResource, defaults, serverConfigTable, topicConfigTable } from "@varve/model";
-import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { clusterResource, defaults, serverConfigTable, throwIfFailed, topicConfigTable } from "@varve/model";
+import type { Caller } from "../acl/caller.ts";
 import type { TopicAccess } from "./topic-access.ts";
 
 const defaultSettings = defaults(serverConfigTable);

@@ -1,7 +1,8 @@
 // The permissions for single jobs. As for peeking, the caller must be able to read the group and the job's topic.
 
 import type { JobApi, JobDescription, JobPosition } from "@varve/api";
-import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { throwIfFailed } from "@varve/model";
+import type { Caller } from "../acl/caller.ts";
 import type { TopicAccess } from "./topic-access.ts";
 
 export function guardJobs(jobs: JobApi, caller: Caller, topics: TopicAccess): JobApi {

@@ -1,8 +1,15 @@
 // The permission that each queue operation needs. A share group is a `group` resource (KIP-932).
 
 import { type BrokerQueueApi, type QueueDescription, type QueueSummary, unknownTopicName } from "@varve/api";
-import { type AclOperation, clusterResource, failureOf, type PartitionId, type QueueConfigKey } from "@varve/model";
-import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import {
+  type AclOperation,
+  clusterResource,
+  ignoring,
+  type PartitionId,
+  type QueueConfigKey,
+  throwIfFailed,
+} from "@varve/model";
+import type { Caller } from "../acl/caller.ts";
 import { auditOne, describeSettings } from "./batches.ts";
 import { guardDeliveries } from "./deliveries.ts";
 import { guardJobs } from "./jobs.ts";
@@ -40,9 +47,7 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
 
   async function requireReaderOfTopics(groupId: string, signal: AbortSignal): Promise<void> {
     if (caller.isUnrestricted) return;
-    const queue = await queues.describeQueue(groupId, signal).catch((error) => {
-      if (failureOf(error).code !== "GROUP_ID_NOT_FOUND") throw error;
-    });
+    const queue = await queues.describeQueue(groupId, signal).catch(ignoring("GROUP_ID_NOT_FOUND"));
     const sources = queue?.partitions.map(({ id }) => id) ?? [];
     await topics.learn(sources, signal);
     for (const id of sources) throwIfFailed(topics.check("read", id));

@@ -1,8 +1,8 @@
 // The permission that each transaction operation needs. The rules are Kafka's (KIP-98, KIP-664).
 
 import type { BrokerTransactionApi, TransactionSummary } from "@varve/api";
-import { type AclOperation, type AclResource, clusterResource, offsetsTopicName } from "@varve/model";
-import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { type AclOperation, type AclResource, clusterResource, offsetsTopicName, throwIfFailed } from "@varve/model";
+import type { Caller } from "../acl/caller.ts";
 import { auditOne, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";

@@ -1,9 +1,9 @@
 // Generates access keys, and verifies the signatures of AWS Signature Version 4.
 
-import { type AccessKey, ClusterError } from "@varve/model";
+import { type AccessKey, ClusterError, toBase64 } from "@varve/model";
 import type { Entropy, Hashing } from "@varve/runtime";
 import type { RequestSignature } from "../gatekeeper.ts";
-import { toBase64, toUtf8 } from "./encoding.ts";
+import { toUtf8 } from "./encoding.ts";
 import type { Identity } from "./exchange.ts";
 import type { UserDirectory } from "./user-directory.ts";
 

@@ -6,6 +6,7 @@ import {
   isProtocolName,
   type SaslMechanism,
   saslMechanisms,
+  toBase64,
   userNameBytesMax,
   userNameProblem,
 } from "@varve/model";
@@ -14,7 +15,7 @@ import type { AuditLog } from "../audit-log.ts";
 import type { ClientConnection, RequestSignature } from "../gatekeeper.ts";
 import { failedLoginDelayMs, loginMessageBytesMax, verifiedTokenMs } from "../limits.ts";
 import { SignatureChecker } from "./access-keys.ts";
-import { fromBase64, fromSaslName, fromUtf8, loginFailure, toBase64 } from "./encoding.ts";
+import { fromBase64, fromSaslName, fromUtf8, loginFailure } from "./encoding.ts";
 import type { Attempt, Identity, ServerExchange, Verified, VerifyToken } from "./exchange.ts";
 import { FailureThrottle } from "./failure-throttle.ts";
 import { PasswordChecker } from "./password-checker.ts";

@@ -1,8 +1,14 @@
 // The client's side of each SASL mechanism.
 
-import { type SaslMechanism, type ScramMechanism, scramIterationsMax, scramIterationsMin } from "@varve/model";
+import {
+  type SaslMechanism,
+  type ScramMechanism,
+  scramIterationsMax,
+  scramIterationsMin,
+  toBase64,
+} from "@varve/model";
 import type { Hashing } from "@varve/runtime";
-import { fromBase64, fromUtf8, loginFailure, toBase64, toSaslName, toUtf8 } from "./encoding.ts";
+import { fromBase64, fromUtf8, loginFailure, toSaslName, toUtf8 } from "./encoding.ts";
 import { clientKeyOf, credentialOfSaltedPassword, hashOf, saltPassword, xor } from "./scram-keys.ts";
 
 export type Credentials =

@@ -1,6 +1,6 @@
 // UTF-8 and base64 for login messages. Decoding is strict.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, exactTextOf } from "@varve/model";
 
 export function loginFailure(message: string): ClusterError {
   return new ClusterError("SASL_AUTHENTICATION_FAILED", message);
@@ -15,15 +15,9 @@ export function toUtf8(text: string): Uint8Array {
  * @throws {ClusterError} SASL_AUTHENTICATION_FAILED
  */
 export function fromUtf8(bytes: Uint8Array): string {
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    throw loginFailure("a login message is not valid UTF-8");
-  }
-}
-
-export function toBase64(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+  const text = exactTextOf(bytes);
+  if (text === undefined) throw loginFailure("a login message is not valid UTF-8");
+  return text;
 }
 
 /**

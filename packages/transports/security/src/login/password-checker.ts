@@ -1,9 +1,9 @@
 // Checks plain passwords against the stored SCRAM keys.
 
-import { ClusterError, isProtocolName } from "@varve/model";
+import { ClusterError, isProtocolName, toBase64 } from "@varve/model";
 import { type Clock, type Hashing, turn } from "@varve/runtime";
 import { knownWrongPasswordsMax, smallLoginBytesMax, waitingGatewayLoginsMax, waitingPasswordsMax } from "../limits.ts";
-import { toBase64, toUtf8 } from "./encoding.ts";
+import { toUtf8 } from "./encoding.ts";
 import type { Attempt, Identity, Verified } from "./exchange.ts";
 import { FairQueue } from "./fair-queue.ts";
 import { credentialOfSaltedPassword, saltPassword } from "./scram-keys.ts";

@@ -1,8 +1,8 @@
 // The server's side of SCRAM (RFC 5802), without channel binding.
 
-import type { ScramMechanism } from "@varve/model";
+import { type ScramMechanism, toBase64 } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
-import { fromBase64, fromSaslName, fromUtf8, loginFailure, toBase64, toUtf8 } from "./encoding.ts";
+import { fromBase64, fromSaslName, fromUtf8, loginFailure, toUtf8 } from "./encoding.ts";
 import type { Attempt, ServerExchange } from "./exchange.ts";
 import { hashOf, xor } from "./scram-keys.ts";
 import { type UserDirectory, wrongPassword } from "./user-directory.ts";

@@ -1,9 +1,10 @@
 // Bearer tokens that carry a SASL login to a client's other gRPC streams. They are signed with a key
 // that never leaves this process, so the broker stores nothing per token.
 
+import { toBase64 } from "@varve/model";
 import type { Clock, Entropy, Hashing } from "@varve/runtime";
 import { sessionTokenMs } from "../limits.ts";
-import { fromBase64, fromUtf8, loginFailure, toBase64, toUtf8 } from "./encoding.ts";
+import { fromBase64, fromUtf8, loginFailure, toUtf8 } from "./encoding.ts";
 import type { Identity } from "./exchange.ts";
 
 /** The prefix of Varve's session tokens, with which no JWT starts. */

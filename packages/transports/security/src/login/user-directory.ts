@@ -8,10 +8,11 @@ import {
   scramIterationsMax,
   scramKeyBytes,
   scramMechanisms,
+  toBase64,
   type User,
 } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
-import { loginFailure, toBase64, toUtf8 } from "./encoding.ts";
+import { loginFailure, toUtf8 } from "./encoding.ts";
 import type { Identity } from "./exchange.ts";
 import { saltBytes } from "./scram-keys.ts";
 

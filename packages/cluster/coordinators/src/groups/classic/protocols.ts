@@ -1,5 +1,6 @@
 // Selects and compares the protocols of classic members. For consumers, a protocol is an assignor.
 
+import { isSameList } from "@varve/model";
 import { decodeSubscription } from "../consumer-protocol.ts";
 import type { ClassicMember } from "./member.ts";
 
@@ -29,11 +30,9 @@ export function hasSameProtocolNames(
 }
 
 export function hasSameProtocols(before: ClassicMember, after: ClassicMember): boolean {
-  const isSame = (one: Uint8Array, other: Uint8Array) =>
-    one.length === other.length && one.every((byte, at) => byte === other[at]);
   return (
     hasSameProtocolNames(before, after) &&
-    before.protocols.every(({ metadata }, at) => isSame(metadata, after.protocols[at]!.metadata))
+    before.protocols.every(({ metadata }, at) => isSameList(metadata, after.protocols[at]!.metadata))
   );
 }
 

@@ -1,5 +1,6 @@
 // The members of a classic group, with the indexes that let one request avoid a pass over all of them.
 
+import { addCount } from "@varve/model";
 import { type ClassicMember, sizeOf } from "./member.ts";
 
 export class Roster {
@@ -58,17 +59,11 @@ export class Roster {
 
   #count(member: ClassicMember, change: 1 | -1): void {
     this.#bytes += change * sizeOf(member);
-    tally(this.#timeouts, member.rebalanceTimeoutMs, change);
-    for (const name of namesOf(member)) tally(this.#protocols, name, change);
+    addCount(this.#timeouts, member.rebalanceTimeoutMs, change);
+    for (const name of namesOf(member)) addCount(this.#protocols, name, change);
   }
 }
 
 function namesOf({ protocols }: ClassicMember): Set<string> {
   return new Set(protocols.map(({ name }) => name));
-}
-
-function tally<Key>(counts: Map<Key, number>, key: Key, change: number): void {
-  const count = (counts.get(key) ?? 0) + change;
-  if (count === 0) counts.delete(key);
-  else counts.set(key, count);
 }

@@ -11,8 +11,11 @@ interface OffsetValue extends Pick<StoredOffset, "metadata" | "committer" | "red
   readonly leaderEpoch: number;
   readonly commitTimestamp: bigint;
   readonly topicId: StoredOffset["topicId"] | undefined;
-  readonly outputs?: readonly ReturnType<typeof output.read>[] | undefined;
+  readonly outputs?: readonly OutputValue[] | undefined;
 }
+
+type Output = NonNullable<StoredOffset["outputs"]>[number];
+type OutputValue = Omit<Output, "writers"> & { readonly writers: Output["writers"] | undefined };
 
 const offset = long as schema.Schema<Offset>;
 const writer = struct({ producerId: long, producerEpoch: int32 });

@@ -1,5 +1,7 @@
 // A map by block number that finds the next block in order, although blocks are added in any order.
 
+import { bisect, countWhile } from "@varve/model";
+
 /** The most keys in one sorted chunk, which bounds what an insertion or a deletion moves. */
 const chunkKeysMax = 512;
 
@@ -52,22 +54,10 @@ export class BlockMap<Value> extends Map<number, Value> {
 
   /** The index of the first chunk that ends at or above `key`, or else of the last chunk. */
   #chunkIndexOf(key: number): number {
-    let low = 0;
-    for (let high = this.#chunks.length - 1; low < high; ) {
-      const middle = (low + high) >> 1;
-      if (this.#chunks[middle]!.at(-1)! < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(0, this.#chunks.length - 1, (at) => this.#chunks[at]!.at(-1)! < key);
   }
 }
 
 function lowerBound(sorted: readonly number[], key: number): number {
-  let low = 0;
-  for (let high = sorted.length; low < high; ) {
-    const middle = (low + high) >> 1;
-    if (sorted[middle]! < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countWhile(sorted, (each) => each < key);
 }

@@ -2,6 +2,7 @@
 // MurmurHash3 (x86, 128 bits), but the last block is padded with zeros and mixed like the others.
 
 import type { JobIdHash } from "@varve/api";
+import { avalanche, rotate } from "@varve/model";
 
 const factors = [0x239b961b, 0xab0e9789, 0x38b34ae5, 0xa1e38b93];
 const addends = [0x561ccd1b, 0x0bcaa747, 0x96cd1c35, 0x32ac3b17];
@@ -37,14 +38,4 @@ export function isSameId(one: JobIdHash, other: JobIdHash): boolean {
 function spread(): void {
   lanes[0]! += lanes[1]! + lanes[2]! + lanes[3]!;
   for (let lane = 1; lane < 4; lane += 1) lanes[lane]! += lanes[0]!;
-}
-
-function rotate(word: number, bits: number): number {
-  return (word << bits) | (word >>> (32 - bits));
-}
-
-function avalanche(word: number): number {
-  const first = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
-  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
-  return second ^ (second >>> 16);
 }

@@ -1,11 +1,11 @@
 // Concurrency and rate per key. A job whose key is paused or at a limit is set aside when it reaches the
 // front of the queue. Each event that may free one slot of a key brings back one of its jobs.
 
+import { addCount } from "@varve/model";
 import { bytesOfNumbers, numbersIn } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpillHeap } from "../spill/spill-heap.ts";
 import { SpillMap } from "../spill/spill-map.ts";
-import { addCount } from "./counts.ts";
 import type { Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { JobTable } from "./job-table.ts";

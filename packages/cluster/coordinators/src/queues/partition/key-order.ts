@@ -1,7 +1,7 @@
 // Order per key: the jobs of one key run one after another, or as one batch at one worker.
 
+import { addCount } from "@varve/model";
 import type { ScratchPages } from "../spill/scratch.ts";
-import { addCount } from "./counts.ts";
 import { hasPlace, type Job } from "./job-rows.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { JobTable } from "./job-table.ts";

@@ -2,9 +2,9 @@
 // holds across a change of leader.
 
 import type { QueueStateBlock } from "@varve/api";
+import { addCount } from "@varve/model";
 import { keyWindowDeliveriesMax } from "../limits.ts";
 import { BlockLog } from "./block-log.ts";
-import { addCount } from "./counts.ts";
 
 const field = { time: 0, keyHash: 8 };
 const entryBytes = 12;

@@ -1,6 +1,6 @@
 // Reads values of the AMQP 1.0 type system (part 1 of the specification), bounded in depth and number.
 
-import { ByteReader } from "@varve/model";
+import { ByteReader, exactTextOf } from "@varve/model";
 import { decodeError } from "../errors.ts";
 import { valueDepthMax, valuesMax } from "../limits.ts";
 import { codeOfSymbol } from "./descriptors.ts";
@@ -41,23 +41,10 @@ export function isKind<Kind extends Tagged["kind"]>(
   return typeof value === "object" && value !== null && (value as Tagged).kind === kind;
 }
 
-const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const scratchBytes = new Uint8Array(8);
 const scratch = new DataView(scratchBytes.buffer);
 /** The sizes in bytes of the fixed-width types (format codes 0x40 to 0x9f), ordered by the code's upper four bits. */
 const fixedWidths = [0, 1, 2, 4, 8, 16];
-
-/**
- * Decodes UTF-8 text.
- * @returns undefined if the bytes are not valid UTF-8.
- */
-export function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    return utf8.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
 
 /** Decodes AMQP 1.0 values. Every method throws an `AmqpError` with `amqp:decode-error` for bad input. */
 export class Decoder extends ByteReader {
@@ -186,7 +173,7 @@ export class Decoder extends ByteReader {
       case 0xa3:
       case 0xb1:
       case 0xb3: {
-        const text = textOf(this.view(this.#size(format)));
+        const text = exactTextOf(this.view(this.#size(format)));
         if (text === undefined) throw decodeError("a string is not UTF-8");
         return text;
       }

@@ -1,5 +1,7 @@
 // Writes values of the AMQP 1.0 type system.
 
+import { joinBytes } from "@varve/model";
+
 /**
  * A value to encode in AMQP 1.0. A number becomes a uint, a bigint the narrowest of int, long and ulong, and bytes
  * become binary.
@@ -44,8 +46,8 @@ export function encoded(value: Uint8Array): Field {
 /** Builds an AMQP array of strings. Typed clients distinguish an array from a list. */
 export function strings(values: readonly string[]): Field {
   const items = values.map((value) => utf8.encode(value)).flatMap((bytes) => [uint32Bytes(bytes.length), bytes]);
-  const content = concat([uint32Bytes(values.length), Uint8Array.of(0xb1), ...items]);
-  return encoded(concat([Uint8Array.of(0xf0), uint32Bytes(content.length), content]));
+  const content = joinBytes([uint32Bytes(values.length), Uint8Array.of(0xb1), ...items]);
+  return encoded(joinBytes([Uint8Array.of(0xf0), uint32Bytes(content.length), content]));
 }
 
 function uint32Bytes(value: number): Uint8Array {
@@ -210,20 +212,6 @@ export function encode(fields: readonly Field[], offset = 0): Uint8Array {
   return encoder.encode(fields, offset);
 }
 
-export function readUint32(bytes: Uint8Array, at: number): number {
-  return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
-}
-
 export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
   for (let index = 0; index < 4; index++) bytes[at + index] = value >>> (24 - 8 * index);
-}
-
-export function concat(parts: readonly Uint8Array[]): Uint8Array {
-  const result = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    result.set(part, at);
-    at += part.length;
-  }
-  return result;
 }

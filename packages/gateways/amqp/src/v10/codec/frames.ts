@@ -1,10 +1,11 @@
 // Protocol headers and frames (AMQP 1.0, 2.2 and 2.3), and the composite values that several frames carry.
 
+import { readUint32 } from "@varve/model";
 import { AmqpError } from "../errors.ts";
 import { frameBytesMax } from "../limits.ts";
 import { Decoder } from "./decoder.ts";
 import { codes } from "./descriptors.ts";
-import { composite, encode, type Field, readUint32, symbol, writeUint32 } from "./encoder.ts";
+import { composite, encode, type Field, symbol, writeUint32 } from "./encoder.ts";
 import { Fields } from "./fields.ts";
 
 /** The size of a protocol header, and also of a frame header. */

@@ -1,10 +1,10 @@
 // The filters of a stream's receiver: RabbitMQ's own, and those of AMQP Filter Expressions 1.0.
 
 import type { ConsumerOptions, HeaderValue, Message } from "@varve/gateway-exchanges";
-import { ClusterError, compileSelector } from "@varve/model";
-import { type Entries, isKind, textOf, type Value } from "../codec/decoder.ts";
+import { ClusterError, compileSelector, exactTextOf, joinBytes } from "@varve/model";
+import { type Entries, isKind, type Value } from "../codec/decoder.ts";
 import { codes } from "../codec/descriptors.ts";
-import { concat, described, encode, encoded, type Field, symbol } from "../codec/encoder.ts";
+import { described, encode, encoded, type Field, symbol } from "../codec/encoder.ts";
 import { AmqpError } from "../errors.ts";
 import { headerValueOf } from "../mapping/incoming.ts";
 import { fieldOf, toPayload } from "../mapping/outgoing.ts";
@@ -47,7 +47,7 @@ export function streamFiltersOf(filters: readonly (readonly [string, Value])[]):
     const value = headerValueOf(filter);
     if (name !== undefined) {
       table.push([name, value]);
-      applied.set(key, encoded(concat([Uint8Array.of(0), encode([symbol(key), fieldOf(value)])])));
+      applied.set(key, encoded(joinBytes([Uint8Array.of(0), encode([symbol(key), fieldOf(value)])])));
     } else if (isKind(filter, "described")) {
       const added = testsOf(filter.code, filter.value);
       if (added === undefined) continue;
@@ -131,7 +131,7 @@ function sqlTestOf(sql: Value): Test {
 
 function scalarTextOf(value: Value): string | null {
   const plain = headerValueOf(value);
-  if (plain instanceof Uint8Array) return textOf(plain) ?? null;
+  if (plain instanceof Uint8Array) return exactTextOf(plain) ?? null;
   if (typeof plain !== "object") return String(plain);
   return plain?.kind === "timestamp" ? String(plain.ms) : null;
 }

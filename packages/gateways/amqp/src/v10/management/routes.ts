@@ -12,8 +12,8 @@ import {
   type QueueCounts,
 } from "@varve/gateway-exchanges";
 import { parseTarget, RestError, RouteTable } from "@varve/listener";
-import { ClusterError } from "@varve/model";
-import { type Entries, isKind, textOf, type Value } from "../codec/decoder.ts";
+import { ClusterError, exactTextOf } from "@varve/model";
+import { type Entries, isKind, type Value } from "../codec/decoder.ts";
 import { type Field, map, strings, typed } from "../codec/encoder.ts";
 import { hasKind } from "../errors.ts";
 import { tableOf } from "../mapping/incoming.ts";
@@ -97,7 +97,7 @@ export const routes: Readonly<Record<string, (call: Call, name: string) => Promi
     return noContent;
   },
   "PUT /auth/tokens": async ({ peer, body }) => {
-    const token = body instanceof Uint8Array ? textOf(body) : body;
+    const token = body instanceof Uint8Array ? exactTextOf(body) : body;
     if (typeof token !== "string") throw new RestError(400, "the body must be a token");
     await peer.renewLogin(token);
     return noContent;

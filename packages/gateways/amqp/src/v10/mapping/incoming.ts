@@ -9,7 +9,8 @@ import {
   type MessageProperties,
   parseAddress,
 } from "@varve/gateway-exchanges";
-import { type Entries, isKind, textOf, type Value } from "../codec/decoder.ts";
+import { exactTextOf } from "@varve/model";
+import { type Entries, isKind, type Value } from "../codec/decoder.ts";
 import { codes } from "../codec/descriptors.ts";
 import { Fields } from "../codec/fields.ts";
 import { encodeOriginal } from "./original.ts";
@@ -105,7 +106,7 @@ function msOf(value: Value): number | undefined {
 function idOf(value: Value): string | undefined {
   if (value === null) return undefined;
   if (typeof value !== "object") return String(value) || undefined;
-  if (value instanceof Uint8Array) return (textOf(value) ?? hexOf(value)) || undefined;
+  if (value instanceof Uint8Array) return (exactTextOf(value) ?? hexOf(value)) || undefined;
   return isKind(value, "uuid") ? uuidOf(value.bytes) : undefined;
 }
 

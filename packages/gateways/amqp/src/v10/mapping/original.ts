@@ -1,7 +1,8 @@
 // A message's own encoding, stored beside its body. Layout: docs/formats/amqp-messages.md.
 
 import type { Message } from "@varve/gateway-exchanges";
-import { concat, readUint32, writeUint32 } from "../codec/encoder.ts";
+import { joinBytes, readUint32 } from "@varve/model";
+import { writeUint32 } from "../codec/encoder.ts";
 import { AmqpError } from "../errors.ts";
 import { propertyFields, readSections, type Sections } from "./sections.ts";
 
@@ -50,7 +51,7 @@ export function restoreOriginal(
   if (bytes.length < sectionsStart || bytes[0] !== version) return undefined;
   const bodyOffset = readUint32(bytes, bodyOffsetStart);
   const cut = sectionsStart + bodyOffset;
-  const payload = concat([header, bytes.subarray(sectionsStart, cut), body, bytes.subarray(cut)]);
+  const payload = joinBytes([header, bytes.subarray(sectionsStart, cut), body, bytes.subarray(cut)]);
   try {
     const { keptStart, bodyStart, bodyEnd, properties } = readSections(payload);
     const named = properties?.any(propertyFields.userId) ?? "";

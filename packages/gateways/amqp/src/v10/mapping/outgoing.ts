@@ -8,9 +8,10 @@ import {
   type Message,
   topicExchange,
 } from "@varve/gateway-exchanges";
-import { Decoder, textOf } from "../codec/decoder.ts";
+import { exactTextOf, joinBytes } from "@varve/model";
+import { Decoder } from "../codec/decoder.ts";
 import { codes } from "../codec/descriptors.ts";
-import { composite, concat, described, encode, encoded, type Field, map, symbol, typed } from "../codec/encoder.ts";
+import { composite, described, encode, encoded, type Field, map, symbol, typed } from "../codec/encoder.ts";
 import { restoreOriginal } from "./original.ts";
 import { jmsDestinations, propertyFields } from "./sections.ts";
 
@@ -103,10 +104,10 @@ function bodyTextOf({ body, original, properties: { contentType, contentEncoding
   if (original?.protocol === "amqp091" || contentEncoding !== undefined) return undefined;
   if (contentType !== undefined) {
     const isText = /^(text\/|application\/([^;]*\+)?(json|xml)\s*(;|$))/i.test(contentType);
-    return isText && !/charset=(?!"?(utf-?8|us-ascii)\b)/i.test(contentType) ? textOf(body) : undefined;
+    return isText && !/charset=(?!"?(utf-?8|us-ascii)\b)/i.test(contentType) ? exactTextOf(body) : undefined;
   }
   const hasControls = body.some((byte) => byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d);
-  return hasControls ? undefined : textOf(body);
+  return hasControls ? undefined : exactTextOf(body);
 }
 
 /** Sets annotations, and removes the expiry time of a dead letter. All other values keep their bytes. */
@@ -132,7 +133,7 @@ function withAnnotations(payload: Uint8Array, added: ReadonlyMap<string, Field>)
     at === propertyFields.absoluteExpiryTime && added.has(deathsAnnotation) ? null : encoded(item),
   );
   if (properties !== undefined) sections.push(composite(codes.properties, properties));
-  return concat([encode(sections), payload.subarray(decoder.position)]);
+  return joinBytes([encode(sections), payload.subarray(decoder.position)]);
 }
 
 /** Encodes one entry of a message's dead-letter history, with the keys of RabbitMQ 4. */

@@ -13,17 +13,9 @@ import { withZone } from "../ui/time.tsx";
 
 /** Holds the fields that select the records of a replay, prefilled from the URL's parameters. */
 export function useSelection() {
-  const {
-    source = "",
-    target = "",
-    from = "",
-    until = "",
-    filter = "",
-    rate = "",
-    group = "",
-    handledBy = "",
-    keys = "Keep",
-  } = useRoute().query;
+  const { query } = useRoute();
+  const { source = "", target = "", from = "", until = "", filter = "", rate = "" } = query;
+  const { group = "", handledBy = "", keys = "Keep" } = query;
   const [fields, bind] = useFields({ source, target, from, until, filter, rate, group, handledBy, keys });
   const given = (text: string) => text.trim() || undefined;
   const selection: ReplayRange = {

@@ -5,9 +5,8 @@
 
 import type { QueueConfig } from "@varve/api";
 import type { TopicId, TopicPin, Varve } from "@varve/client";
-import { hasOwnQueueSettings, queueConfigTable } from "@varve/model";
+import { hasCode, hasOwnQueueSettings, queueConfigTable } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
-import { hasCode } from "../../error-codes.ts";
 import type { NodeClient } from "../../node-client.ts";
 
 export interface FoundGroup {

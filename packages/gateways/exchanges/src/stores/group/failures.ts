@@ -1,7 +1,6 @@
 // Turns the cluster's errors into the model's, and retries those of a failover.
 
-import { hasCode } from "@varve/gateway";
-import { ClusterError, type ErrorCode, type Failure } from "@varve/model";
+import { ClusterError, type ErrorCode, type Failure, hasCode } from "@varve/model";
 import { type Clock, retry } from "@varve/runtime";
 import { ExchangeError, type ExchangeErrorKind } from "../../errors.ts";
 

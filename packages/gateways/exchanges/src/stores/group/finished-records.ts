@@ -3,8 +3,8 @@
 
 import { exchangesTable } from "@varve/api";
 import type { TopicId, Varve } from "@varve/client";
-import { hasCode, type LocalReplica, otherRegistriesOn, transientTopicConfig } from "@varve/gateway";
-import { failureOf } from "@varve/model";
+import { type LocalReplica, otherRegistriesOn, transientTopicConfig } from "@varve/gateway";
+import { failureOf, hasCode } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import type { Model } from "../../topology/model.ts";

@@ -1,6 +1,7 @@
 // Picks one binding of a consistent-hash exchange by weighted rendezvous hashing. The pick depends only on the key and
 // on the destinations' names and weights, so all nodes agree, and a change moves only the keys of that destination.
 
+import { avalanche, hashText } from "@varve/model";
 import { ExchangeError } from "../../errors.ts";
 import type { Message } from "../../message/message.ts";
 import type { BindingEntry, ExchangeEntry } from "../entries.ts";
@@ -48,9 +49,5 @@ function keyOf({ hashHeader, hashProperty }: ExchangeEntry, { routingKey, header
 
 /** Hashes text with FNV-1a and MurmurHash3's finalizer. Changing this would move keys during an upgrade. */
 function hashOf(text: string, seed: number): number {
-  let hash = seed;
-  for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return avalanche(hashText(text, seed)) >>> 0;
 }

@@ -1,7 +1,7 @@
 // Looks up entries in a segment's indexes, rebuilding one that is missing, short or inconsistent.
 // Indexes have no checksum, so callers must verify an entry against its batch.
 
-import { readInt32, readInt64 } from "@varve/model";
+import { bisect, readInt32, readInt64 } from "@varve/model";
 import { batchHeaderBytes } from "@varve/record";
 import { readSideFile } from "../../io/files.ts";
 import { segmentPath } from "../../layout/names.ts";
@@ -53,13 +53,7 @@ export async function indexedAfter(
   const parts = segment === state.active ? [loaded, state.active.offsets.pending] : [loaded];
   for (const part of parts) {
     const count = part.length / offsetFormat.entryBytes;
-    let low = 0;
-    let past = count;
-    while (low < past) {
-      const middle = (low + past) >> 1;
-      if (readInt32(part, middle * offsetFormat.entryBytes + 4) > bytes) past = middle;
-      else low = middle + 1;
-    }
+    const low = bisect(0, count, (at) => readInt32(part, at * offsetFormat.entryBytes + 4) <= bytes);
     if (low < count) return batchOf(segment, part, low);
   }
   return undefined;

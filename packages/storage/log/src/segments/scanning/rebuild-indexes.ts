@@ -1,5 +1,6 @@
 // Rebuilds a segment's offset and time indexes from its readable batches.
 
+import { getOrInsert } from "@varve/model";
 import { isTransient } from "../../io/disk-errors.ts";
 import { replaceFile } from "../../io/files.ts";
 import { segmentPath } from "../../layout/names.ts";
@@ -26,11 +27,9 @@ export async function rebuildIndex(
 ): Promise<Uint8Array> {
   state.rebuilding ??= new Map();
   const { rebuilding } = state;
-  let running = rebuilding.get(segment.base);
-  if (running === undefined) {
-    running = rebuild(state, segment, because).finally(() => rebuilding.delete(segment.base));
-    rebuilding.set(segment.base, running);
-  }
+  const running = getOrInsert(rebuilding, segment.base, () =>
+    rebuild(state, segment, because).finally(() => rebuilding.delete(segment.base)),
+  );
   const rebuilt = await running;
   return format === offsetFormat ? rebuilt.offsets : rebuilt.times;
 }

@@ -1,7 +1,7 @@
 // Rebuilds the lost or corrupt snapshot at a closed segment's end, which holds the segment's aborted
 // transactions, from an earlier snapshot and the batches after it.
 
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, getOrInsert, type Offset } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf } from "@varve/record";
 import { isTransient } from "../../io/disk-errors.ts";
 import { decodeProducerSnapshot, type ProducerSnapshot } from "../../producers/producer-snapshot.ts";
@@ -20,12 +20,9 @@ import { loadSnapshot, newestSnapshot } from "./restore-producers.ts";
 export function rebuildSnapshot(state: LogState, segment: SegmentView): Promise<ProducerSnapshot> {
   state.rebuildingSnapshots ??= new Map();
   const { rebuildingSnapshots } = state;
-  let running = rebuildingSnapshots.get(segment.end);
-  if (running === undefined) {
-    running = rebuild(state, segment).finally(() => rebuildingSnapshots.delete(segment.end));
-    rebuildingSnapshots.set(segment.end, running);
-  }
-  return running;
+  return getOrInsert(rebuildingSnapshots, segment.end, () =>
+    rebuild(state, segment).finally(() => rebuildingSnapshots.delete(segment.end)),
+  );
 }
 
 async function rebuild(state: LogState, last: SegmentView): Promise<ProducerSnapshot> {

@@ -1,6 +1,6 @@
 // The mutable state of one segmented log, shared by the operations in this directory.
 
-import { holdsKafkaTransactions, type Offset, type TopicConfig, type TopicId } from "@varve/model";
+import { countWhile, holdsKafkaTransactions, type Offset, type TopicConfig, type TopicId } from "@varve/model";
 import type { WriteFile } from "../../descriptors/write-file.ts";
 import { parseDirectoryName } from "../../directory/partition-directory.ts";
 import { EpochCache, type EpochStart } from "../../layout/epochs.ts";
@@ -215,14 +215,7 @@ export class LogState {
   /** The segment that holds `offset`, or would; undefined below the first. */
   segmentOf(offset: number): SegmentView | undefined {
     if (offset >= this.active.base) return this.active;
-    let low = 0;
-    let past = this.closed.length;
-    while (low < past) {
-      const middle = (low + past) >> 1;
-      if (this.closed[middle]!.base <= offset) low = middle + 1;
-      else past = middle;
-    }
-    return this.closed[low - 1];
+    return this.closed[countWhile(this.closed, ({ base }) => base <= offset) - 1];
   }
 }
 

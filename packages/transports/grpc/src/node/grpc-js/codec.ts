@@ -8,7 +8,3 @@ export function toBuffer(message: OutgoingMessage): Buffer {
     ? Buffer.from(message.buffer, message.byteOffset, message.byteLength)
     : Buffer.concat(message);
 }
-
-export function toBytes(buffer: Buffer): Uint8Array {
-  return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
-}

@@ -8,6 +8,7 @@ import {
   connectivityState,
   Metadata,
 } from "@grpc/grpc-js";
+import { plainView } from "@varve/model";
 import type { ClientTls, ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
 import { TlsHandshakeError, tcpSocketOf } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
@@ -16,7 +17,7 @@ import { lingerMsMax, silenceMsMaxDefault } from "../settings.ts";
 import { secureSocket } from "../tls-dial.ts";
 import { channelOptions } from "./channel-options.ts";
 import { sessionOf } from "./channel-session.ts";
-import { toBuffer, toBytes } from "./codec.ts";
+import { toBuffer } from "./codec.ts";
 import { GrpcOutgoingStream } from "./outgoing-stream.ts";
 import { namedTarget } from "./resolver.ts";
 import { StreamSlots } from "./stream-slots.ts";
@@ -105,7 +106,7 @@ export class GrpcConnection implements MessageConnection {
   #start(method: string, events: StreamEvents, authorization: string | undefined): OutgoingStream {
     const metadata = new Metadata();
     if (authorization !== undefined) metadata.set("authorization", authorization);
-    const call = this.#client.makeBidiStreamRequest(method, toBuffer, toBytes, metadata);
+    const call = this.#client.makeBidiStreamRequest(method, toBuffer, plainView, metadata);
     const stream = new GrpcOutgoingStream(call, events, {
       lastTlsFailure: () => this.#lastTlsFailure,
       onClosed: (closed, isClosedByClient) => {

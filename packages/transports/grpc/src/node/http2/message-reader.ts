@@ -1,6 +1,7 @@
 // Splits an HTTP/2 stream into gRPC's length-prefixed messages. Source: grpc/doc/PROTOCOL-HTTP2.md.
 
 import { Buffer } from "node:buffer";
+import { plainView } from "@varve/model";
 import { isLeased, release, type StreamStatus, slabBytesMin, slabs } from "@varve/runtime";
 import { type Http2Stream, initialWindowBytes } from "../session.ts";
 import { unauthenticatedInflatedBytesMax } from "../settings.ts";
@@ -277,9 +278,4 @@ function inflateFailure(error: NodeJS.ErrnoException, bytesMax: number): StreamS
   return error.code === "ERR_BUFFER_TOO_LARGE"
     ? { status: "RESOURCE_EXHAUSTED", message: `a message decompresses to more than ${bytesMax} bytes` }
     : { status: "INTERNAL", message: `cannot decompress a message: ${error.message}` };
-}
-
-/** Returns a plain Uint8Array view for receivers, because `Buffer.slice` does not copy. */
-function plainView(buffer: Uint8Array): Uint8Array {
-  return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }

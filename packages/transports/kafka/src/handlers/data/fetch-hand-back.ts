@@ -2,7 +2,7 @@
 // their preferred replica for five minutes despite errors, but follow a redirect from any broker.
 
 import type { FetchEntry, FetchResult } from "@varve/api";
-import { type Offset, partitionKey } from "@varve/model";
+import { getOrInsert, type Offset, partitionKey } from "@varve/model";
 import type { ConnectionAddresses, RequestContext } from "../../handler.ts";
 import { failedRedirectMsMax, preferredReplicaMsMax } from "../../limits.ts";
 
@@ -31,8 +31,7 @@ export function handBack(
   results: readonly FetchResult[],
 ): readonly FetchResult[] {
   if (version > oldClientVersionMax) return results;
-  const preferences = preferencesByConnection.get(connection) ?? new Map<string, number>();
-  preferencesByConnection.set(connection, preferences);
+  const preferences = getOrInsert(preferencesByConnection, connection, () => new Map<string, number>());
   const nowMs = clock.monotonicMs();
   for (const [key, untilMs] of preferences) if (untilMs <= nowMs) preferences.delete(key);
   const keyAt = (at: number) => partitionKey(entries[at]!.id);

@@ -2,7 +2,7 @@
 // carries no records (KIP-392), so a client that cannot reach the follower would otherwise starve.
 
 import type { FetchEntry, FetchResult } from "@varve/api";
-import { type Offset, partitionKey } from "@varve/model";
+import { getOrInsert, type Offset, partitionKey } from "@varve/model";
 import type { ConnectionAddresses, RequestContext } from "../../handler.ts";
 import { failedRedirectMsMax, leaderOnlyMs } from "../../limits.ts";
 
@@ -22,8 +22,7 @@ export async function readWithRedirects(
   entries: readonly FetchEntry[],
   read: (entries: readonly FetchEntry[]) => Promise<readonly FetchResult[]>,
 ): Promise<readonly FetchResult[]> {
-  const redirects = redirectsByConnection.get(connection) ?? new Map<string, Redirect>();
-  redirectsByConnection.set(connection, redirects);
+  const redirects = getOrInsert(redirectsByConnection, connection, () => new Map<string, Redirect>());
   const nowMs = clock.monotonicMs();
   for (const [key, { untilMs }] of redirects) if (untilMs <= nowMs) redirects.delete(key);
   const restrict = (entry: FetchEntry): FetchEntry => {

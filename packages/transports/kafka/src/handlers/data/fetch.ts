@@ -3,14 +3,13 @@
 import type { FetchEntry, FetchRequest, FetchResult, Isolation } from "@varve/api";
 import type { ErrorCode, Failure, Offset } from "@varve/model";
 import { emptyBatch } from "@varve/record";
-import { releaseAll, runInSteps, TimeSlicer, turn } from "@varve/runtime";
+import { byteLengthOf, releaseAll, runInSteps, TimeSlicer, turn } from "@varve/runtime";
 import type { FetchedPartition, FetchedTopic } from "../../fetch-sessions.ts";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
 import { Fetch } from "../../schemas/index.ts";
 import { mapTopics, StepCounter } from "../../steps.ts";
 import type { Request } from "../../wire/schema.ts";
-import { byteLengthOf } from "../../wire/writer.ts";
 import { errorNumber, isolationOf, optionalEpoch } from "../values.ts";
 import { confirmLeader } from "./confirm-leader.ts";
 import { dropEmptyBatches, endOfEmptyBatches, lastBatchOf, startsWithRecord } from "./empty-batches.ts";

@@ -1,7 +1,7 @@
 // Calls between nodes whose requests and responses are JSON.
 
-import type { NodeLinks } from "@varve/gateway";
 import type { NodeId } from "@varve/model";
+import type { NodeLinks } from "./node-links.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -10,8 +10,8 @@ export function serveJson<Request>(
   links: NodeLinks,
   service: string,
   handle: (request: Request, signal: AbortSignal) => unknown,
-): void {
-  links.serve(service, async (_from, request, signal) =>
+): Disposable {
+  return links.serve(service, async (_from, request, signal) =>
     encoder.encode(JSON.stringify(await handle(JSON.parse(decoder.decode(request)), signal))),
   );
 }
@@ -21,7 +21,7 @@ export async function callJson<Response>(
   links: NodeLinks,
   nodeId: NodeId,
   service: string,
-  request: object,
+  request: unknown,
   signal: AbortSignal,
 ): Promise<Response | undefined> {
   const response = await links.call(nodeId, service, encoder.encode(JSON.stringify(request)), signal);
