@@ -2,9 +2,8 @@
 // same index are equal. That also covers I11 when an image comes from a snapshot.
 
 import { type MetadataImage, SortedMap } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { hashText, type NodeId } from "@varve/model";
 import type { MetadataView, ServerView } from "@varve/server";
-import { hashText } from "@varve/sim";
 import { failInvariant } from "./table.ts";
 
 /** The image that was seen first at an index. */

@@ -57,7 +57,7 @@ test.each([
 });
 
 test.each([
-  [{ ...write, changes: [{ kind: "merge", key: "a" }] }, /kind is not one of/],
+  [{ ...write, changes: [{ kind: "merge", key: "a" }] }, /kind must be one of/],
   [{ ...write, changes: Array(1_001).fill({ kind: "delete", key: "a" }) }, /limit is 1000/],
   [{ ...write, attempt: undefined }, /required/],
 ])("a bad write never reaches the broker (%#)", async (request, message) => {
