@@ -34,5 +34,6 @@ export async function followingRange(
   await checkSource(replay, finished, finished.partitions);
   const offsets = Object.fromEntries(replayed.map(({ partition, until }) => [partition, until]));
   const range = await resolveRange(replay, { ...spec, from: { offsets } }, source, varve.raw.ports.clock.wallMs());
-  return { ...range, skipsCopies: true };
+  const starts = new Map((finished.originals ?? finished.partitions).map(({ partition, from }) => [partition, from]));
+  return { ...range, originals: range.partitions.map((one) => ({ ...one, from: starts.get(one.partition) ?? 0 })) };
 }

@@ -32,7 +32,15 @@ export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescrip
   if (typeof plan?.id !== "string" || typeof plan.resolved?.topicId !== "string") throw malformed;
   if (!["new", "unfinished", "finished"].includes(plan.status)) throw malformed;
   if (plan.id !== id) throw new ReplayError("invalid", "the plan was made for another source, range, filter or target");
-  const { topicId, partitionCount, withheld, timeRange, eras = {}, isolation = "read-committed" } = plan.resolved;
+  const {
+    topicId,
+    partitionCount,
+    withheld,
+    originals,
+    timeRange,
+    eras = {},
+    isolation = "read-committed",
+  } = plan.resolved;
   if (topicId !== source.topicId)
     throw new ReplayError(
       "outdated-plan",
@@ -43,7 +51,8 @@ export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescrip
     ranges.length > 0 &&
     ranges.every((range, at) => isValid(range, partitionCount) && range.partition > (ranges[at - 1]?.partition ?? -1));
   const hasCount = Number.isInteger(partitionCount) && partitionCount <= source.partitions.length;
-  if (!hasCount || !areValid(plan.partitions) || (withheld !== undefined && !areValid(withheld))) throw malformed;
+  if (!hasCount || ![plan.partitions, withheld ?? plan.partitions, originals ?? plan.partitions].every(areValid))
+    throw malformed;
   if (timeRange !== undefined && ![timeRange?.fromMs, timeRange?.untilMs].every(Number.isSafeInteger)) throw malformed;
   if (Object(eras) !== eras || !["read-committed", "read-uncommitted"].includes(isolation)) throw malformed;
   const partitions = plan.partitions.map(({ partition, from, until }) => ({ partition, from, until }));

@@ -39,7 +39,9 @@ export interface TopicRange extends LogRange {
   readonly partitionCount: number;
   /** Set if both bounds were times. Only the records of this time range are selected: see `isSelected`. */
   readonly timeRange?: TimeRange | undefined;
-  /** Set if no redriven copy may stand in: the target is compacted, or an earlier run has sent the originals. */
+  /** The offsets whose records need no stand-in, if they are more than `partitions`: see `isSelected`. */
+  readonly originals?: readonly PartitionRange[] | undefined;
+  /** Set if the target is compacted, where a stand-in could replace a newer value of its key. */
   readonly skipsCopies?: boolean | undefined;
   /** With a `timeRange`: where each of `partitions` ended when the range was resolved. */
   readonly logEnds?: readonly number[] | undefined;
@@ -151,6 +153,8 @@ export async function resolveRange(
     topicId: description.topicId,
     partitionCount: description.partitions.length,
     partitions: ranges,
+    // A copy must not bring back a record that retention has deleted.
+    ...(bounds[0] === "earliest" && { originals: ranges.map((one) => ({ ...one, from: 0 })) }),
     ...(timeRange && { timeRange, logEnds: ends }),
     isolation,
     withheld: hasOpenTransaction
@@ -196,7 +200,7 @@ export async function withoutExpired<Range extends LogRange>(
       `offsets ${from} to ${start - 1} of ${range.topic}-${partition} have been deleted, by retention or deleteRecords`,
     );
   });
-  return { ...range, partitions };
+  return { originals: range.partitions, ...range, partitions };
 }
 
 function selectPartitions(selection: Selection, description: TopicDescription): readonly number[] {

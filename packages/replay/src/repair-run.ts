@@ -2,7 +2,7 @@
 // the repair, so the checkpoint mainly lets the same command find its repair again.
 
 import type { GroupOffset } from "@varve/client";
-import { finishedOffsetsOf, remainingRepeats } from "@varve/client/tooling";
+import { finishedOffsetsOf, isForeignCopy, remainingRepeats } from "@varve/client/tooling";
 import { invariant, uuidToText } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
@@ -10,7 +10,7 @@ import type { Directory } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { type TopicRange, withoutExpired } from "./range.ts";
 import { type HandOver, QueueRepair } from "./repair/queue-repair.ts";
-import { type RepairCounts, RepairScan } from "./repair/scan.ts";
+import { type IsSelected, type RepairCounts, RepairScan } from "./repair/scan.ts";
 import type { Replay } from "./replay.ts";
 import { isSelected } from "./selector.ts";
 import type { GroupTarget } from "./spec.ts";
@@ -54,12 +54,12 @@ export class Repair {
     this.#replay = replay;
     this.#range = range;
     this.#target = spec.to as GroupTarget;
-    this.#scan = new RepairScan(
-      replay,
-      range,
-      (record, readMs) => isSelected(replay, range, record, readMs),
-      queue?.isOrdered ?? true,
-    );
+    const reader = { groupId: this.#target.group, topicId: range.topicId };
+    // The group may have mishandled its own redriven copy of a deleted record, but has never had another's copy.
+    const retained = { ...range, originals: undefined };
+    const selects: IsSelected = (record, readMs) =>
+      (queue !== undefined || !isForeignCopy(record, reader)) && isSelected(replay, retained, record, readMs);
+    this.#scan = new RepairScan(replay, range, selects, queue?.isOrdered ?? true);
     this.#state = saved ?? { id: uuidToText(varve.raw.ports.entropy.bytes(16)), counts: { selected: 0, later: 0 } };
   }
 

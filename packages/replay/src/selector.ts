@@ -62,7 +62,7 @@ async function standsIn(reader: Reader, range: TopicRange, copy: ConsumerRecord,
     copy.value,
     headers,
   );
-  const isInRange = range.partitions.some(
+  const isInRange = (range.originals ?? range.partitions).some(
     (one) => one.partition === partition && one.from <= offset && offset < one.until,
   );
   return !isInRange || !(await passes(reader, range, original, readMs));

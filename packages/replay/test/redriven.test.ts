@@ -96,9 +96,20 @@ test("a run that goes on from a finished one sends no copy of that one's records
   onStage(async (stage) => {
     const { varve, create, replay } = stage;
     await create("orders", orders(3), { partitions: 1 });
-    await replay();
+    await replay({ from: { offset: 1 } });
     await redrive(varve, await recordsOf(varve, "orders"), true);
-    expect(await replay()).toMatchObject({ written: 0, filtered: 3 });
+    expect(await replay({ from: { offset: 1 } })).toMatchObject({ written: 1, filtered: 2 });
+  }));
+
+test("no copy brings back a deleted record, in a run or in its verification", () =>
+  onStage(async (stage) => {
+    const { varve, ports, replay } = stage;
+    await createWithRedrives(stage);
+    const spec = { ...defaultSpec, from: { offset: 0 }, skipExpired: true };
+    await replay(spec);
+    await varve.admin.deleteRecords("orders", [{ partition: 0, before: 3 }]);
+    expect(await verifyReplay(varve, spec, { ports })).toMatchObject({ equal: true });
+    expect(await replay({ to: { topic: "later" } })).toMatchObject({ written: 7 });
   }));
 
 test("a repair does not end a key on the old value of a redriven copy", () =>

@@ -19,5 +19,5 @@ export function outcomeOf<Value>(decide: () => Value): Outcome<Value> {
 /** Returns an item's value. @throws {ClusterError} its failure, or if the response has left the item out. */
 export function unwrap<Value>(outcome: Outcome<Value> | undefined): Value {
   if (outcome?.kind === "ok") return outcome.value;
-  throw errorOf(outcome?.failure ?? { code: "INVALID_REQUEST", message: "the response left it out" });
+  throw errorOf(outcome?.failure ?? { code: "UNKNOWN_SERVER_ERROR", message: "the response left it out" });
 }

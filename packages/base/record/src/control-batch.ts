@@ -66,7 +66,7 @@ export function buildEndTransactionMarker(
   return buildControlBatch(marker.outcome, value, place, compression, marker);
 }
 
-/** Builds a control batch of one record, whose `value` is the encoded message of its type. */
+/** Builds a control batch of one record, whose `value` is the encoded message of its type. A transaction's end needs `marker`. */
 export function buildControlBatch(
   type: ControlType,
   value: Uint8Array,

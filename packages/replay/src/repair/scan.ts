@@ -21,7 +21,7 @@ export interface RepairCounts {
 }
 
 type ScanContext = Context & Pick<ReplayOptions, "repairSizeMax">;
-type IsSelected = (record: ConsumerRecord, readMs: number) => boolean | Promise<boolean>;
+export type IsSelected = (record: ConsumerRecord, readMs: number) => boolean | Promise<boolean>;
 
 /** What the scan has found in one partition. */
 class Found {

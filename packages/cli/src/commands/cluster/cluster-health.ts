@@ -8,7 +8,6 @@ import type { Invocation } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { pollUntil } from "../../queries/polling.ts";
-import { counted } from "../../terminal/table.ts";
 import { deadLetterFindings } from "../group/dead-letters.ts";
 import { addressFindings } from "./address-findings.ts";
 import type { healthFlags } from "./cluster-flags.ts";
@@ -55,4 +54,8 @@ async function withAddresses(health: ClusterHealth, invocation: Invocation<Flags
     ({ kind, brokerId }) => !own.some((one) => one.kind === kind && one.brokerId === brokerId),
   );
   return { ...health, findings: [...others, ...own] };
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
