@@ -26,16 +26,12 @@ export class TimestampIndex {
   readonly #logs = new Map<string, IndexedLog>();
   readonly #isLed: (log: IndexedLog) => boolean;
   readonly #blocksMax: number;
-  #blockCount = 0;
+  blockCount = 0;
 
   /** Creates an empty index. @param isLed whether this broker still leads a log in its epoch. */
   constructor(isLed: (log: IndexedLog) => boolean, blocksMax: number = defaultBlocksMax) {
     this.#isLed = isLed;
     this.#blocksMax = blocksMax;
-  }
-
-  get blockCount(): number {
-    return this.#blockCount;
   }
 
   /** Returns the block that holds an offset, or else the next one. */
@@ -52,8 +48,8 @@ export class TimestampIndex {
     if (at < log.blocks.length && log.blocks[at]!.from < block.until) return;
     this.#logs.set(key, log);
     log.blocks.splice(at, 0, block);
-    this.#blockCount += 1;
-    if (this.#blockCount > this.#blocksMax) this.#shrink();
+    this.blockCount += 1;
+    if (this.blockCount > this.#blocksMax) this.#shrink();
   }
 
   /** Frees a quarter of the capacity: drops the logs that are no longer led, and then coarsens the largest. */
@@ -61,10 +57,10 @@ export class TimestampIndex {
     const sizeOf = (log: IndexedLog) => (this.#isLed(log) ? log.blocks.length : Number.MAX_SAFE_INTEGER);
     const logs = [...this.#logs].map(([key, log]) => ({ key, log, size: sizeOf(log) }));
     for (const { key, log, size } of logs.sort((one, other) => other.size - one.size)) {
-      if (this.#blockCount <= 0.75 * this.#blocksMax) return;
+      if (this.blockCount <= 0.75 * this.#blocksMax) return;
       const coarser = coarsen(log.blocks);
       const kept = size === log.blocks.length && coarser.length <= 0.75 * size ? coarser : [];
-      this.#blockCount -= log.blocks.length - kept.length;
+      this.blockCount -= log.blocks.length - kept.length;
       log.blocks = kept;
       if (kept.length === 0) this.#logs.delete(key);
     }

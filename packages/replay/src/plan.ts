@@ -45,6 +45,9 @@ export interface PlanOptions extends ReplayOptions {
   readonly countMatches?: boolean | undefined;
 }
 
+const historyNote =
+  "Each time is widened to the group's next history entry, by seconds or more. The times of joins and leaves that `varve group why` shows are exact.";
+
 export interface Prepared {
   readonly plan: ReplayPlan;
   readonly range: TopicRange;
@@ -130,6 +133,7 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const notes = [...targetPlan.notes, ...warnings];
   if (duration?.isWarning === false) notes.push(duration.text);
   if (offsetCount(range.partitions) === 0) notes.push("The range is empty.");
+  if (spec.handledBy !== undefined && (spec.from ?? spec.until) !== undefined) notes.push(historyNote);
   if (isFollowing) notes.push("An earlier run has finished, so this one starts at that run's end.");
   if (expired > 0) notes.push(`${expired} offsets of the range have been deleted and will be skipped.`);
   if (statePath === undefined) notes.push("No checkpoint is kept: another run starts from the beginning.");

@@ -3,9 +3,9 @@
 
 import type { GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, isForeignCopy, remainingRepeats } from "@varve/client/tooling";
-import { invariant, uuidToText } from "@varve/model";
+import { failureOf, invariant, uuidToText } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
+import { type Progress, type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { type TopicRange, withoutExpired } from "./range.ts";
@@ -23,6 +23,7 @@ const pollMsMax = 1_000;
 const stalledMs = 30_000;
 
 type OnProgress = ((progress: ReplayProgress) => void) | undefined;
+type Outcome = Pick<Progress, "counts" | "warnings">;
 
 /** What the checkpoint holds of a repair. */
 interface RepairState {
@@ -33,6 +34,8 @@ interface RepairState {
   /** What `#mark` returned when the repair began. */
   readonly mark?: string | undefined;
   readonly handOver?: HandOver;
+  /** The number of outstanding dead letters when the repair began. */
+  readonly letters?: number;
 }
 
 export class Repair {
@@ -43,12 +46,7 @@ export class Repair {
   readonly #queue: QueueRepair | undefined;
   #state: RepairState;
 
-  private constructor(
-    replay: Replay,
-    range: TopicRange,
-    saved: RepairState | undefined,
-    queue: QueueRepair | undefined,
-  ) {
+  private constructor(replay: Replay, range: TopicRange, saved?: RepairState, queue?: QueueRepair) {
     const { spec, varve } = replay;
     this.#queue = queue;
     this.#replay = replay;
@@ -85,7 +83,9 @@ export class Repair {
    * Resolves when the group has finished the repair's records. An abort ends only the wait for that.
    * @throws {ReplayError} "stale" if something else has ended the repair.
    */
-  async run(directory: Directory | undefined, onProgress: OnProgress): Promise<ReplayCounts> {
+  async run(directory: Directory | undefined, onProgress: OnProgress): Promise<Outcome> {
+    const { letters = await this.#countLetters() } = this.#state;
+    this.#state = { ...this.#state, letters };
     if (!this.#state.isGiven) {
       await (this.#queue ? this.#giveToQueue(this.#queue, directory, onProgress) : this.#giveToGroup(directory));
       this.#state = { ...this.#state, isGiven: true };
@@ -96,7 +96,16 @@ export class Repair {
       const other = `${this.#target.group} was ${this.#queue ? "purged" : "moved"} or restored`;
       throw new ReplayError("stale", `the repair may be incomplete: it was cancelled, or ${other} since`);
     }
-    return this.#save(directory, true);
+    const failed = (await this.#countLetters()) - letters;
+    const warning = `During the repair, ${this.#target.group} has gained dead letters (${failed}). If they are records of the repair, their keys may be on an old value: fix the handler, and repeat the repair with restart (--restart).`;
+    return this.#save(directory, true, failed > 0 ? [warning] : []);
+  }
+
+  async #countLetters(): Promise<number> {
+    const { varve, signal } = this.#replay;
+    // The group may have no dead-letter topic, or the caller no access to it.
+    const letters = await varve.admin.queues.countDeadLetters(this.#target.group, { signal }).catch(failureOf);
+    return "count" in letters ? letters.count : 0;
   }
 
   async #giveToGroup(directory: Directory | undefined): Promise<void> {
@@ -186,12 +195,12 @@ export class Repair {
     return String(entries.findLast(mayConcern)?.timeMs);
   }
 
-  async #save(directory: Directory | undefined, isFinished: boolean): Promise<ReplayCounts> {
+  async #save(directory: Directory | undefined, isFinished: boolean, warnings: string[] = []): Promise<Outcome> {
     const { varve, specId, spec, target } = this.#replay;
     const range = this.#range;
     const filtered = Math.min(this.#total, this.#state.handOver?.skipped ?? 0);
     const counts = { ...countsOf(isFinished ? this.#total - filtered : 0), filtered };
-    if (directory === undefined) return counts;
+    if (directory === undefined) return { counts, warnings };
     await saveCheckpoint(varve, directory, {
       specId,
       selection: selectionIn(spec),
@@ -200,10 +209,11 @@ export class Repair {
       range,
       remaining: range.partitions.map((one) => (this.#state.isGiven ? { ...one, from: one.until } : one)),
       counts,
+      warnings,
       isFinished,
       step: { state: this.#state, chunks: [] },
     });
-    return counts;
+    return { counts, warnings };
   }
 }
 

@@ -84,7 +84,7 @@ export async function runReplay<T extends TopicRef>(
   const saved = isRebuilt ? await completeCheckpoint(replay, directory!, found as TopicCheckpoint) : found;
   let progress = saved ?? startOf(range);
   if (plan.status !== "finished" && repair !== undefined) {
-    progress = { ...progress, counts: await repair.run(directory, options.onProgress) };
+    progress = { ...progress, ...(await repair.run(directory, options.onProgress)) };
   } else if (plan.status !== "finished") {
     const start = { ...progress, range: await withEras(replay, range) };
     const sink = await target.open(range, saved?.step);

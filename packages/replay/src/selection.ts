@@ -30,7 +30,7 @@ export interface Selection {
   readonly until?: Bound | undefined;
   /**
    * A consumer group. The bounds then are the times between which that group handled the records,
-   * whatever their timestamps. The range may hold a few more.
+   * whatever their timestamps. The range may hold more.
    */
   readonly handledBy?: string | undefined;
   /** The partitions to read. Default: all. */

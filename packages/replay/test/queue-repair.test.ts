@@ -45,6 +45,29 @@ async function abandon(stage: Stage, spec = repair): Promise<void> {
   await expect(stage.replay(spec, { signal: stop.signal, onProgress })).rejects.toThrow("killed");
 }
 
+test.for([0, 1])("a job that has overtaken a delayed one of its key is not repaired, from offset %i", (offset) =>
+  onStage(async (stage) => {
+    await stage.create("orders", [], one);
+    await using _billing = start(stage, ordered);
+    await stage.varve.send("orders", order("a", 0), { delayMs: 1_000 });
+    await stage.varve.send("orders", order("a", 1));
+    for (const n of [2, 3]) await stage.varve.send("orders", order("b", n), { delayMs: 1_000 });
+    await drained(stage);
+    const spec = { ...repair, from: { offset }, where: undefined };
+    await expect(stage.replay(spec)).rejects.toThrow('jobs of the keys "a" ran before');
+    expect(await stage.replay({ ...spec, where: '!(key in ["a"])' })).toMatchObject({ written: 2 });
+  }),
+);
+
+test("a repair warns if its jobs fail again", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", mixed, one);
+    const options = { deadLetter: "letters", retry: { attempts: 1 }, onError() {} };
+    await finish(stage, options);
+    await using _billing = start(stage, options, () => Promise.reject(new Error("still wrong")));
+    expect((await stage.replay(repair)).warnings).toEqual([expect.stringContaining("has gained dead letters (2)")]);
+  }));
+
 test("an ordered queue gets the selected jobs and their keys' later ones, and no other reader does", () =>
   onStage(async (stage) => {
     await stage.create("orders", mixed, one);

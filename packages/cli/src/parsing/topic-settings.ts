@@ -11,8 +11,12 @@ export function parseTopicSettings(
   pairs: readonly string[],
   example = "retention.ms=7d",
 ): Readonly<Record<string, string>> {
+  return Object.fromEntries(parsePairs(pairs, `${flag} must be key=value, as in ${example}`));
+}
+
+/** Splits each text at its first equals sign. @throws {UsageError} with `rule` for each malformed one. */
+export function parsePairs(pairs: readonly string[], rule: string): (readonly [string, string])[] {
   const invalid = pairs.filter((pair) => !/^[^=]+=/.test(pair));
-  if (invalid.length > 0)
-    throw new UsageError(invalid.map((pair) => `${flag} must be key=value, as in ${example}, not "${pair}"`));
-  return Object.fromEntries(pairs.map((pair) => [pair.slice(0, pair.indexOf("=")), pair.slice(pair.indexOf("=") + 1)]));
+  if (invalid.length > 0) throw new UsageError(invalid.map((pair) => `${rule}, not "${pair}"`));
+  return pairs.map((pair) => [pair.slice(0, pair.indexOf("=")), pair.slice(pair.indexOf("=") + 1)]);
 }

@@ -10,7 +10,7 @@ import {
   mayClaim,
   type NewTopic,
 } from "@varve/gateway";
-import { type AclOperation, ClusterError, failureOf } from "@varve/model";
+import { type AclOperation, ClusterError, failureOf, ignoring } from "@varve/model";
 import { sleep, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import { PulsarError } from "./errors.ts";
@@ -75,12 +75,8 @@ export class Topics {
   /** Looks up a topic. Undefined if it does not exist. */
   async #find(caller: BusCaller, name: TopicName): Promise<Place | undefined> {
     requireAccess(caller, "describe", name);
-    try {
-      return placeIn(await this.#gateway.topic(name.topic), name);
-    } catch (error) {
-      if (error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION") return undefined;
-      throw error;
-    }
+    const find = async () => placeIn(await this.#gateway.topic(name.topic), name);
+    return find().catch(ignoring("UNKNOWN_TOPIC_OR_PARTITION"));
   }
 
   /**

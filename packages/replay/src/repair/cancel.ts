@@ -17,6 +17,8 @@ export interface CancelledRepair {
   readonly remaining: number;
 }
 
+type Running = { readonly stored: GroupOffset } & Record<"firsts" | "finished" | "dropped", OffsetSet>;
+
 /**
  * Stops the repair that a group or queue is running in a topic.
  * @throws {ReplayError} "not-found" if there is none.
@@ -51,19 +53,14 @@ async function dropUnstartedKeys(
   topic: Omit<TopicRange, "partitions">,
   offsets: readonly GroupOffset[],
 ): Promise<RepairCommit[]> {
-  const running = new Map(
-    offsets.flatMap((stored) => {
-      const { partition, repair } = stored;
-      if (repair === undefined) return [];
-      const firsts = OffsetSet.parse(repair.firsts);
-      return [
-        [partition, { stored, repair, firsts, finished: finishedOffsetsOf(stored), dropped: new OffsetSet() }] as const,
-      ];
-    }),
-  );
+  const running = new Map<number, Running>();
+  for (const stored of offsets.filter(({ repair }) => repair !== undefined)) {
+    const [finished, firsts] = [finishedOffsetsOf(stored), OffsetSet.parse(stored.repair!.firsts)];
+    running.set(stored.partition, { stored, firsts, finished, dropped: new OffsetSet() });
+  }
   // From `position` on, a record may never have been handled.
-  const partitions = Array.from(running, ([partition, { stored, repair }]) => {
-    return { partition, from: stored.offset, until: Math.max(stored.offset, repair.position) };
+  const partitions = Array.from(running, ([partition, { stored }]) => {
+    return { partition, from: stored.offset, until: Math.max(stored.offset, stored.repair!.position) };
   });
   const range = await withoutExpired(context, { ...topic, partitions, isolation: "read-uncommitted" }, true);
   /** By unstarted key, the function that drops its latest record, once another follows. */
@@ -79,7 +76,7 @@ async function dropUnstartedKeys(
       if (key !== null) keys.set(hash, drop);
     }
   }
-  return Array.from(running.values(), ({ stored, repair, finished, dropped }) =>
-    commitOf(stored, finished.with(dropped), { ...repair, firsts: "" }),
+  return Array.from(running.values(), ({ stored, finished, dropped }) =>
+    commitOf(stored, finished.with(dropped), { ...stored.repair!, firsts: "" }),
   );
 }

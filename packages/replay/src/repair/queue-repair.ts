@@ -15,7 +15,8 @@ import {
 } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Context } from "../context.ts";
-import { logBounds, type TopicRange } from "../range.ts";
+import type { TopicRange } from "../range.ts";
+import { rejectOvertaking } from "./delayed-jobs.ts";
 import type { RepairCounts, RepairScan } from "./scan.ts";
 
 const retryMs = 200;
@@ -88,6 +89,7 @@ export class QueueRepair {
   async count(scan: RepairScan, range: TopicRange): Promise<RepairCounts> {
     const { varve, signal } = this.#context;
     await this.#advance(scan, range);
+    if (scan.keys.size > 0) await rejectOvertaking(this.#context, range, scan, await this.#ends());
     const finished = new Map<number, OffsetSet>();
     for (const place of await this.#partitions()) {
       const { all } = scan.foundIn(place.partition);
@@ -149,12 +151,14 @@ export class QueueRepair {
 
   /** Scans the range, and for an ordered queue the rest of the topic. @returns the growths that concern the order. */
   async #advance(scan: RepairScan, range: TopicRange): Promise<readonly Growth[]> {
+    if (this.isOrdered) return scan.advance(new Map((await this.#ends()).entries()));
+    return scan.advance(new Map(range.partitions.map((one) => [one.partition, one.until]))).then(() => []);
+  }
+
+  async #ends(): Promise<number[]> {
     const { varve, signal } = this.#context;
-    if (!this.isOrdered)
-      return scan.advance(new Map(range.partitions.map((one) => [one.partition, one.until]))).then(() => []);
-    const { partitions } = await varve.admin.describeTopic(this.#topic, { signal });
-    const ends = await logBounds(this.#context, this.#topic, "latest", [...partitions.keys()], "read-committed");
-    return scan.advance(new Map(ends.entries()));
+    const ends = await varve.admin.listOffsets(this.#topic, "latest", { isolation: "read-committed", signal });
+    return ends.map(({ offset }) => offset!);
   }
 
   /** The topic's partitions that the queue has begun to read. Waits a minute for those that have no leader. */

@@ -38,11 +38,12 @@ class Found {
 }
 
 export class RepairScan {
+  /** The hashes of the keys that have a selected record. */
+  readonly keys: Set<number> = new Set();
   readonly #context: ScanContext;
   readonly #range: TopicRange;
   readonly #isSelected: IsSelected;
   readonly #found = new Map<number, Found>();
-  readonly #keys = new Set<number>();
   readonly #isOrdered: boolean;
 
   /**
@@ -73,9 +74,8 @@ export class RepairScan {
     });
     const selections = new Map(range.partitions.map((one) => [one.partition, one]));
     const readable = await withoutExpired(this.#context, { ...range, partitions }, true);
-    for await (const { partition, records, nextOffset } of readRange(this.#context, readable, {
-      reusesBuffers: true,
-    })) {
+    const slices = readRange(this.#context, readable, { reusesBuffers: true });
+    for await (const { partition, records, nextOffset } of slices) {
       const found = this.#found.get(partition)!;
       const { from = 0, until = 0 } = selections.get(partition) ?? {};
       const readMs = varve.raw.ports.clock.monotonicMs();
@@ -92,14 +92,11 @@ export class RepairScan {
   }
 
   #checkSize(): void {
-    let size = this.#keys.size;
+    let size = this.keys.size;
     for (const { all, selected, firsts } of this.#found.values())
       size += all.ranges.length + selected.ranges.length + firsts.ranges.length;
-    if (size > (this.#context.repairSizeMax ?? defaultSizeMax))
-      throw new ReplayError(
-        "invalid",
-        "the repair has too many keys or scattered records; repair a shorter range at a time",
-      );
+    if (size <= (this.#context.repairSizeMax ?? defaultSizeMax)) return;
+    throw new ReplayError("invalid", "the repair has too many keys or scattered records; repair a shorter range");
   }
 
   /** Counts the found records that are among each partition's finished ones. */
@@ -137,14 +134,14 @@ export class RepairScan {
     const { key, offset, leaderEpoch = 0 } = record;
     found.leaderEpoch = Math.max(found.leaderEpoch, leaderEpoch);
     const hash = key === null || !this.#isOrdered ? undefined : hashOfKey(key);
-    const isFollowing = hash !== undefined && this.#keys.has(hash);
+    const isFollowing = hash !== undefined && this.keys.has(hash);
     // A redriven copy is no later record, since it has an old value.
     if (!isSelected && (!isFollowing || isRedrivenCopy(record, this.#range.topicId))) return;
     found.all.add(offset, offset + 1);
     if (isSelected) found.selected.add(offset, offset + 1);
     if (isFollowing) return;
     found.firsts.add(offset, offset + 1);
-    if (hash !== undefined) this.#keys.add(hash);
+    if (hash !== undefined) this.keys.add(hash);
   }
 }
 

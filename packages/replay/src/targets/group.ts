@@ -9,7 +9,8 @@ import type { GroupTarget, ReplaySpec } from "../spec.ts";
 import type { Target } from "./target.ts";
 
 const queueNotes = [
-  "Deploy the fix first. The jobs run ahead of all others, with their idempotency keys, and without their flows.",
+  "Deploy the fix first. The jobs run ahead of all others, and without their flows.",
+  "They keep their idempotency keys, so a handler that deduplicates skips them, unless you delete their keys from its store.",
   "A job that was cancelled, purged, replaced or expired may run too: a queue knows the ending of only its latest share.history.jobs jobs.",
 ];
 
@@ -44,7 +45,7 @@ export function groupTarget(context: Context, { group, newKeys }: GroupTarget, s
       await varve.admin.groups.checkRepair(group, topicId, { signal });
       const notes = [
         newKeys
-          ? "The selected records get new idempotency keys. The later ones keep theirs."
+          ? "The selected records get new idempotency keys, so any that were handled correctly are applied twice. The later ones keep theirs."
           : "The records keep their idempotency keys, so a handler that deduplicates skips them; newKeys (--new-keys) changes that.",
         members.length === 0
           ? "The group has no members now. It handles the repair once it is started."

@@ -2,15 +2,7 @@
 // leave in request order. Every limit applies backpressure by not reading from the socket.
 
 import { ClusterError, failureOf, InvariantError } from "@varve/model";
-import {
-  byteLengthOf,
-  isLeased,
-  partsAfter,
-  release,
-  releaseAll,
-  type TcpEvents,
-  type TcpSocket,
-} from "@varve/runtime";
+import { isLeased, partsAfter, release, releaseAll, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import { type ClientServices, type Session, unauthenticatedBytesMax } from "@varve/security";
 import type { ConnectionHost } from "./connection-host.ts";
 import { apiName } from "./dispatch.ts";
@@ -25,6 +17,7 @@ import type { Upload } from "./upload.ts";
 import { encodeRawMessage, type RequestHeader, readRequestHeader } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";
 import { Reader } from "./wire/reader.ts";
+import { byteLengthOf } from "./wire/writer.ts";
 
 interface Exchange {
   readonly upload: Upload;

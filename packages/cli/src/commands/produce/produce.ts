@@ -9,9 +9,9 @@ import { type Invocation, UsageError } from "../../definition/command.ts";
 import type { connectionFlags, formatFlags } from "../../definition/flag-tables.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { adviseOnDenials, rejectDirectory } from "../../failures/failure.ts";
+import { parsePairs } from "../../parsing/topic-settings.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { plainCounted, printable } from "../../terminal/table.ts";
-import type { Headers } from "./input-record.ts";
 import { jobOptionsOf, soleRecord } from "./job-flags.ts";
 import type { Outcome } from "./outcome.ts";
 import type { produceFlags } from "./produce-flags.ts";
@@ -36,7 +36,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const [topic, file = "-"] = args as [string, string?];
   const warnings = new Warnings();
   const read = readerFor(flags, warnings, sources.has("input") ? undefined : file);
-  const headers = parseHeaders(flags.header);
+  const headers = parsePairs(flags.header, "--header is name=value, as in tenant=a");
   const job = jobOptionsOf(flags);
   const token = withoutCheck(flags.resume ?? "1", flags);
   const remainder = parseResume(token);
@@ -121,15 +121,4 @@ function reportStop(
   if (cause === undefined) return exitCodes.interrupted.code;
   if (cause.code !== undefined) adviseOnDenials([cause.code], say);
   return records > 0 ? exitCodes.partial.code : cause.exitCode;
-}
-
-/**
- * Parses the `name=value` texts of --header.
- * @throws {UsageError}
- */
-function parseHeaders(texts: readonly string[]): Headers {
-  const invalid = texts.filter((text) => !/^[^=]+=/.test(text));
-  if (invalid.length > 0)
-    throw new UsageError(invalid.map((text) => `--header is name=value, as in tenant=a, not "${text}"`));
-  return texts.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)] as const);
 }

@@ -9,6 +9,8 @@ import type { PlanFlags } from "./flags.ts";
 
 export function planSummary(plan: ReplayPlan): string {
   const { source, target, selection, total, remaining, matches, repeats, status, guarantee, checkpoint, notes } = plan;
+  const repeated =
+    repeats && `${counted(repeats.selected, "selected record")}, and ${counted(repeats.later, "later record")}`;
   const state = {
     new: "",
     unfinished: `; resumes with ${grouped(remaining)} left`,
@@ -20,11 +22,7 @@ export function planSummary(plan: ReplayPlan): string {
     `Bounds      ${printable(boundsText(selection, plan))}`,
     ...(selection.where === undefined ? [] : [`Filter      ${printable(selection.where)}`]),
     ...(matches === undefined ? [] : [`Matches     ${counted(matches, "record")}`]),
-    ...(repeats === undefined
-      ? []
-      : [
-          `Repeats     ${counted(repeats.selected, "selected record")}, and ${counted(repeats.later, "later record")} of their keys`,
-        ]),
+    ...(repeated === undefined ? [] : [`Repeats     ${repeated} of their keys`]),
     `Delivery    ${guarantee}`,
     ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
     ...notes.map((note) => `Note        ${note}`),
@@ -44,10 +42,7 @@ function boundText(bound: Bound, timeMs: number | undefined): string {
   if (timeMs !== undefined) return new Date(timeMs).toJSON() ?? String(timeMs);
   if (typeof bound === "string") return bound === "earliest" ? "start" : bound === "latest" ? "end" : bound;
   if ("group" in bound) return `group:${bound.group}`;
-  if ("offsets" in bound)
-    return Object.entries(bound.offsets)
-      .map((pair) => pair.join(":"))
-      .join();
+  if ("offsets" in bound) return Array.from(Object.entries(bound.offsets), (pair) => pair.join(":")).join();
   return "offset" in bound ? `@${bound.offset}` : JSON.stringify(bound);
 }
 

@@ -1,6 +1,6 @@
 // `varve replay plan`: prints what `varve replay run` would do with the same flags.
 
-import { planReplay, type ReplaySpec } from "@varve/replay";
+import { planReplay, type ReplayPlan, type ReplaySpec } from "@varve/replay";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
@@ -14,9 +14,11 @@ export async function run(invocation: Invocation<PlanFlags>): Promise<number> {
   return exitCodes.ok.code;
 }
 
-export async function showPlan(invocation: Invocation<PlanFlags>, spec: ReplaySpec): Promise<void> {
+export async function showPlan(invocation: Invocation<PlanFlags>, spec: ReplaySpec): Promise<ReplayPlan> {
   const { flags, signal, ports } = invocation;
   const options = { signal, ports: ports?.replay, countMatches: flags.count };
   warnOfRepeatedHeaders(invocation);
-  printPlan(invocation, await withCluster(invocation, (varve) => planReplay(varve, spec, options)).catch(rethrow));
+  const plan = await withCluster(invocation, (varve) => planReplay(varve, spec, options)).catch(rethrow);
+  printPlan(invocation, plan);
+  return plan;
 }

@@ -24,9 +24,15 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const spec = await specOf(invocation);
   const usesStdout = "output" in spec.to;
   if (!flags.yes && !usesStdout) {
-    await showPlan(invocation, spec);
+    const { status, fromMs, untilMs } = await showPlan(invocation, spec);
     await output.flush();
-    say("varve: nothing was replayed; add --yes to run this plan");
+    const times = [["from", fromMs] as const, ["until", untilMs] as const].flatMap(([name, timeMs]) =>
+      status === "new" && !spec.plan && "agoMs" in Object(spec[name])
+        ? `--${name} ${new Date(timeMs!).toISOString()}`
+        : [],
+    );
+    const fixed = times.length === 0 ? "" : `, with ${times.join(" ")}, since relative times move on`;
+    say(`varve: nothing was replayed; add --yes to run this plan${fixed}`);
     return exitCodes.conditionNotMet.code;
   }
   warnOfRepeatedHeaders(invocation);
@@ -83,7 +89,7 @@ async function runWithProgress(
     throwUnlessResumable(error);
     const advice =
       "group" in spec.to
-        ? "the group goes on with the repair; the same command follows it, and `varve replay cancel` stops it"
+        ? "a repair that has started goes on; the same command follows or starts it, and `varve replay cancel` stops it"
         : `the replay is unfinished; the same command${flags.restart ? " without --restart" : ""} resumes it`;
     if (isText) say(`varve: ${advice}`);
     throw error;

@@ -53,10 +53,7 @@ export async function scanTimes(
       scan.next = scannedTo;
     }
   }
-  return scans.map(({ topic, partition, from, first = from, end = first }) => ({
-    topic,
-    partition,
-    from: first,
-    until: end,
-  }));
+  return scans.map(({ topic, partition, from, first = from, end = first }) => {
+    return { topic, partition, from: first, until: end };
+  });
 }

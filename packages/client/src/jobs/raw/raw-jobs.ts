@@ -284,12 +284,9 @@ export class RawJobs {
     signal: AbortSignal,
   ): Promise<readonly JobChangeResult[]> {
     const id = { topicId: place.topicId, partition: place.partition };
-    return callQueueLeader(
-      this.#context,
-      place,
-      `changing jobs of queue ${request.groupId}`,
-      signal,
-      (queues, _, within) => queues.changeJobs({ ...request, id }, within),
+    const what = `changing jobs of queue ${request.groupId}`;
+    return callQueueLeader(this.#context, place, what, signal, (queues, _, within) =>
+      queues.changeJobs({ ...request, id }, within),
     );
   }
 

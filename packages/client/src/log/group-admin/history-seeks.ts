@@ -22,12 +22,9 @@ export function eventsOf(entries: readonly OffsetHistoryEntry[]): GroupEvent[] {
       const offsets = topics.flatMap(({ topicName: topic, positions }) =>
         positions
           .filter(({ offset, before }) => (cause === "seek" ? offset !== before : offset >= 0))
-          .map(({ partition, offset, before }) => ({
-            topic,
-            partition,
-            offset,
-            ...(cause === "seek" && before >= 0 && { before }),
-          })),
+          .map(({ partition, offset, before }) => {
+            return { topic, partition, offset, ...(cause === "seek" && before >= 0 && { before }) };
+          }),
       );
       return { timeMs, cause, offsets };
     });
@@ -61,11 +58,7 @@ export function offsetsHandledAt(
   committed: readonly SeekOffset[],
 ): SeekOffset[] {
   return [...Map.groupBy(committed, ({ topic }) => topic)].flatMap(([topic, own]) => {
-    const resolve = resolverOf(groupId, entries, topic, timeMs, entries.at(-1)!.timeMs);
-    return own.map(({ partition, offset }) => ({
-      topic,
-      partition,
-      offset: Math.min(offset, resolve(partition).from),
-    }));
+    const find = resolverOf(groupId, entries, topic, timeMs, entries.at(-1)!.timeMs);
+    return own.map(({ partition, offset }) => ({ topic, partition, offset: Math.min(offset, find(partition).from) }));
   });
 }

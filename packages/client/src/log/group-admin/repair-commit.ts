@@ -43,8 +43,8 @@ export async function commitRepair(context: ClientContext, groupId: string, requ
       const waitedMs = clock.monotonicMs() - startMs;
       if (waitedMs >= releaseMsMax) {
         const problem = `a member of group ${groupId} has not given up ${topic}-${busy[0]} in ${releaseMsMax / 1_000} s`;
-        const advice = `\`varve group desc ${groupId}\` shows what it waits for. If its handlers take that long, stop the group, repeat this, and start it again`;
-        throw new ClusterError("REQUEST_TIMED_OUT", `nothing was changed, since ${problem}. ${advice}`);
+        const advice = `That member resumes when its handler returns; \`varve group desc ${groupId}\` shows what it waits for. If its handlers take that long, stop the group, repeat this, and start it again`;
+        throw new ClusterError("NON_EMPTY_GROUP", `nothing was changed, since ${problem}. ${advice}`);
       }
       await sleep(clock, Math.max(pollMsMin, waitedMs / 100), signal);
     }

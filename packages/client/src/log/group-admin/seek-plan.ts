@@ -165,12 +165,8 @@ export async function planSeek(
     // Metadata describes one position, so it does not follow a clamped offset. A copy of a sink's group is no sink.
     const after = { offset, metadata: offset === requested && metadata !== sinkOffsetMetadata ? metadata : "" };
     const commit = commits.get(keyOf(range));
-    const effect = seekEffect(
-      range,
-      commit ?? (readsWhole.has(keyOf(range)) ? { offset: 0, metadata: "" } : after),
-      after,
-    );
-    return { ...range, committed: commit?.offset, requested, ...after, ...effect };
+    const before = commit ?? (readsWhole.has(keyOf(range)) ? { offset: 0, metadata: "" } : after);
+    return { ...range, committed: commit?.offset, requested, ...after, ...seekEffect(range, before, after) };
   });
   rejectPastEnd(to, partitions);
   if (group?.pipeline && !options.isRebuild) rejectStateRewind(groupId, partitions, committed);

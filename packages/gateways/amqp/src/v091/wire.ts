@@ -1,6 +1,6 @@
 // Reads and writes the integers, strings and frames of AMQP 0-9-1.
 
-import { ByteReader, subjectAt } from "@varve/model";
+import { ByteReader, subjectAt, writeInt32 } from "@varve/model";
 import { AmqpError } from "./errors.ts";
 
 export const frameTypes = { method: 1, header: 2, body: 3, heartbeat: 8 } as const;
@@ -123,7 +123,8 @@ export class Writer {
   }
 
   long(value: number): void {
-    this.#setLong(this.#reserve(4), value);
+    const at = this.#reserve(4);
+    writeInt32(this.#bytes, at, value);
   }
 
   longLong(value: number): void {
@@ -162,7 +163,7 @@ export class Writer {
   }
 
   endSized(mark: number): void {
-    this.#setLong(this.#start + mark - 4, this.length - mark);
+    writeInt32(this.#bytes, this.#start + mark - 4, this.length - mark);
   }
 
   /** Writes the start of a frame. Pass the result to `endFrame`. */
@@ -175,14 +176,6 @@ export class Writer {
   endFrame(mark: number): void {
     this.endSized(mark);
     this.octet(frameEnd);
-  }
-
-  #setLong(at: number, value: number): void {
-    const bytes = this.#bytes;
-    bytes[at] = value >>> 24;
-    bytes[at + 1] = value >>> 16;
-    bytes[at + 2] = value >>> 8;
-    bytes[at + 3] = value;
   }
 
   /** Reserves `count` bytes, and returns where they start. Call it before reading `#bytes`, which it may replace. */

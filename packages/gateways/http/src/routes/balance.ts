@@ -1,6 +1,6 @@
 // /v1/cluster/balance: start, follow, throttle and cancel a balance or decommission.
 
-import { ClusterError } from "@varve/model";
+import { ignoring } from "@varve/model";
 import {
   array,
   balancePreviewSchema,
@@ -79,7 +79,7 @@ export function balanceRoutes(app: App): void {
     async ({ caller, body }) => {
       const { balancing } = (await caller.client()).admin;
       const change = balancing.setThrottle(body.throttleBytesPerSecond, { signal: caller.signal });
-      return { status: await change.catch(nullWithoutPlan) };
+      return { status: (await change.catch(ignoring("NO_REASSIGNMENT_IN_PROGRESS"))) ?? null };
     },
   );
 
@@ -95,12 +95,11 @@ export function balanceRoutes(app: App): void {
     },
     async ({ caller }) => {
       const { admin } = await caller.client();
-      return { status: await admin.balancing.cancel({ signal: caller.signal }).catch(nullWithoutPlan) };
+      return {
+        status:
+          (await admin.balancing.cancel({ signal: caller.signal }).catch(ignoring("NO_REASSIGNMENT_IN_PROGRESS"))) ??
+          null,
+      };
     },
   );
-}
-
-function nullWithoutPlan(error: unknown): null {
-  if (error instanceof ClusterError && error.code === "NO_REASSIGNMENT_IN_PROGRESS") return null;
-  throw error;
 }

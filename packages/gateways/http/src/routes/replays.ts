@@ -73,11 +73,8 @@ export function replayRoutes(app: App, context: AppContext): void {
     async ({ caller, body: { countMatches, ...request } }) => {
       const [spec, varve] = [toSpec(caller, request), await caller.client()];
       const plan = (signal: AbortSignal) => planReplay(varve, spec, { ...replayLimits, countMatches, signal });
-      return describePlan(
-        await (countMatches || "group" in spec.to ? counts.run(caller, plan) : plan(caller.signal)).catch(
-          rethrowAsProblem,
-        ),
-      );
+      const planning = countMatches || "group" in spec.to ? counts.run(caller, plan) : plan(caller.signal);
+      return describePlan(await planning.catch(rethrowAsProblem));
     },
   );
 
@@ -144,12 +141,10 @@ export function replayRoutes(app: App, context: AppContext): void {
       const { topic, to } = run.request;
       const group = run.state === "running" ? to.group : undefined;
       await runs.cancel(run);
-      if (group !== undefined)
-        await cancelRepair(await caller.client(), { topic, group }, { signal: caller.signal }).catch(
-          (error: unknown) => {
-            if (!(error instanceof ReplayError && error.kind === "not-found")) rethrowAsProblem(error);
-          },
-        );
+      if (group === undefined) return describe(run);
+      await cancelRepair(await caller.client(), { topic, group }, { signal: caller.signal }).catch((error: unknown) => {
+        if (!(error instanceof ReplayError && error.kind === "not-found")) rethrowAsProblem(error);
+      });
       return describe(run);
     },
   );

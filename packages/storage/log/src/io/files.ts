@@ -1,7 +1,7 @@
 // File operations: bounded whole-file reads, atomic replacement, and calls that tolerate a missing
 // file.
 
-import { type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { type Disk, DiskError, type DiskFile, ignoreMissingFile } from "@varve/runtime";
 import { unlessUnreadable } from "./partial-read.ts";
 
 /** The suffix of a replacement file that is still being written. Such files are deleted after a crash. */
@@ -110,13 +110,8 @@ export async function syncIfExists(disk: Disk, path: string): Promise<void> {
   }
 }
 
-async function unlessMissing<Value>(call: Promise<Value>): Promise<Value | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (error instanceof DiskError && error.kind === "not-found") return undefined;
-    throw error;
-  }
+function unlessMissing<Value>(call: Promise<Value>): Promise<Value | undefined> {
+  return call.catch(ignoreMissingFile);
 }
 
 /** Opens a file for writing, creating or emptying it. */

@@ -1,7 +1,6 @@
 // Request and response frames: an int32 size, a header, and the message.
 
 import { type Steps, writeInt32 } from "@varve/model";
-import { byteLengthOf } from "@varve/runtime";
 import { elementsPerStep } from "../limits.ts";
 import { ApiVersions } from "../schemas/api-versions.ts";
 import { StepCounter } from "../steps.ts";
@@ -11,7 +10,7 @@ import { Reader } from "./reader.ts";
 import { type ApiSchema, type Decoded, type Draft, isFlexible, type Request, type Response } from "./schema.ts";
 import { messageCodec } from "./struct-codec.ts";
 import { skipTaggedFields } from "./struct-layout.ts";
-import { Writer } from "./writer.ts";
+import { byteLengthOf, Writer } from "./writer.ts";
 
 export interface RequestHeader {
   readonly apiKey: number;

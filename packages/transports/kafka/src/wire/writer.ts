@@ -102,3 +102,7 @@ export class Writer {
     this.#at = 0;
   }
 }
+
+export function byteLengthOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((total, chunk) => total + chunk.length, 0);
+}

@@ -3,7 +3,7 @@
 // is lost, the file's later time applies, so retention is never early.
 
 import type { Offset } from "@varve/model";
-import { DiskError, machineTimeMs } from "@varve/runtime";
+import { DiskError, ignoreMissingFile, machineTimeMs } from "@varve/runtime";
 import { isTransient } from "../../io/disk-errors.ts";
 import { replaceFile } from "../../io/files.ts";
 import { writeTimesName } from "../../layout/names.ts";
@@ -22,14 +22,11 @@ export async function lastWriteMs(state: LogState, { path, end }: SegmentView): 
   if (noted !== undefined) return noted.timeMs;
   // A deferred append has yet to create the file, or to change its time.
   if ([state.file, ...state.unsynced.sealed].some((file) => file.path === path && file.isDeferred)) return nowMs;
-  try {
-    // A machine whose clock is behind makes its files look older than they are.
-    const modifiedMs = (await disk.modifiedMs(path)) + Math.max(0, clock.wallMs() - machineTimeMs(clock));
-    return Math.max(0, Math.ceil(Math.min(modifiedMs, clock.wallMs())));
-  } catch (error) {
-    if (error instanceof DiskError && error.kind === "not-found") return undefined;
-    throw error;
-  }
+  const fileMs = await disk.modifiedMs(path).catch(ignoreMissingFile);
+  if (fileMs === undefined) return undefined;
+  // A machine whose clock is behind makes its files look older than they are.
+  const modifiedMs = fileMs + Math.max(0, clock.wallMs() - machineTimeMs(clock));
+  return Math.max(0, Math.ceil(Math.min(modifiedMs, clock.wallMs())));
 }
 
 /**
