@@ -76,3 +76,8 @@ test.for([
     err: expect.stringContaining("plan"),
   });
 });
+
+test("a run without --yes gives the times that its relative bounds stand for", async () => {
+  const { err } = await replay("run", "timed", "--from", "-1h", "--until", "-1m");
+  expect(err).toMatch(/add --yes to run this plan, with --from 20\S+Z --until 20\S+Z, since/);
+});
