@@ -17,11 +17,14 @@ export interface Adapter {
   isClient(db: Foreign): boolean;
   /** Whether `db` is a transaction, as far as the library knows. */
   isTransaction(db: Foreign): boolean;
-  /** Runs SQL that has no `?`, and uses each of `$1`, `$2`, … once and in order. Its only column is `json`. */
+  /** Runs SQL that has no `?`, and takes `values` as `$1`, `$2`, …. Its only column is `json`. */
   run(db: Foreign, text: string, values: readonly string[]): PromiseLike<readonly JsonRow[]>;
 }
 
 const placeholder = /\$\d+/g;
+/** Lists the value of each placeholder in `text`, for libraries whose placeholders have no numbers. */
+const valuesInOrder = (text: string, values: readonly string[]) =>
+  (text.match(placeholder) ?? []).map((name) => values[Number(name.slice(1)) - 1]);
 const has = (method: string) => (db: Foreign) => typeof db[method] === "function";
 const rowsOf = (result: Foreign): JsonRow[] => result.rows ?? result;
 
@@ -40,7 +43,7 @@ const adapters: readonly Adapter[] = [
     isTransaction: (db) => db.invalidated === false,
     run(db, text, values) {
       const parts = text.split(placeholder);
-      const statement = db.raw.sql(Object.assign(parts, { raw: parts }), ...values);
+      const statement = db.raw.sql(Object.assign(parts, { raw: parts }), ...valuesInOrder(text, values));
       return db.query(statement.returnsRow({ json: "pg/text@1" }).build());
     },
   },
@@ -66,7 +69,7 @@ const adapters: readonly Adapter[] = [
     matches: has("whereRaw"),
     isClient: (db) => db.isTransaction !== true,
     isTransaction: (db) => db.isTransaction === true,
-    run: (db, text, values) => db.raw(text.replace(placeholder, "?"), values).then(rowsOf),
+    run: (db, text, values) => db.raw(text.replace(placeholder, "?"), valuesInOrder(text, values)).then(rowsOf),
   },
   {
     name: "postgres",
