@@ -113,7 +113,7 @@ const settledTicks = 1;
 /** Waits for background work to finish, such as a new broker's journal preallocation. */
 export async function settled(pid: number): Promise<void> {
   const deadlineMs = performance.now() + settleMsMax;
-  for (let before = cpuSeconds(pid); performance.now() < deadlineMs; ) {
+  for (let before = cpuSeconds(pid); performance.now() < deadlineMs;) {
     await delay(settleStepMs);
     const now = cpuSeconds(pid);
     if (Math.round((now - before) * ticksPerSecond) <= settledTicks) return;

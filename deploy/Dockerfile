@@ -5,7 +5,7 @@
 # The version of Node that the tests run on, since a node uses parts of it that can change in any release
 # (docs/internals/node-internals.md). Any image with Node 26 can replace it.
 # It also needs npm if the build installs the dependencies.
-ARG NODE_IMAGE=node:26.10.0-slim
+ARG NODE_IMAGE=node:26.15.1-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /opt/varve

@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: |
           named=$(node --print 'require("./scripts/packaging/repository.ts").repositoryUrl(".")')
@@ -80,7 +80,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           # Trusted publishing needs npm 11.5.1 or newer.
-          node-version: 24
+          node-version: 26
           check-latest: true
           package-manager-cache: false
       - uses: actions/download-artifact@v7

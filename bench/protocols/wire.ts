@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 export async function open(port: number, hello: Uint8Array, isDone: (received: Buffer) => boolean): Promise<Socket> {
   const socket = connect({ host: "127.0.0.1", port, noDelay: true });
   socket.setTimeout(60_000, () => socket.destroy(new Error("the server did not respond"))).write(hello);
-  for (let received = Buffer.alloc(0); !isDone(received); ) {
+  for (let received = Buffer.alloc(0); !isDone(received);) {
     const [chunk] = (await once(socket, "data")) as [Buffer];
     received = Buffer.concat([received, chunk]);
   }

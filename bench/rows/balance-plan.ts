@@ -35,7 +35,7 @@ function measure(seed: number): Samples {
   const steps = planPlacement(brokers, placedPartitions(seed), options);
   const startMs = performance.now();
   let longestStepMs = 0;
-  for (let lastMs = startMs; ; ) {
+  for (let lastMs = startMs; ;) {
     const step = steps.next();
     const nowMs = performance.now();
     longestStepMs = Math.max(longestStepMs, nowMs - lastMs);

@@ -71,7 +71,7 @@ async function measure({ address, httpAddress, pid }: BrokerProcess, keys: numbe
   await varve.admin.alterConfigs(topic, { set: { "cleanup.policy": "compact", "max.compaction.lag.ms": 1 } });
   let peakBytes = idleBytes;
   let loopDelaySeconds = 0;
-  for (let removed = 0; removed < keys * (versions - 1); ) {
+  for (let removed = 0; removed < keys * (versions - 1);) {
     if (performance.now() - startMs > waitMsMax)
       throw new Error(`compaction removed only ${removed} records in ${waitMsMax} ms`);
     for (let sample = 0; sample < 20; sample++) {

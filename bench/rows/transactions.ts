@@ -16,7 +16,7 @@ interface Writer {
 /** Writes as fast as possible for `durationMs`. @returns the record count. */
 async function write(writer: Writer, topic: string, durationMs: number): Promise<number> {
   let count = 0;
-  for (const endMs = performance.now() + durationMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
     for (let at = 0; at < 256; at++, count++) if (!writer.post(topic, { value: jobValue })) await writer.ready();
     await new Promise(setImmediate);
   }

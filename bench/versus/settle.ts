@@ -15,7 +15,7 @@ const idleCpuSecondsMax = 0.015;
  */
 export async function settle(directory: string, pids: readonly number[]): Promise<void> {
   execFileSync("sync", ["--file-system", directory]);
-  for (const deadlineMs = performance.now() + waitMsMax; performance.now() < deadlineMs; ) {
+  for (const deadlineMs = performance.now() + waitMsMax; performance.now() < deadlineMs;) {
     const before = totalCpuSeconds(pids);
     await sleep(stepMs);
     if (totalCpuSeconds(pids) - before <= idleCpuSecondsMax) return;

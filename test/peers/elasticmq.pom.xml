@@ -8,7 +8,7 @@
     <dependency>
       <groupId>org.elasticmq</groupId>
       <artifactId>elasticmq-server_2.13</artifactId>
-      <version>1.6.14</version>
+      <version>1.7.1</version>
     </dependency>
   </dependencies>
 </project>

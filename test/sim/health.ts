@@ -123,7 +123,7 @@ function differenceOf(
     StoredBatches,
     StoredBatches,
   ];
-  for (let end = start; end < logEnd; ) {
+  for (let end = start; end < logEnd;) {
     const [one, other] = [nextFrom(some, end, logEnd), nextFrom(others, end, logEnd)];
     if (one === undefined || other === undefined) return `nothing is stored at ${end}`;
     if (Buffer.compare(one.bytes, other.bytes) !== 0) return `the batches at ${end} differ`;

@@ -1,8 +1,8 @@
 // Extracts the tokens and imports of a source file for the repository rules. TypeScript's scanner
 // does the lexing; this file tells it where regexes and template continuations start.
 
-import { SyntaxKind } from "typescript/unstable/ast";
-import { createScanner } from "typescript/unstable/ast/scanner";
+import { SyntaxKind } from "typescript/ast";
+import { createScanner } from "typescript/ast/scanner";
 
 export interface Token {
   readonly kind: "word" | "text" | "sign" | "comment";

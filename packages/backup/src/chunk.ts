@@ -80,7 +80,7 @@ export function bytesOf(chunks: Iterable<Chunk>): number {
  * @throws {ClusterError} CORRUPT_MESSAGE
  */
 export function* batchPositions(bytes: Uint8Array): Generator<number> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = at + batchHeaderBytes <= bytes.length ? batchSize(bytes, at) : 0;
     if (size < batchHeaderBytes || at + size > bytes.length)
       throw new ClusterError("CORRUPT_MESSAGE", "a chunk of the backup does not hold whole batches");

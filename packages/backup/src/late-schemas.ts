@@ -59,7 +59,7 @@ async function endOfSchemas(
 ): Promise<Offset | undefined> {
   let end: Offset | undefined = endOffset;
   let hasOtherEntries = false;
-  for (let fromOffset = endOffset; fromOffset < belowOffset; ) {
+  for (let fromOffset = endOffset; fromOffset < belowOffset;) {
     const query = { id, leaderEpoch, fromOffset, belowOffset, bytesMax: readBytes };
     const bytes = await view.onLeader(id, "reading the catalog", (api, signal) => api.readBatches(query, signal));
     if (bytes.length === 0) return undefined;

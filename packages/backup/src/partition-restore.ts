@@ -68,7 +68,7 @@ export async function restorePartition(context: RestoreContext, partition: Parti
     return previousEndOffset;
   };
   const fillUpTo = async (from: number, below: number, leaderEpoch: number) => {
-    for (let at = from; at < below; ) {
+    for (let at = from; at < below;) {
       const gap = {
         baseOffset: at,
         lastOffset: Math.min(below, at + gapOffsetsMax) - 1,

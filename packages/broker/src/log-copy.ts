@@ -158,7 +158,7 @@ export class LogCopy {
     const bytesMax = Math.min(runBytesMax, this.partition.config["segment.bytes"]);
     const runs: Uint8Array[] = [];
     let start = 0;
-    for (let at = 0; at < batches.length; ) {
+    for (let at = 0; at < batches.length;) {
       const size = at + batchHeaderBytes <= batches.length ? batchSize(batches, at) : 0;
       if (size < batchHeaderBytes || at + size > batches.length) this.reject("the request has an incomplete batch");
       const epoch = leaderEpochOf(batches, at);

@@ -110,7 +110,7 @@ function valuesOf(results: readonly FetchResult[]): string[] {
   for (const result of results) {
     if (result.kind === "failed") throw new Error(`${result.failure.code}: ${result.failure.message}`);
     for (const chunk of result.chunks) {
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         for (const record of readRecords(chunk, at, nodeCompression))
           values.push(new TextDecoder().decode(record.value ?? new Uint8Array()));
         at += new DataView(chunk.buffer, chunk.byteOffset).getInt32(at + 8) + 12;

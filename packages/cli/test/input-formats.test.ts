@@ -2,7 +2,7 @@
 
 import { Readable } from "node:stream";
 import { gzipSync, zstdCompressSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Field, InputError, type InputRecord } from "../src/commands/produce/input-record.ts";
 import { type ProduceFlags, readerFor } from "../src/commands/produce/reader.ts";
@@ -224,7 +224,7 @@ test.each<[Flags, string, string]>([
 
 test("exact keeps every byte", async () => {
   const bytes = fc.array(fc.oneof(fc.constantFrom(10, 13), fc.nat(255))).map((all) => Buffer.from(all));
-  const roundTrip = fc.asyncProperty(bytes, async (content) => {
+  const roundTrip = fc.property(bytes, async (content) => {
     const { records } = await read(content, { input: "exact" });
     expect(Buffer.concat(records.map(({ value }) => value as Buffer))).toEqual(content);
   });
@@ -243,7 +243,7 @@ test("any record that consume writes as JSON is read back unchanged", async () =
   const hex = (field: Field | undefined) => (field === null ? null : Buffer.from(field!).toString("hex"));
   const headers = fc.array(fc.record({ key: fc.string(), value: bytes }), { maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(bytes, bytes, headers, fc.nat(), async (key, value, pairs, timestamp) => {
+    fc.property(bytes, bytes, headers, fc.nat(), async (key, value, pairs, timestamp) => {
       const line = JSON.stringify(toJson("t", 3, { offset: 7, timestamp, key, value, headers: () => pairs }));
       const record = (await readChunks([Buffer.from(line)], json)).records[0]!;
       expect([record.partition, record.timestamp, hex(record.key), hex(record.value)]).toEqual([
@@ -261,7 +261,7 @@ test("any record that consume writes as JSON is read back unchanged", async () =
 
 test("any JSON array is split into its elements", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.jsonValue({ maxDepth: 2 }), { maxLength: 3 }), fc.nat(2), async (elements, indent) => {
+    fc.property(fc.array(fc.jsonValue({ maxDepth: 2 }), { maxLength: 3 }), fc.nat(2), async (elements, indent) => {
       const { values } = await readChunks([Buffer.from(JSON.stringify(elements, null, indent))], {
         input: "json-value",
       });

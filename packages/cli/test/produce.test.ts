@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import type { ProduceFlags } from "../src/commands/produce/reader.ts";
 import { parseResume, ResumeTracker } from "../src/commands/produce/resume.ts";
@@ -99,7 +99,7 @@ test("an interruption waits for what was sent, and stores no partial line", asyn
   });
 });
 
-test("any series of failed runs stores each record once, and each partition in order", () => {
+test("any series of failed runs stores each record once, and each partition in order", async () => {
   const failedRun = fc.record({ readCount: fc.nat(30), failing: fc.array(fc.nat(30)) });
   const input = fc.array(fc.constantFrom(0, 1, 2, undefined), { minLength: 20, maxLength: 30 });
   const property = fc.property(input, fc.array(failedRun), (partitions, runs) => {
@@ -125,7 +125,7 @@ test("any series of failed runs stores each record once, and each partition in o
     expect(log.toSorted((one, other) => one - other)).toEqual(all);
     expect(log.filter((at) => partitions[at] === 0)).toEqual(all.filter((at) => partitions[at] === 0));
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 const rows = (count: number) => numbers(count).map((value) => `${value},x`);

@@ -2,7 +2,7 @@
 // once, and reports true outcomes. See docs/decisions/0008-idempotent-producer.md.
 
 import type { TopicId } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { conservingEpochMin, producerEpochMax, SequenceRun } from "../src/log/producer/idempotence.ts";
 import type { PendingBatch } from "../src/log/producer/pending-batch.ts";
@@ -78,8 +78,8 @@ const steps = fc.array(step, { minLength: 20, maxLength: 150, size: "max" });
 const firstEpochs = fc.constantFrom(0, conservingEpochMin);
 const runs = Number(process.env.VARVE_PROPERTY_RUNS ?? 1_000);
 
-test("with stopOnError, any faults leave a prefix of the records in the log", () => {
-  fc.assert(
+test("with stopOnError, any faults leave a prefix of the records in the log", async () => {
+  await fc.assert(
     fc.property(steps, firstEpochs, (played, firstEpoch) => {
       const driver = new QueueDriver({ firstEpoch, stopOnError: true });
       play(driver, played, false);
@@ -90,8 +90,8 @@ test("with stopOnError, any faults leave a prefix of the records in the log", ()
   );
 });
 
-test("any faults leave the records in order, without duplicates, and with true outcomes", () => {
-  fc.assert(
+test("any faults leave the records in order, without duplicates, and with true outcomes", async () => {
+  await fc.assert(
     fc.property(steps, firstEpochs, (played, firstEpoch) => {
       const driver = new QueueDriver({ firstEpoch });
       play(driver, played, false);
@@ -109,8 +109,8 @@ const harmless = fc.oneof(
 );
 const passingMoods: readonly LeaderMood[] = ["store", "throttle", "store-late"];
 
-test("if every record is eventually stored, every send succeeds", () => {
-  fc.assert(
+test("if every record is eventually stored, every send succeeds", async () => {
+  await fc.assert(
     fc.property(fc.array(harmless, { minLength: 20, maxLength: 150, size: "max" }), (played) => {
       const driver = new QueueDriver({ deliveryTimeoutMs: 1_000_000 });
       for (const one of played) {
@@ -127,8 +127,8 @@ test("if every record is eventually stored, every send succeeds", () => {
 
 test.each(["all", "leader"] as const)(
   "a log that loses what it has acknowledged gets no record twice or out of order, with acks %s",
-  (acks) => {
-    fc.assert(
+  async (acks) => {
+    await fc.assert(
       fc.property(steps, firstEpochs, (played, firstEpoch) => {
         const driver = new QueueDriver({ acks, firstEpoch });
         play(driver, played, true);
@@ -140,8 +140,8 @@ test.each(["all", "leader"] as const)(
   },
 );
 
-test("a non-idempotent producer keeps order, apart from duplicates", () => {
-  fc.assert(
+test("a non-idempotent producer keeps order, apart from duplicates", async () => {
+  await fc.assert(
     fc.property(steps, (played) => {
       const driver = new QueueDriver({ isIdempotent: false });
       // No late deliveries: without sequence numbers, a broker cannot recognize an old attempt.

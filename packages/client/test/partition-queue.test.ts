@@ -1,7 +1,7 @@
 // The scheduling and checkpoints of `run` for one partition, without a cluster.
 
 import { finishedSpanMax, offsetMetadataBytesMax, toOffset } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Checkpoint, type ConsumedBatch, ConsumerRecord } from "../src/index.ts";
 import { PartitionQueue, type Task } from "../src/log/run/partition-queue.ts";
@@ -33,7 +33,7 @@ function finishAll(queue: PartitionQueue): number[] {
   return offsets;
 }
 
-test("across any handovers, every record finishes once and in order per key", () => {
+test("across any handovers, every record finishes once and in order per key", async () => {
   const steps = fc.array(fc.oneof(fc.constantFrom("take", "take", "take", "handover"), fc.nat(3)), { minLength: 80 });
   const property = fc.property(fc.array(fc.option(fc.nat(4)), { minLength: 20 }), steps, (keys, script) => {
     let queue = queueOf(keys);
@@ -54,7 +54,7 @@ test("across any handovers, every record finishes once and in order per key", ()
     expect(byKey(finished)).toEqual(byKey([...keys.keys()].filter((offset) => keys[offset] !== null)));
     expect(queue.checkpoint()).toMatchObject({ offset: keys.length, metadata: "" });
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test("other keys run only as far past a slow record as the commit's metadata can describe", () => {

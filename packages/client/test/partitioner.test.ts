@@ -10,7 +10,7 @@ test.for([10, 1_024, 20_000])(
     const sticky = new StickyPartition(nodeEntropy(), batchBytes);
     const builder = new BatchBuilder({ bytesTarget: batchBytes, bytesMax: batchBytes }, nodeCompression);
     const choose = () => sticky.choose(valueBytes, 6, () => true);
-    for (const first = choose(); builder.recordCount === 0 || choose() === first; )
+    for (const first = choose(); builder.recordCount === 0 || choose() === first;)
       expect(builder.append(0, null, new Uint8Array(valueBytes))).toBe(true);
     expect(builder.sizeBytes).toBeGreaterThan(0.75 * batchBytes);
   },

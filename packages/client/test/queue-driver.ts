@@ -16,13 +16,7 @@ import { FakePartition, failed } from "./fake-partition.ts";
 
 /** What the leader does with a message. */
 export type LeaderMood =
-  | "store"
-  | "throttle"
-  | "evicted"
-  | "too-large"
-  | "store-late"
-  | "fail-stored"
-  | "fail-unstored";
+  "store" | "throttle" | "evicted" | "too-large" | "store-late" | "fail-stored" | "fail-unstored";
 
 interface Message {
   readonly batch: PendingBatch;

@@ -2,7 +2,7 @@
 
 import type { Outcome, TopicDescription } from "@varve/api";
 import type { TopicId } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type MissingTopic, mergeTopic, type TopicMetadata } from "../src/connection/metadata/topic-metadata.ts";
 
@@ -32,30 +32,36 @@ function after(...responses: readonly Outcome<TopicDescription>[]): TopicMetadat
   return known!;
 }
 
-test("each partition keeps its newest leader in any order of responses", () => {
+test("each partition keeps its newest leader in any order of responses", async () => {
   // A history of one topic: each step changes one partition, or adds one.
   const step = fc.record({
     partition: fc.nat(3),
     leader: fc.option(fc.integer({ min: 1, max: 3 }), { nil: undefined }),
   });
-  fc.assert(
-    fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), fc.infiniteStream(fc.nat()), (steps, draws) => {
-      let state: (readonly [number | undefined, number])[] = [[1, 1]];
-      const history = [response(oldId, state)];
-      for (const { leader, partition } of steps) {
-        const [before, epoch] = state[partition] ?? [undefined, 0];
-        // Losing the leader needs no new epoch; getting one does.
-        const next = [leader, leader === undefined && before !== undefined ? epoch : epoch + 1] as const;
-        state = partition < state.length ? state.with(partition, next) : [...state, [leader, 1]];
-        history.push(response(oldId, state));
-      }
-      const shuffled = history.map((one) => ({ one, at: draws.next().value! })).sort((one, other) => one.at - other.at);
-      const known = after(...shuffled.map(({ one }) => one));
-      expect(known).toMatchObject({
-        kind: "known",
-        partitions: state.map(([leader, leaderEpoch]) => ({ leader, leaderEpoch })),
-      });
-    }),
+  await fc.assert(
+    fc.property(
+      fc.array(step, { minLength: 1, maxLength: 12 }),
+      fc.iterator(fc.nat(), { minLength: Infinity }),
+      (steps, draws) => {
+        let state: (readonly [number | undefined, number])[] = [[1, 1]];
+        const history = [response(oldId, state)];
+        for (const { leader, partition } of steps) {
+          const [before, epoch] = state[partition] ?? [undefined, 0];
+          // Losing the leader needs no new epoch; getting one does.
+          const next = [leader, leader === undefined && before !== undefined ? epoch : epoch + 1] as const;
+          state = partition < state.length ? state.with(partition, next) : [...state, [leader, 1]];
+          history.push(response(oldId, state));
+        }
+        const shuffled = history
+          .map((one) => ({ one, at: draws.next().value! }))
+          .sort((one, other) => one.at - other.at);
+        const known = after(...shuffled.map(({ one }) => one));
+        expect(known).toMatchObject({
+          kind: "known",
+          partitions: state.map(([leader, leaderEpoch]) => ({ leader, leaderEpoch })),
+        });
+      },
+    ),
   );
 });
 

@@ -173,7 +173,7 @@ class Survey {
       const position = found.get(partitionKey(id));
       return position !== undefined && position.durableEnd < position.logEnd;
     };
-    for (let asked = queries; asked.length > 0 && !this.#failed.has(nodeId); ) {
+    for (let asked = queries; asked.length > 0 && !this.#failed.has(nodeId);) {
       for (const position of await this.#query(nodeId, endpoint, asked)) found.set(partitionKey(position.id), position);
       const unsynced = asked.filter(isUnsynced);
       asked = unsynced.length < asked.length ? unsynced : [];

@@ -137,7 +137,7 @@ export class ShrinkVerifier {
   async #run(id: PartitionId, signal: AbortSignal): Promise<void> {
     const { clock, logger, image } = this.#options;
     const progresses = new Map<NodeId, Progress>();
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       signal.throwIfAborted();
       const targets = awaitedTargets(image().topics.get(id.topicId), id.partition);
       if (targets.length === 0) return void this.#running.delete(partitionKey(id));

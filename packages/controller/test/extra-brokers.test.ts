@@ -2,7 +2,7 @@
 
 import { type MetadataImage, replay } from "@varve/metadata";
 import { brokerIdOf, certifiesNode, countNodes, nodeOfBroker, planPlacement, runAtOnce } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { planFor } from "../src/balancing/goal.ts";
 import { createTopics } from "../src/decide/create-topics.ts";
@@ -43,9 +43,9 @@ test("a broker's id names its node, whose certificate it may use", () => {
   expect(certifiesNode(["urn:varve:node:47000302"], 3, "c")).toBe(false);
 });
 
-test("new topics, balances and decommissions use each node once, and the default is capped at the nodes", () => {
+test("new topics, balances and decommissions use each node once, and the default is capped at the nodes", async () => {
   const counts = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(counts, fc.integer({ min: 1, max: 20 }), (brokers, partitionCount) => {
       const image = withTopics(nodesWith(...brokers), 1, newTopic("t", { partitionCount }));
       const surplus = [...image.brokers.keys()].filter((id) => id !== 1 && nodeOfBroker(id) === 1);

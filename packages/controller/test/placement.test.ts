@@ -1,7 +1,7 @@
 // Where replicas are put: evenly, on different brokers, and apart where racks and machines are named.
 
 import type { BrokerImage } from "@varve/metadata";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type BrokerLocation, place, placementOrder } from "../src/decide/placement.ts";
 import { clusterOf, withBroker } from "./images.ts";
@@ -9,8 +9,8 @@ import { clusterOf, withBroker } from "./images.ts";
 const unnamed = (count: number): readonly BrokerLocation[] =>
   Array.from({ length: count }, (_, at) => ({ id: at * 3 + 1, rack: "", host: "" }));
 
-test("replicas of a partition are different brokers, and leaders and replicas are spread evenly", () => {
-  fc.assert(
+test("replicas of a partition are different brokers, and leaders and replicas are spread evenly", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 9 }),
       fc.nat(8),
@@ -51,8 +51,8 @@ test("placement is round-robin over racks, or over broker ids without racks", ()
   expect(order(brokersWith("rack", ["a", "a", "", ""]))).toEqual([1, 3, 4, 2]);
 });
 
-test("no two replicas share a rack or a machine while there is another, and what a rack holds is evenly spread", () => {
-  fc.assert(
+test("no two replicas share a rack or a machine while there is another, and what a rack holds is evenly spread", async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom("rack" as const, "host" as const),
       fc.integer({ min: 2, max: 4 }),

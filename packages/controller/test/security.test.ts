@@ -14,7 +14,7 @@ import {
   scramKeyBytes,
   usersMax,
 } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { AclFilterIndex } from "../src/decide/acl-filter-index.ts";
 import { createAcls, deleteAcls } from "../src/decide/alter-acls.ts";
@@ -138,7 +138,7 @@ test("a deleted ACL is listed under its first filter, and an invalid filter dele
   expect([...replayAll(image, records).acls.values()]).toEqual([kept]);
 });
 
-test("the filter index agrees with aclMatchesFilter", () => {
+test("the filter index agrees with aclMatchesFilter", async () => {
   const fields = {
     principal: fc.constantFrom("User:a", "User:*"),
     host: fc.constantFrom("*", "::1"),
@@ -160,7 +160,7 @@ test("the filter index agrees with aclMatchesFilter", () => {
     includeKeyPrefixes: fc.boolean(),
   };
   const filters = fc.oneof(fc.record({ ...fields, ...pattern }, { requiredKeys: [] }), fc.record(pattern));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(filters, { maxLength: 80 }), fc.array(acls, { minLength: 10 }), (some, all) => {
       const index = new AclFilterIndex(some);
       expect(all.map((one) => index.firstMatch(one) ?? -1)).toEqual(

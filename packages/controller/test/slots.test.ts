@@ -1,6 +1,6 @@
 // Byte layouts and corruption checks of slots and stored values.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { openQuorum } from "../src/quorum/open-quorum.ts";
 import { decodeSlot, encodeSlot, SlotPair } from "../src/quorum/slots.ts";
@@ -42,8 +42,8 @@ const slots = fc.record({
   end: fc.record({ index: fc.maxSafeNat(), term: fc.maxSafeNat() }),
 });
 
-test("a slot round-trips, and any bit flip or truncation is detected", () => {
-  fc.assert(
+test("a slot round-trips, and any bit flip or truncation is detected", async () => {
+  await fc.assert(
     fc.property(slots, fc.nat(511), (state, bit) => {
       const bytes = encodeSlot(state, compression);
       expect(decodeSlot(bytes, compression)).toEqual(state);

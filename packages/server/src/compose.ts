@@ -140,8 +140,9 @@ async function start(
           closeComponent,
         );
   const search = { clock, identity, voters, logCount: [...logs.logs()].length };
-  const duplicates =
-    peers && components.add(new DuplicateSearch({ ...search, connect: peers.connect }), closeComponent);
+  const duplicates = peers
+    ? components.add(new DuplicateSearch({ ...search, connect: peers.connect }), closeComponent)
+    : undefined;
   await duplicates?.start();
   const joining = duplicates === undefined ? signal : anySignal([signal, duplicates.found]);
   let broker: Broker | undefined;
@@ -292,7 +293,7 @@ async function start(
   protocolAddresses = gateways?.protocolAddresses ?? {};
   if (hooks.serveGateway !== undefined) await gateways?.listen(hooks.serveGateway);
   status.acceptRequests();
-  const addressMonitor = broker && components.add(new AddressMonitor(nodeId, ports, broker), closeComponent);
+  const addressMonitor = broker ? components.add(new AddressMonitor(nodeId, ports, broker), closeComponent) : undefined;
   if (peers !== undefined) addressMonitor?.start();
   const summary = {
     node: nodeId,

@@ -61,7 +61,7 @@ class TopicGrowth implements CatalogService {
   async #watch({ key, version }: CatalogEntry): Promise<void> {
     const table = this.#table;
     this.#watched.set(key, version);
-    for (let seenMs = this.#clock.monotonicMs(); ; ) {
+    for (let seenMs = this.#clock.monotonicMs(); ;) {
       await sleep(this.#clock, pollMs, table.signal).catch(() => {});
       if (table.signal.aborted || table.get(key)?.version !== version) return;
       const topic = topicByName(this.#broker.image, key);

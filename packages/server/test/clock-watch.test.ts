@@ -33,7 +33,7 @@ class Machine implements Clock {
   }
 
   async runFor(durationMs: number): Promise<void> {
-    for (const endMs = this.trueMs + durationMs; this.trueMs < endMs; ) {
+    for (const endMs = this.trueMs + durationMs; this.trueMs < endMs;) {
       await new Promise((resolve) => setImmediate(resolve));
       const nextMs = Math.min(endMs, this.#timer?.dueMs ?? endMs);
       this.jump((nextMs - this.trueMs) * this.drift);

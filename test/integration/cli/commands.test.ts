@@ -201,7 +201,7 @@ describe("produce and consume", () => {
     });
     child.stdin.on("error", () => undefined);
     child.stdin.write("one\ntwo\n");
-    for (let stored = ""; !stored.includes("two"); ) stored = (await run(["consume", "stopped"])).out;
+    for (let stored = ""; !stored.includes("two");) stored = (await run(["consume", "stopped"])).out;
     child.kill("SIGINT");
     const [code] = (await once(child, "close")) as [number];
     expect(code).toBe(130);

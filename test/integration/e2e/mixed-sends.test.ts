@@ -1,7 +1,7 @@
 // A seeded mix of every kind of send through one client: each key keeps its call order, and each result is true.
 
 import { DeliveryError, topic } from "@varve/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { scenario } from "./queues/fixture.ts";
 
@@ -17,9 +17,8 @@ const call = fc.record({
 
 test.each(["the shared producer", "a producer with a small buffer"])("mixed sends through %s", (through) =>
   scenario({}, async ({ cluster, varve, read }) => {
-    for (const [round, calls] of fc
-      .sample(fc.array(call, { minLength: 20, maxLength: 60 }), { seed: 8, numRuns: 12 })
-      .entries()) {
+    const rounds = await fc.sample(fc.array(call, { minLength: 20, maxLength: 60 }), { seed: 8, numRuns: 12 });
+    for (const [round, calls] of rounds.entries()) {
       const name = `mixed-${round}`;
       await varve.admin.createTopic({ name, partitions: 2 });
       const own = varve.producer({ bufferBytes: 4_096, batchBytes: 1_024 });

@@ -15,7 +15,7 @@ export async function login(client: WireClient, credentials: Credentials, versio
   const handshake = await client.call(schemas.SaslHandshake, 1, { mechanism: credentials.mechanism });
   if (handshake.errorCode !== 0) return { ...handshake, code: codeOf(handshake) };
   const exchange = saslClient(blockingHashing, credentials, "client-nonce");
-  for (let next = await exchange.next(); ; ) {
+  for (let next = await exchange.next(); ;) {
     const response = await client.call(schemas.SaslAuthenticate, version, { authBytes: next.value! });
     if (response.errorCode === 0) next = await exchange.next(response.authBytes);
     if (response.errorCode !== 0 || next.done) return { ...response, code: codeOf(response) };

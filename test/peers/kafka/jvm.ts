@@ -22,7 +22,7 @@ export const quickStart: readonly string[] = [
 /** Returns why Kafka cannot run on this machine, if it cannot. */
 export function whyNoKafka(): string | undefined {
   const major = /javac (\d+)/.exec(String(spawnSync("javac", ["-version"]).stdout))?.[1];
-  if (Number(major ?? 0) < 17) return "JDK 17 or later is not installed";
+  if (Number(major ?? 0) < 25) return "JDK 25 or later is not installed";
   return existsSync(directoryOf(kafkaPom)) || spawnSync("mvn", ["--version"]).status === 0
     ? undefined
     : "Maven is not installed";

@@ -5,8 +5,8 @@
   <artifactId>kafka-jars</artifactId>
   <version>0</version>
   <properties>
-    <kafka.version>4.3.1</kafka.version>
-    <log4j.version>2.25.5</log4j.version>
+    <kafka.version>4.4.0</kafka.version>
+    <log4j.version>2.26.1</log4j.version>
   </properties>
   <dependencies>
     <dependency>

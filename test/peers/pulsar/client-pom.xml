@@ -9,7 +9,7 @@
     <dependency>
       <groupId>org.apache.pulsar</groupId>
       <artifactId>pulsar-client</artifactId>
-      <version>4.2.4</version>
+      <version>5.0.2</version>
     </dependency>
   </dependencies>
 </project>

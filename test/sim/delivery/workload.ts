@@ -174,7 +174,7 @@ export class DeliveryWorkload {
       while (!isOver()) {
         await using varve = await connectWithRetry(context);
         // A fenced writer needs a new client.
-        for (let outcome = ""; !isOver() && outcome !== "PRODUCER_FENCED"; ) {
+        for (let outcome = ""; !isOver() && outcome !== "PRODUCER_FENCED";) {
           await sleep(clock, context.random.exponential(400));
           outcome = await this.#attempt(name, () => step(context, varve, stop.signal));
         }

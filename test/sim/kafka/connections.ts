@@ -92,7 +92,7 @@ export class KafkaConnections implements Disposable {
     const mechanism = "SCRAM-SHA-256";
     await this.call(address, "SaslHandshake", { mechanism });
     const exchange = saslClient(this.#ports.hashing ?? simulatedHashing, { mechanism, username, password }, "nonce");
-    for (let next = await exchange.next(); !next.done; ) {
+    for (let next = await exchange.next(); !next.done;) {
       const { authBytes } = await this.call(address, "SaslAuthenticate", { authBytes: next.value });
       next = await exchange.next(authBytes);
     }

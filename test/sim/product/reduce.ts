@@ -10,7 +10,7 @@ export async function reduceFeatures(
   fails: (features: readonly string[]) => Promise<boolean>,
 ): Promise<readonly string[]> {
   let kept = features;
-  for (let before = Number.POSITIVE_INFINITY; kept.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; kept.length < before;) {
     before = kept.length;
     for (const feature of [...kept]) {
       const others = kept.filter((name) => name !== feature);

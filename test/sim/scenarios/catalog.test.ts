@@ -64,7 +64,7 @@ test("the first write creates the topic, and every node then lists all shards in
     const keys = Array.from({ length: 150 }, (_, at) => `k${at}`);
     await on(first, (catalog) => Promise.all(["j", ...keys].map((key) => catalog.write(table, [put(key)], signal))));
     const listed: string[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const query = { prefix: "k", after: listed.at(-1), limit: 20 };
       const page = await on(second, (catalog) => catalog.list(table, query, signal));
       listed.push(...page.entries.map(({ key }) => key));

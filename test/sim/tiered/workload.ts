@@ -106,7 +106,7 @@ export class TieredWorkload {
       while (!shared.isOver()) {
         await using varve = await connectWithRetry(context);
         // A fenced writer needs a new client.
-        for (let outcome = ""; !shared.isOver() && outcome !== "PRODUCER_FENCED"; ) {
+        for (let outcome = ""; !shared.isOver() && outcome !== "PRODUCER_FENCED";) {
           await sleep(clock, context.random.exponential(pauseMs));
           const exists = observer.topic(ledgerSpec.name) !== undefined;
           outcome = await outcomeOf(exists ? step(context, varve, stop.signal) : varve.admin.createTopic(ledgerSpec));

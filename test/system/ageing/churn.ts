@@ -57,7 +57,7 @@ async function runRound(cluster: ChurnCluster, round: number, isOverShare: () =>
   const waiting = workloads.filter((workload) => !resting.includes(workload)).values();
   async function runLane(): Promise<void> {
     for (const workload of waiting) {
-      for (const untilMs = performance.now() + pauseMsMax; isOverShare() && performance.now() < untilMs; )
+      for (const untilMs = performance.now() + pauseMsMax; isOverShare() && performance.now() < untilMs;)
         await delay(200 + cluster.random.below(1_000));
       await live(cluster, workload, round);
     }

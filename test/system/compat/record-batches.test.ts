@@ -152,7 +152,7 @@ test.for(encodings)("$codec batches of $name are read by our consumer, record by
 
 function batchesOf(segment: Buffer): readonly Buffer[] {
   const batches: Buffer[] = [];
-  for (let at = 0; at < segment.length; ) {
+  for (let at = 0; at < segment.length;) {
     const sizeBytes = segment.readInt32BE(at + 8) + 12;
     batches.push(segment.subarray(at, at + sizeBytes));
     at += sizeBytes;

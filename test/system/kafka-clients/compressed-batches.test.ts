@@ -78,7 +78,7 @@ const read = (topic: string) =>
 
 async function readOverHttp(topic: string): Promise<string[]> {
   const values: string[] = [];
-  for (let query = ""; ; ) {
+  for (let query = ""; ;) {
     const page = await (await fetch(`http://${httpAddress}/v1/topics/${topic}/records${query}`)).json();
     values.push(...page.records.map(({ value }: { value: string }) => value));
     if (!page.more) return values;

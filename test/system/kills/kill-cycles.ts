@@ -272,7 +272,7 @@ class KillRun {
 
   async *#records(partition: number): AsyncGenerator<{ readonly value: number; readonly offset: number }> {
     const end = (await this.#ends())[partition]!;
-    for (let from = 0; from < end; ) {
+    for (let from = 0; from < end;) {
       const chunks = await this.#fetch(partition, from);
       for (const chunk of chunks) {
         for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { debianPackages, npmPackage } from "./downloads.ts";
 import type { Runtime } from "./runtime.ts";
 
-const nodeVersion = "26.10.0";
+const nodeVersion = "26.15.1";
 const libraries = ["libc6", "libstdc++6", "libgcc-s1", "libatomic1"].map((name) => `${name}-arm64-cross`);
 
 /** @param scratch an existing directory for the script that starts the emulator. */

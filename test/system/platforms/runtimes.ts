@@ -16,12 +16,12 @@ export const installers: Readonly<Record<string, (scratch: string) => Promise<Ru
     npmFlags: [],
     hasOwnTls: true,
     // Without node_modules, Bun would fetch the packages that the bundle is meant to lack.
-    command: [join(await npmPackage("@oven/bun-linux-x64", "1.4.4"), "bin/bun"), "--no-install"],
+    command: [join(await npmPackage("@oven/bun-linux-x64", "1.5.0"), "bin/bun"), "--no-install"],
     env: { DO_NOT_TRACK: "1" },
   }),
   deno: async (scratch) => ({
     npmFlags: [],
-    command: [join(await npmPackage("@deno/linux-x64-glibc", "2.9.6"), "deno"), "run", "--allow-all"],
+    command: [join(await npmPackage("@deno/linux-x64-glibc", "2.9.10"), "deno"), "run", "--allow-all"],
     hasOwnTls: true,
     // glibc overwrites freed memory, so that a use after free crashes every time.
     env: { MALLOC_PERTURB_: "85", DENO_DIR: scratch, DENO_NO_UPDATE_CHECK: "1" },

@@ -14,7 +14,7 @@ import { checkCommand, checkLibraryDependencies, checkSecurity, snapshotReposito
 import { checkBundles, checkExamples, checkIntegrations, checkNodeApis } from "./libraries.ts";
 import { installNode, Project, pack, toolchains } from "./project.ts";
 
-const tools = ["jest@30.5.2", "kafkajs@2.2.4", "zod@4.6.7", "esbuild@0.28.2", "@types/node@20.19"];
+const tools = ["jest@30.5.2", "kafkajs@2.2.4", "zod@4.7.4", "esbuild@0.28.2", "@types/node@20.19"];
 const socketIo = ["socket.io@4.8.4", "socket.io-client@4.8.4"];
 const localBin = "node_modules/.bin/varve";
 /** The flags of the manual's install from git, except `--global`. */

@@ -20,7 +20,7 @@ const directory = mkdtempSync(join(tmpdir(), "varve-frameworks-"));
 /** Environment variables that turn off Next.js's telemetry, and Prisma's update check and engine download. */
 const offline = { NEXT_TELEMETRY_DISABLED: "1", CHECKPOINT_DISABLE: "1", PRISMA_SCHEMA_ENGINE_BINARY: "/bin/false" };
 const projectAt = (name: string) => new Project(join(directory, name), dirname(process.execPath), offline);
-const zod = "zod@4.6.7";
+const zod = "zod@4.7.4";
 const tools = projectAt("tools");
 let packed: readonly string[];
 const tarballs = (...names: string[]) => packed.filter((path) => names.includes(basename(path).split("-")[1]!));

@@ -126,7 +126,7 @@ async function checkReadme(npm: Registry): Promise<void> {
   const { bootstrap, gatewayUrl } = JSON.parse(await varve("up", "--detach", "--port", "0", "--format", "json"));
   try {
     assert.equal(globSync("_npx/*/node_modules/varve", { cwd: cache }).length, 1, "npx ran another copy of Varve");
-    await app.install("@varve/client", "zod@4.6.7");
+    await app.install("@varve/client", "zod@4.7.4");
     app.write("readme.mts", examplesOf("README.md").join("\n").replace(exampleAddress, bootstrap));
     const output = await app.run("node", "readme.mts");
     assert.match(output, /^on disk: partition [0-2], offset 0\nc42 9\nmailing ada@example\.com\n$/);

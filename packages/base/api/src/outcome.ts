@@ -4,8 +4,7 @@ import { errorOf, type Failure, failureOf } from "@varve/model";
 
 /** The result for one item of a batched request. */
 export type Outcome<T> =
-  | { readonly kind: "ok"; readonly value: T }
-  | { readonly kind: "failed"; readonly failure: Failure };
+  { readonly kind: "ok"; readonly value: T } | { readonly kind: "failed"; readonly failure: Failure };
 
 /** Runs one item of a request, turning a `ClusterError` into a per-item failure. */
 export function outcomeOf<Value>(decide: () => Value): Outcome<Value> {

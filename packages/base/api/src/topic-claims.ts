@@ -44,7 +44,7 @@ export async function joinTopic(
   topicId: TopicId,
   signal: AbortSignal,
 ): Promise<TopicClaim["state"] | undefined> {
-  for (let entry = await catalog.get(topicClaimsTable, topicId, signal); entry !== undefined; ) {
+  for (let entry = await catalog.get(topicClaimsTable, topicId, signal); entry !== undefined;) {
     const { state } = decodeTopicClaim(entry);
     if (state !== "shared") return state;
     const value = encodeTopicClaim({ state, left: [] });

@@ -12,12 +12,7 @@ export type TransactionOutcome = "commit" | "abort";
  * not all written.
  */
 export type TransactionState =
-  | "Empty"
-  | "Ongoing"
-  | "PrepareCommit"
-  | "PrepareAbort"
-  | "CompleteCommit"
-  | "CompleteAbort";
+  "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit" | "CompleteAbort";
 
 /**
  * Kafka's transaction versions (KIP-890). With 1, the client adds partitions before it writes, and

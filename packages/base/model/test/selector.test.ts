@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compileJobFilter, compileSelector } from "../src/index.ts";
 
@@ -67,9 +67,9 @@ test("another producer's record is persistent, and a gateway's only if its sende
   expect(records.map((fields) => matches("JMSDeliveryMode = 'PERSISTENT'", fields))).toEqual([true, false]);
 });
 
-test("LIKE agrees with a regular expression", () => {
+test("LIKE agrees with a regular expression", async () => {
   const of = (characters) => fc.string({ unit: fc.constantFrom(...characters), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(of("ab%_"), of("ab"), (pattern, text) => {
       const expected = new RegExp(`^${pattern.replaceAll("%", ".*").replaceAll("_", ".")}$`).test(text);
       expect(matches(`text LIKE '${pattern}'`, { text })).toBe(expected);

@@ -38,7 +38,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Error();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Error();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56,6 +66,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -104,7 +119,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeClusterRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeClusterRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -114,6 +139,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -166,7 +196,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeClusterResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeClusterResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -194,6 +234,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -265,7 +310,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Broker();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Broker();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -287,6 +342,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -354,7 +414,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListTopicsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListTopicsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -372,6 +442,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -429,7 +504,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListTopicsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListTopicsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -449,6 +534,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -517,7 +607,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TopicSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -547,6 +647,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -619,7 +724,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelineTopic();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PipelineTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -637,6 +752,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -697,7 +817,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTopicsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeTopicsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -719,6 +849,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -788,7 +923,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTopicsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeTopicsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -814,6 +959,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -892,7 +1042,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordLimits();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecordLimits();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -926,6 +1086,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1008,7 +1173,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataVersion();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MetadataVersion();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1030,6 +1205,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1124,7 +1304,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TopicDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1166,6 +1356,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1257,7 +1452,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Growth();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Growth();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1268,8 +1473,14 @@ if (!(m.points && m.points.length))
 m.points = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.points.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.points.push(r.int64());
 break;
@@ -1278,6 +1489,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1339,7 +1555,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicGrowths();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TopicGrowths();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1359,6 +1585,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1457,7 +1688,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PartitionDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1480,8 +1721,14 @@ if (!(m.replicas && m.replicas.length))
 m.replicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.replicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.replicas.push(r.int32());
 break;
@@ -1491,8 +1738,14 @@ if (!(m.inSyncReplicas && m.inSyncReplicas.length))
 m.inSyncReplicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.inSyncReplicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.inSyncReplicas.push(r.int32());
 break;
@@ -1502,8 +1755,14 @@ if (!(m.targetReplicas && m.targetReplicas.length))
 m.targetReplicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.targetReplicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.targetReplicas.push(r.int32());
 break;
@@ -1512,6 +1771,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1597,7 +1861,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreateTopicsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CreateTopicsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1617,6 +1891,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1692,7 +1971,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NewTopic(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.NewTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1714,6 +2003,9 @@ case 4: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -1730,6 +2022,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -1745,6 +2040,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1826,7 +2126,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaList();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaList();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1837,8 +2147,14 @@ if (!(m.replicas && m.replicas.length))
 m.replicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.replicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.replicas.push(r.int32());
 break;
@@ -1847,6 +2163,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1903,7 +2224,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreateTopicsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CreateTopicsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -1923,6 +2254,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -1991,7 +2327,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreatedTopic();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CreatedTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2021,6 +2367,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2099,7 +2450,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteTopicsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteTopicsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2121,6 +2482,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2184,7 +2550,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteTopicsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteTopicsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2204,6 +2580,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2266,7 +2647,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeletedTopic();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeletedTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2288,6 +2679,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2361,7 +2757,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreatePartitionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CreatePartitionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2389,6 +2795,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2450,7 +2861,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreatePartitionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CreatePartitionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2460,6 +2881,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2494,7 +2920,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeConfigsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeConfigsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2508,6 +2944,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2558,7 +2999,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeConfigsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeConfigsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2574,6 +3025,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2645,7 +3101,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ConfigEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ConfigEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2679,6 +3145,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2763,7 +3234,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterConfigsRequest(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterConfigsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2777,6 +3258,9 @@ case 2: {
 if (m.set === $util.emptyObject)
 m.set = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -2793,6 +3277,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.set, k);
 m.set[k] = value;
@@ -2812,6 +3299,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2881,7 +3373,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterConfigsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterConfigsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2891,6 +3393,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -2931,7 +3438,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeReplicasRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeReplicasRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -2951,6 +3468,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3010,7 +3532,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaToDescribe();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaToDescribe();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3028,6 +3560,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3088,7 +3625,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeReplicasResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeReplicasResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3104,6 +3651,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3163,7 +3715,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaSizeResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaSizeResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3189,6 +3751,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3278,7 +3845,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TierSizes();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TierSizes();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3308,6 +3885,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3419,7 +4001,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteRecordsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteRecordsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3435,6 +4027,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3497,7 +4094,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteRecordsEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteRecordsEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3519,6 +4126,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3589,7 +4201,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteRecordsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteRecordsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3605,6 +4227,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3658,7 +4285,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteRecordsResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteRecordsResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3676,6 +4313,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3739,7 +4381,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListOffsetsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListOffsetsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3755,6 +4407,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -3852,7 +4509,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListOffsetsEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListOffsetsEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -3902,6 +4569,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4011,7 +4683,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TimeScan();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TimeScan();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4037,6 +4719,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4149,7 +4836,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TimeScanResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TimeScanResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4171,6 +4868,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4244,7 +4946,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Earliest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Earliest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4254,6 +4966,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4285,7 +5002,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Latest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Latest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4295,6 +5022,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4332,7 +5064,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListOffsetsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListOffsetsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4348,6 +5090,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4432,7 +5179,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListOffsetsResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListOffsetsResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4470,6 +5227,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4573,7 +5335,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PendingEnd();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PendingEnd();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4596,8 +5368,14 @@ if (!(m.awaitedBrokers && m.awaitedBrokers.length))
 m.awaitedBrokers = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.awaitedBrokers.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.awaitedBrokers.push(r.int32());
 break;
@@ -4606,6 +5384,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4685,7 +5468,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InitProducerIdRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InitProducerIdRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4695,6 +5488,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4732,7 +5530,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InitProducerIdResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InitProducerIdResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4750,6 +5558,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4807,7 +5620,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeHealthRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeHealthRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4817,6 +5640,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -4901,7 +5729,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeHealthResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeHealthResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -4961,6 +5799,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5070,7 +5913,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthView();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HealthView();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5096,6 +5949,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5203,7 +6061,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthFinding();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HealthFinding();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5255,6 +6123,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5349,7 +6222,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ControllerHealth();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ControllerHealth();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5367,6 +6250,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5451,7 +6339,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerHealth();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BrokerHealth();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5499,6 +6397,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5599,7 +6502,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AffectedPartitions();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AffectedPartitions();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5619,6 +6532,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5681,7 +6599,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AffectedPartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AffectedPartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5703,6 +6631,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5770,7 +6703,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ElectLeadersRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ElectLeadersRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5790,6 +6733,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5849,7 +6797,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionToElect();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PartitionToElect();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5867,6 +6825,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -5927,7 +6890,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ElectLeadersResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ElectLeadersResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -5943,6 +6916,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6002,7 +6980,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ElectedLeader();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ElectedLeader();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6028,6 +7016,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6096,7 +7089,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReassignPartitionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReassignPartitionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6112,6 +7115,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6176,7 +7184,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Reassignment();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Reassignment();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6195,8 +7213,14 @@ if (!(m.replicas && m.replicas.length))
 m.replicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.replicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.replicas.push(r.int32());
 break;
@@ -6209,6 +7233,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6291,7 +7320,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReassignPartitionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReassignPartitionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6307,6 +7346,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6357,7 +7401,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReassignedPartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReassignedPartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6371,6 +7425,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6438,7 +7497,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BalanceClusterRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BalanceClusterRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6449,8 +7518,14 @@ if (!(m.decommission && m.decommission.length))
 m.decommission = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.decommission.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.decommission.push(r.int32());
 break;
@@ -6471,6 +7546,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6568,7 +7648,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BalanceClusterResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BalanceClusterResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6606,6 +7696,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6715,7 +7810,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PlannedBroker();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PlannedBroker();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6737,6 +7842,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6798,7 +7908,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerLoad();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BrokerLoad();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6820,6 +7940,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -6906,7 +8031,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PlannedChange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PlannedChange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -6925,8 +8060,14 @@ if (!(m.before && m.before.length))
 m.before = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.before.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.before.push(r.int32());
 break;
@@ -6936,8 +8077,14 @@ if (!(m.after && m.after.length))
 m.after = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.after.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.after.push(r.int32());
 break;
@@ -6950,6 +8097,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7027,7 +8179,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeBalanceRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeBalanceRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7037,6 +8199,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7080,7 +8247,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeBalanceResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeBalanceResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7098,6 +8275,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7197,7 +8379,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BalanceStatus();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BalanceStatus();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7224,8 +8416,14 @@ if (!(m.leaving && m.leaving.length))
 m.leaving = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.leaving.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.leaving.push(r.int32());
 break;
@@ -7272,6 +8470,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7460,7 +8663,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterBalanceRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterBalanceRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7478,6 +8691,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7535,7 +8753,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTrafficRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeTrafficRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7549,6 +8777,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7605,7 +8838,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTrafficResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeTrafficResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7631,6 +8874,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7729,7 +8977,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SetDrainingRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SetDrainingRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7747,6 +9005,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7795,7 +9058,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SetDrainingResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SetDrainingResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7805,6 +9078,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7839,7 +9117,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveBrokerRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemoveBrokerRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7853,6 +9141,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7897,7 +9190,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveBrokerResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemoveBrokerResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7907,6 +9210,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -7944,7 +9252,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SetDemotedRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SetDemotedRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -7962,6 +9280,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8010,7 +9333,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SetDemotedResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SetDemotedResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8020,6 +9353,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8057,7 +9395,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AddControllerRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AddControllerRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8075,6 +9423,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8123,7 +9476,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AddControllerResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AddControllerResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8133,6 +9496,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8179,7 +9547,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChecksumRecordsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ChecksumRecordsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8209,6 +9587,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8305,7 +9688,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChecksumRecordsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ChecksumRecordsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8331,6 +9724,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8420,7 +9818,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SettingResource();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SettingResource();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8438,6 +9846,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8489,7 +9902,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeSettingsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeSettingsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8503,6 +9926,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8553,7 +9981,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeSettingsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeSettingsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8569,6 +10007,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8643,7 +10086,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SettingDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SettingDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8685,6 +10138,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8767,7 +10225,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SettingLayer();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SettingLayer();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8785,6 +10253,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8842,7 +10315,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerSetting();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BrokerSetting();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8864,6 +10347,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -8935,7 +10423,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterSettingsRequest(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterSettingsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -8949,6 +10447,9 @@ case 2: {
 if (m.set === $util.emptyObject)
 m.set = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -8965,6 +10466,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.set, k);
 m.set[k] = value;
@@ -8984,6 +10488,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9053,7 +10562,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterSettingsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterSettingsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9063,6 +10582,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9100,7 +10624,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ArchiveSource();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ArchiveSource();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9118,6 +10652,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9175,7 +10714,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListArchivedTopicsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListArchivedTopicsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9189,6 +10738,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9242,7 +10796,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListArchivedTopicsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListArchivedTopicsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9262,6 +10826,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9333,7 +10902,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ArchivedTopic();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ArchivedTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9367,6 +10946,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9452,7 +11036,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeArchivedTopicRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeArchivedTopicRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9470,6 +11064,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9546,7 +11145,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeArchivedTopicResponse(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeArchivedTopicResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9564,6 +11173,9 @@ case 3: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -9580,6 +11192,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -9605,6 +11220,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9715,7 +11335,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ArchivedPartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ArchivedPartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9751,6 +11381,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9853,7 +11488,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ArchiveGap();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ArchiveGap();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9871,6 +11516,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -9952,7 +11602,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestorePartitionRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestorePartitionRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -9982,6 +11642,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10054,7 +11719,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestorePartitionResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestorePartitionResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10072,6 +11747,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10132,7 +11812,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportMetadataRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExportMetadataRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10146,6 +11836,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10232,7 +11927,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportMetadataResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExportMetadataResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10290,6 +11995,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10439,7 +12149,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportedTopic(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExportedTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10457,6 +12177,9 @@ case 3: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -10473,6 +12196,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -10482,6 +12208,9 @@ case 4: {
 if (m.inherited === $util.emptyObject)
 m.inherited = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -10498,6 +12227,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.inherited, k);
 m.inherited[k] = value;
@@ -10512,8 +12244,14 @@ if (!(m.leaders && m.leaders.length))
 m.leaders = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.leaders.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.leaders.push(r.int32());
 break;
@@ -10532,6 +12270,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10638,7 +12381,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeExtentsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeExtentsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10654,6 +12407,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10707,7 +12465,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeExtentsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeExtentsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10723,6 +12491,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10782,7 +12555,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogExtentResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogExtentResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10808,6 +12591,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -10909,7 +12697,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadBatchesRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReadBatchesRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -10947,6 +12745,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11043,7 +12846,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadBatchesResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReadBatchesResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11057,6 +12870,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11116,7 +12934,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HoldCommitsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HoldCommitsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11136,6 +12964,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11189,7 +13022,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HoldCommitsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HoldCommitsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11199,6 +13042,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11233,7 +13081,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseCommitsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReleaseCommitsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11247,6 +13105,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11294,7 +13157,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseCommitsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReleaseCommitsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11308,6 +13181,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11358,7 +13236,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordBackupRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecordBackupRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11376,6 +13264,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11433,7 +13326,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordBackupResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecordBackupResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11443,6 +13346,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11516,7 +13424,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreMetadataRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestoreMetadataRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11566,6 +13484,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11667,7 +13590,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreMetadataResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestoreMetadataResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11677,6 +13610,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11742,7 +13680,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoredTopicSpec(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestoredTopicSpec();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11760,6 +13708,9 @@ case 3: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -11776,6 +13727,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -11785,6 +13739,9 @@ case 4: {
 if (m.inherited === $util.emptyObject)
 m.inherited = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -11801,6 +13758,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.inherited, k);
 m.inherited[k] = value;
@@ -11819,8 +13779,14 @@ if (!(m.leaderEpochs && m.leaderEpochs.length))
 m.leaderEpochs = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.leaderEpochs.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.leaderEpochs.push(r.int32());
 break;
@@ -11829,6 +13795,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -11953,7 +13924,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreBatchesRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestoreBatchesRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -11991,6 +13972,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12086,7 +14072,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreBatchesResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestoreBatchesResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12100,6 +14096,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12166,7 +14167,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SaveMirrorRequest(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SaveMirrorRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12180,6 +14191,9 @@ case 2: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -12196,6 +14210,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -12209,6 +14226,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12284,7 +14306,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SaveMirrorResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SaveMirrorResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12312,6 +14344,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12373,7 +14410,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMirrorsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeMirrorsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12383,6 +14430,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12420,7 +14472,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMirrorsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeMirrorsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12436,6 +14498,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12543,7 +14610,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirrorStatus();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirrorStatus();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12617,6 +14694,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12757,7 +14839,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredTopicStatus();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirroredTopicStatus();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12787,6 +14879,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12862,7 +14959,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PromoteMirrorRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PromoteMirrorRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12880,6 +14987,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -12931,7 +15043,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PromoteMirrorResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PromoteMirrorResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -12945,6 +15067,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13004,7 +15131,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChangeMirrorRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ChangeMirrorRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13034,6 +15171,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13094,7 +15236,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChangeMirrorResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ChangeMirrorResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13104,6 +15256,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13135,7 +15292,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMetadataIndexRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeMetadataIndexRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13145,6 +15312,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13179,7 +15351,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMetadataIndexResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeMetadataIndexResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13193,6 +15375,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13252,7 +15439,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeEpochEndsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeEpochEndsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13268,6 +15465,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13333,7 +15535,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EpochLookup();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.EpochLookup();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13359,6 +15571,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13428,7 +15645,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeEpochEndsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeEpochEndsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13444,6 +15671,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13500,7 +15732,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EpochEndResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.EpochEndResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13522,6 +15764,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13592,7 +15839,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogOwnership();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CatalogOwnership();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13614,6 +15871,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13704,7 +15966,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CatalogEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13738,6 +16010,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13850,7 +16127,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadCatalogRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReadCatalogRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13888,6 +16175,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -13974,7 +16266,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadCatalogResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReadCatalogResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -13998,6 +16300,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14076,7 +16383,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogTable();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CatalogTable();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14102,6 +16419,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14205,7 +16527,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogChange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CatalogChange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14239,6 +16571,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14336,7 +16673,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogAttempt();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CatalogAttempt();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14366,6 +16713,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14471,7 +16823,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteCatalogRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WriteCatalogRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14503,6 +16865,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14583,7 +16950,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteCatalogResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WriteCatalogResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14605,6 +16982,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14690,7 +17072,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollCatalogRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PollCatalogRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14724,6 +17116,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14812,7 +17209,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogUpdate();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CatalogUpdate();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14838,6 +17245,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -14918,7 +17330,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollCatalogResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PollCatalogResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -14938,6 +17360,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15010,7 +17437,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Hello();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Hello();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15040,6 +17477,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15115,7 +17557,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CallerMessage();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CallerMessage();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15137,6 +17589,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15195,7 +17652,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Nothing();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Nothing();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15205,6 +17672,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15239,7 +17711,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveControllerRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemoveControllerRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15253,6 +17735,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15300,7 +17787,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveControllerResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemoveControllerResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15314,6 +17811,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15412,7 +17914,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RegisterBrokerRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RegisterBrokerRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15486,6 +17998,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15614,7 +18131,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LostPartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LostPartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15632,6 +18159,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15689,7 +18221,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RegisterBrokerResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RegisterBrokerResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15703,6 +18245,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15796,7 +18343,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HeartbeatRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HeartbeatRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15823,8 +18380,14 @@ if (!(m.overdueBrokers && m.overdueBrokers.length))
 m.overdueBrokers = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.overdueBrokers.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.overdueBrokers.push(r.int32());
 break;
@@ -15834,8 +18397,14 @@ if (!(m.silentBrokers && m.silentBrokers.length))
 m.silentBrokers = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.silentBrokers.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.silentBrokers.push(r.int32());
 break;
@@ -15852,6 +18421,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -15957,7 +18531,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HeartbeatResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HeartbeatResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -15979,6 +18563,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16081,7 +18670,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NodeObservations();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.NodeObservations();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16131,6 +18730,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16246,7 +18850,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecentLatency();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecentLatency();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16264,6 +18878,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16339,7 +18958,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FailingLink();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FailingLink();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16361,6 +18990,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16440,7 +19074,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FollowerLatency();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FollowerLatency();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16462,6 +19106,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16532,7 +19181,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeVerdictRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeVerdictRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16542,6 +19201,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16585,7 +19249,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeVerdictResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeVerdictResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16607,6 +19281,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16679,7 +19358,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Suspect();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Suspect();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16705,6 +19394,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16768,7 +19462,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecoveringBroker();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecoveringBroker();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16786,6 +19490,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16843,7 +19552,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ConfirmRemovalRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ConfirmRemovalRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16863,6 +19582,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16916,7 +19640,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ConfirmRemovalResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ConfirmRemovalResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16926,6 +19660,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -16970,7 +19709,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PublishSettingsRequest(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PublishSettingsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -16988,6 +19737,9 @@ case 3: {
 if (m.file === $util.emptyObject)
 m.file = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -17004,6 +19756,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.file, k);
 m.file[k] = value;
@@ -17013,6 +19768,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17082,7 +19842,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PublishSettingsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PublishSettingsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17092,6 +19862,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17133,7 +19908,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordMemoryRequest(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecordMemoryRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17147,6 +19932,9 @@ case 2: {
 if (m.figures === $util.emptyObject)
 m.figures = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -17163,6 +19951,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.figures, k);
 m.figures[k] = value;
@@ -17172,6 +19963,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17228,7 +20024,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordMemoryResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecordMemoryResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17238,6 +20044,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17269,7 +20080,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AllocateProducerIdsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AllocateProducerIdsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17279,6 +20100,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17316,7 +20142,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AllocateProducerIdsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AllocateProducerIdsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17334,6 +20170,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17403,7 +20244,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportDamageRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReportDamageRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17427,6 +20278,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17502,7 +20358,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DamagedReplica();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DamagedReplica();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17524,6 +20390,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17588,7 +20459,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportDamageResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReportDamageResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17604,6 +20485,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17657,7 +20543,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DamageResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DamageResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17675,6 +20571,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17735,7 +20636,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterInSyncRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterInSyncRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17759,6 +20670,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17843,7 +20759,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InSyncChange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InSyncChange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17875,6 +20801,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -17952,7 +20883,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InSyncReplica();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InSyncReplica();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -17970,6 +20911,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18030,7 +20976,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterInSyncResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterInSyncResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18046,6 +21002,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18099,7 +21060,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InSyncResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InSyncResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18117,6 +21088,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18165,7 +21141,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQuorumRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeQuorumRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18175,6 +21161,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18221,7 +21212,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQuorumResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeQuorumResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18249,6 +21250,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18340,7 +21346,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuorumReplica();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QuorumReplica();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18366,6 +21382,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18431,7 +21452,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedIndexRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommittedIndexRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18441,6 +21472,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18475,7 +21511,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedIndexResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommittedIndexResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18489,6 +21535,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18548,7 +21599,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FeatureLevelRange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FeatureLevelRange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18566,6 +21627,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18614,7 +21680,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeNodeRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeNodeRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18624,6 +21700,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18681,7 +21762,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeNodeResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeNodeResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18711,6 +21802,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18801,7 +21897,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProbeLinkRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProbeLinkRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18815,6 +21921,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18868,7 +21979,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProbeLinkResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProbeLinkResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18882,6 +22003,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -18938,7 +22064,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogBoundsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogBoundsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -18954,6 +22090,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19007,7 +22148,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogBoundsPartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogBoundsPartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19025,6 +22176,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19085,7 +22241,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogBoundsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogBoundsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19101,6 +22267,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19169,7 +22340,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogBoundsResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogBoundsResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19199,6 +22380,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19295,7 +22481,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedBoundsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommittedBoundsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19311,6 +22507,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19364,7 +22565,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedBoundsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommittedBoundsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19380,6 +22591,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19433,7 +22649,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogSizesRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogSizesRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19449,6 +22675,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19507,7 +22738,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogSizesResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogSizesResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19522,8 +22763,14 @@ if (!(m.sizes && m.sizes.length))
 m.sizes = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.sizes.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.sizes.push(r.int64());
 break;
@@ -19532,6 +22779,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19611,7 +22863,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProducerStateRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProducerStateRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19637,6 +22899,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19720,7 +22987,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProducerStateResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProducerStateResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19738,6 +23015,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19808,7 +23090,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckRemoteSegmentRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CheckRemoteSegmentRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19834,6 +23126,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19905,7 +23202,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckRemoteSegmentResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CheckRemoteSegmentResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19915,6 +23222,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -19961,7 +23273,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadIntactBatchesRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReadIntactBatchesRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19991,6 +23313,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20087,7 +23414,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadIntactBatchesResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReadIntactBatchesResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20111,6 +23448,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20195,7 +23537,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyLogRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.VerifyLogRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20217,6 +23569,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20290,7 +23647,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyLogResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.VerifyLogResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20308,6 +23675,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20377,7 +23749,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LocateNodeRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LocateNodeRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20391,6 +23773,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20441,7 +23828,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LocateNodeResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LocateNodeResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20457,6 +23854,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20510,7 +23912,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportDuplicateRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReportDuplicateRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20528,6 +23940,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20576,7 +23993,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportDuplicateResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReportDuplicateResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20586,6 +24013,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20617,7 +24049,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthFindingsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HealthFindingsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20627,6 +24069,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20664,7 +24111,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthFindingsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HealthFindingsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20680,6 +24137,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20754,7 +24216,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExchangeMemoryRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExchangeMemoryRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20794,6 +24266,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -20914,7 +24391,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExchangeMemoryResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExchangeMemoryResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -20954,6 +24441,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21059,7 +24551,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopiedMemory();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CopiedMemory();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21085,6 +24587,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21168,7 +24675,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OwnedMemory();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.OwnedMemory();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21190,6 +24707,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21275,7 +24797,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LedMemory();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LedMemory();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21305,6 +24837,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21389,7 +24926,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NodeDetailsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.NodeDetailsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21399,6 +24946,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21460,7 +25012,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NodeDetailsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.NodeDetailsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21500,6 +25062,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21622,7 +25189,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemorySummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MemorySummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21646,6 +25223,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21727,7 +25309,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemoryShare();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MemoryShare();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21745,6 +25337,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21808,7 +25405,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProtocolListener();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProtocolListener();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21826,6 +25433,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21874,7 +25486,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerSampleRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BrokerSampleRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -21884,6 +25506,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -21951,7 +25578,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerSampleResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BrokerSampleResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22005,6 +25642,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22188,7 +25830,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Backlog();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Backlog();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22218,6 +25870,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22295,7 +25952,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogPositionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogPositionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22311,6 +25978,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22367,7 +26039,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogPositionQuery();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogPositionQuery();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22389,6 +26071,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22453,7 +26140,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogPositionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogPositionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22469,6 +26166,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22540,7 +26242,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogPosition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LogPosition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22582,6 +26294,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22713,7 +26430,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataUpdate();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MetadataUpdate();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22731,6 +26458,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22788,7 +26520,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataSnapshotPart();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MetadataSnapshotPart();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22810,6 +26552,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22883,7 +26630,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MetadataEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -22901,6 +26658,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -22979,7 +26741,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FollowerMessage();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FollowerMessage();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23007,6 +26779,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23103,7 +26880,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FollowerEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FollowerEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23141,6 +26928,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23249,7 +27041,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaPosition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaPosition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23279,6 +27081,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23393,7 +27200,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaProgress();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaProgress();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23419,6 +27236,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23505,7 +27327,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaLeave();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaLeave();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23515,6 +27347,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23552,7 +27389,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LeaderMessage();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LeaderMessage();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23568,6 +27415,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23644,7 +27496,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LeaderEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LeaderEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23686,6 +27548,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23797,7 +27664,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaBatches();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaBatches();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23831,6 +27708,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -23949,7 +27831,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaDiverging();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaDiverging();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -23967,6 +27859,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24028,7 +27925,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaOutOfRange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReplicaOutOfRange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -24042,6 +27949,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24183,7 +28095,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterMirrorRequest(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterMirrorRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -24205,6 +28127,9 @@ case 4: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -24221,6 +28146,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -24300,6 +28228,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24470,7 +28403,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TornRange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TornRange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -24500,6 +28443,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24593,7 +28541,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirrorAction();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirrorAction();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -24615,6 +28573,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24673,7 +28636,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopiedChange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CopiedChange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -24691,6 +28664,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24772,7 +28750,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredTopicSpec(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirroredTopicSpec();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -24790,6 +28778,9 @@ case 3: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -24806,6 +28797,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -24816,8 +28810,14 @@ if (!(m.leaderEpochs && m.leaderEpochs.length))
 m.leaderEpochs = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.leaderEpochs.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.leaderEpochs.push(r.int32());
 break;
@@ -24832,6 +28832,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24920,7 +28925,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirrorPause();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirrorPause();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -24938,6 +28953,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -24998,7 +29018,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterMirrorResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterMirrorResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25014,6 +29044,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25064,7 +29099,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredTopicResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirroredTopicResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25078,6 +29123,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25134,7 +29184,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollMirrorRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PollMirrorRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25158,6 +29218,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25233,7 +29298,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopyLimit();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CopyLimit();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25259,6 +29334,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25342,7 +29422,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollMirrorResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PollMirrorResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25358,6 +29448,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25429,7 +29524,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopyReport();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CopyReport();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25471,6 +29576,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25588,7 +29698,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreMirroredOffsetsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StoreMirroredOffsetsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25624,6 +29744,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25714,7 +29839,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredGroup();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirroredGroup();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25738,6 +29873,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25807,7 +29947,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredOffset();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MirroredOffset();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25833,6 +29983,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -25904,7 +30059,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreMirroredOffsetsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StoreMirroredOffsetsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25920,6 +30085,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26011,7 +30181,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RewindGroupsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RewindGroupsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26038,8 +30218,14 @@ if (!(m.shards && m.shards.length))
 m.shards = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.shards.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.shards.push(r.int32());
 break;
@@ -26068,6 +30254,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26182,7 +30373,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbortedWriter();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AbortedWriter();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26200,6 +30401,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26266,7 +30472,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RedriveProgress();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RedriveProgress();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26288,6 +30504,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26355,7 +30576,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RewindGroupsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RewindGroupsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26371,6 +30602,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26421,7 +30657,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindCoordinatorRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FindCoordinatorRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26435,6 +30681,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26485,7 +30736,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindCoordinatorResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FindCoordinatorResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26503,6 +30764,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26562,7 +30828,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicPartitions();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TopicPartitions();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26577,8 +30853,14 @@ if (!(m.partitions && m.partitions.length))
 m.partitions = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.partitions.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.partitions.push(r.int32());
 break;
@@ -26587,6 +30869,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26652,7 +30939,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionSet();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PartitionSet();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26668,6 +30965,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26732,7 +31034,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AssignedTopic();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AssignedTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26747,8 +31059,14 @@ if (!(m.partitions && m.partitions.length))
 m.partitions = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.partitions.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.partitions.push(r.int32());
 break;
@@ -26765,6 +31083,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26838,7 +31161,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberAssignment();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MemberAssignment();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -26854,6 +31187,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -26952,7 +31290,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberSettings();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MemberSettings();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27000,6 +31348,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27091,7 +31444,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHeartbeatRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GroupHeartbeatRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27107,6 +31470,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27209,7 +31577,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberHeartbeat();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MemberHeartbeat();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27269,6 +31647,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27383,7 +31766,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRestore();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PartitionRestore();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27405,6 +31798,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27481,7 +31879,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHeartbeatResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GroupHeartbeatResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27497,6 +31905,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27568,7 +31981,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberHeartbeatResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MemberHeartbeatResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27602,6 +32025,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27714,7 +32142,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommitOffsetsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27756,6 +32194,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27851,7 +32294,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RedriveTarget();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RedriveTarget();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27877,6 +32330,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -27954,7 +32412,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittingMember();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommittingMember();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -27972,6 +32440,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28052,7 +32525,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetCommit();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.OffsetCommit();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28090,6 +32573,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28196,7 +32684,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRepair();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PartitionRepair();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28234,6 +32732,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28326,7 +32829,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommitOffsetsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28342,6 +32855,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28392,7 +32910,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetCommitResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.OffsetCommitResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28406,6 +32934,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28456,7 +32989,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FetchOffsetsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FetchOffsetsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28474,6 +33017,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28528,7 +33076,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FetchOffsetsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FetchOffsetsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28544,6 +33102,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28621,7 +33184,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommittedOffset();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommittedOffset();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28663,6 +33236,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28763,7 +33341,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportGroupRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExportGroupRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28777,6 +33365,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28830,7 +33423,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportGroupResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExportGroupResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28850,6 +33453,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28918,7 +33526,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupHistory();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GroupHistory();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -28938,6 +33556,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -28999,7 +33622,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.KnownTopic();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.KnownTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29021,6 +33654,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29082,7 +33720,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetHistoryRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.OffsetHistoryRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29096,6 +33744,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29146,7 +33799,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetHistoryResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.OffsetHistoryResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29162,6 +33825,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29227,7 +33895,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OffsetHistoryEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.OffsetHistoryEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29259,6 +33937,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29351,7 +34034,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HistoryTopic();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HistoryTopic();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29371,6 +34064,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29439,7 +34137,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HistoryPosition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HistoryPosition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29469,6 +34177,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29574,7 +34287,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteOffsetsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteOffsetsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29594,6 +34317,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29647,7 +34375,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteOffsetsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteOffsetsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29657,6 +34395,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29694,7 +34437,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListGroupsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListGroupsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29712,6 +34465,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29769,7 +34527,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListGroupsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListGroupsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29789,6 +34557,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29863,7 +34636,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GroupSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GroupSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29893,6 +34676,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -29957,7 +34745,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeGroupRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeGroupRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -29971,6 +34769,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -30081,7 +34884,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeGroupResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeGroupResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -30145,6 +34958,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -30275,7 +35093,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MemberDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MemberDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -30315,6 +35143,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -30405,7 +35238,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Rebalance();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Rebalance();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -30435,6 +35278,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -30546,7 +35394,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelinePartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PipelinePartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -30584,6 +35442,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -30721,7 +35584,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelineSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PipelineSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -30761,6 +35634,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -30909,7 +35787,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PipelineStatus();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PipelineStatus();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -30955,6 +35843,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31065,7 +35958,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreProgress();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RestoreProgress();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31083,6 +35986,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31152,7 +36060,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteGroupRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteGroupRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31166,6 +36084,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31210,7 +36133,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteGroupResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteGroupResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31220,6 +36153,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31260,7 +36198,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportWaitsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReportWaitsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31280,6 +36228,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31339,7 +36292,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportWaitsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReportWaitsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31355,6 +36318,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31456,7 +36424,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClientWait();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ClientWait();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31508,6 +36486,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31628,7 +36611,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RecordToSkip();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RecordToSkip();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31654,6 +36647,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31719,7 +36717,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SkipRecordResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SkipRecordResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31729,6 +36737,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31775,7 +36788,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WithholdTopicRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WithholdTopicRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31797,6 +36820,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -31864,7 +36892,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WithholdTopicResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WithholdTopicResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -31875,8 +36913,14 @@ if (!(m.busy && m.busy.length))
 m.busy = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.busy.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.busy.push(r.int32());
 break;
@@ -31885,6 +36929,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32003,7 +37052,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.MetadataRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32101,6 +37160,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32252,7 +37316,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClusterRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ClusterRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32266,6 +37340,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32316,7 +37395,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FeatureLevelRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FeatureLevelRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32334,6 +37423,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32436,7 +37530,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BrokerRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32506,6 +37610,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32643,7 +37752,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Demotion();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Demotion();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32669,6 +37788,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32731,7 +37855,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Generation();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Generation();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32749,6 +37883,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32809,7 +37948,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NamedListener();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.NamedListener();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32835,6 +37984,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32894,7 +38048,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveBrokerRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemoveBrokerRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32908,6 +38072,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -32955,7 +38124,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerEpochsRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BrokerEpochsRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -32969,6 +38148,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33028,7 +38212,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ControllersRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ControllersRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33044,6 +38238,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33097,7 +38296,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ControllerPlace();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ControllerPlace();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33115,6 +38324,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33172,7 +38386,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TopicRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33194,6 +38418,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33273,7 +38502,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GrowthRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GrowthRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33297,6 +38536,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33368,7 +38612,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoredGrowth();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StoredGrowth();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33379,8 +38633,14 @@ if (!(m.points && m.points.length))
 m.points = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.points.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.points.push(r.int64());
 break;
@@ -33389,6 +38649,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33513,7 +38778,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PartitionRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33532,8 +38807,14 @@ if (!(m.replicas && m.replicas.length))
 m.replicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.replicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.replicas.push(r.int32());
 break;
@@ -33543,8 +38824,14 @@ if (!(m.inSyncReplicas && m.inSyncReplicas.length))
 m.inSyncReplicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.inSyncReplicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.inSyncReplicas.push(r.int32());
 break;
@@ -33566,8 +38853,14 @@ if (!(m.eligibleReplicas && m.eligibleReplicas.length))
 m.eligibleReplicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.eligibleReplicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.eligibleReplicas.push(r.int32());
 break;
@@ -33577,8 +38870,14 @@ if (!(m.targetReplicas && m.targetReplicas.length))
 m.targetReplicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.targetReplicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.targetReplicas.push(r.int32());
 break;
@@ -33588,8 +38887,14 @@ if (!(m.addingReplicas && m.addingReplicas.length))
 m.addingReplicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.addingReplicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.addingReplicas.push(r.int32());
 break;
@@ -33599,8 +38904,14 @@ if (!(m.lostReplicas && m.lostReplicas.length))
 m.lostReplicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.lostReplicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.lostReplicas.push(r.int32());
 break;
@@ -33613,6 +38924,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33740,7 +39056,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveTopicRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemoveTopicRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33754,6 +39080,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33815,7 +39146,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemovedTopicRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemovedTopicRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33830,8 +39171,14 @@ if (!(m.holders && m.holders.length))
 m.holders = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.holders.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.holders.push(r.int32());
 break;
@@ -33840,6 +39187,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -33914,7 +39266,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicConfigRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TopicConfigRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -33936,6 +39298,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34058,7 +39425,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BalancePlanRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BalancePlanRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34097,8 +39474,14 @@ if (!(m.members && m.members.length))
 m.members = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.members.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.members.push(r.int32());
 break;
@@ -34108,8 +39491,14 @@ if (!(m.leaving && m.leaving.length))
 m.leaving = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.leaving.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.leaving.push(r.int32());
 break;
@@ -34119,8 +39508,14 @@ if (!(m.balancedBrokers && m.balancedBrokers.length))
 m.balancedBrokers = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.balancedBrokers.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.balancedBrokers.push(r.int32());
 break;
@@ -34151,6 +39546,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34344,7 +39744,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RunningMove();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RunningMove();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34363,8 +39773,14 @@ if (!(m.replicas && m.replicas.length))
 m.replicas = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.replicas.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.replicas.push(r.int32());
 break;
@@ -34374,8 +39790,14 @@ if (!(m.added && m.added.length))
 m.added = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.added.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.added.push(r.int32());
 break;
@@ -34388,6 +39810,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34480,7 +39907,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RetiredBrokerRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RetiredBrokerRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34502,6 +39939,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34569,7 +40011,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProducerIdsRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProducerIdsRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34583,6 +40035,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34654,7 +40111,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UserRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.UserRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34684,6 +40151,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34763,7 +40235,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoredAccessKey();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StoredAccessKey();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34785,6 +40267,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34867,7 +40354,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoredCredential();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StoredCredential();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34897,6 +40394,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -34978,7 +40480,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveUserRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RemoveUserRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -34992,6 +40504,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35066,7 +40583,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AclRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AclRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35108,6 +40635,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35217,7 +40749,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuotaRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QuotaRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35247,6 +40789,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35344,7 +40891,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SettingRecord();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SettingRecord();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35370,6 +40927,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35433,7 +40995,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoginRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LoginRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35451,6 +41023,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35514,7 +41091,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoginResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LoginResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35536,6 +41123,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35603,7 +41195,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeCallerRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeCallerRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35613,6 +41215,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35656,7 +41263,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeCallerResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeCallerResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35682,6 +41299,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35741,7 +41363,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SecurityChangeResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SecurityChangeResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35755,6 +41387,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35799,7 +41436,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListUsersRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListUsersRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35809,6 +41456,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35846,7 +41498,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListUsersResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListUsersResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35862,6 +41524,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35918,7 +41585,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UserDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.UserDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -35938,6 +41615,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -35997,7 +41679,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CredentialDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CredentialDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36015,6 +41707,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36069,7 +41766,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterUsersRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterUsersRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36085,6 +41792,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36170,7 +41882,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UserChange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.UserChange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36212,6 +41934,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36296,7 +42023,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NewAccessKey();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.NewAccessKey();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36314,6 +42051,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36383,7 +42125,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScramCredential();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ScramCredential();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36413,6 +42165,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36497,7 +42254,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterUsersResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterUsersResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36513,6 +42280,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36569,7 +42341,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListAccessKeysRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListAccessKeysRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36583,6 +42365,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36632,7 +42419,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListAccessKeysResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListAccessKeysResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36648,6 +42445,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36704,7 +42506,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AccessKeyDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AccessKeyDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36726,6 +42538,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -36817,7 +42634,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Acl();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Acl();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -36859,6 +42686,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37005,7 +42837,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AclFilter();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AclFilter();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37051,6 +42893,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37137,7 +42984,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListAclsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListAclsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37151,6 +43008,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37201,7 +43063,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListAclsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListAclsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37217,6 +43089,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37270,7 +43147,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreateAclsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CreateAclsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37286,6 +43173,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37339,7 +43231,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreateAclsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CreateAclsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37355,6 +43257,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37408,7 +43315,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteAclsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteAclsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37424,6 +43341,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37477,7 +43399,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteAclsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteAclsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37493,6 +43425,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37549,7 +43486,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeletedAcls();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeletedAcls();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37569,6 +43516,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37622,7 +43574,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQuotasRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListQuotasRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37632,6 +43594,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37675,7 +43642,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQuotasResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListQuotasResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37697,6 +43674,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37763,7 +43745,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClientQuota();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ClientQuota();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37787,6 +43779,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37853,7 +43850,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Quota();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Quota();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37873,6 +43880,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -37932,7 +43944,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuotaValue();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QuotaValue();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -37950,6 +43972,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38007,7 +44034,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQuotasRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterQuotasRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38027,6 +44064,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38107,7 +44149,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuotaChange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QuotaChange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38141,6 +44193,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38216,7 +44273,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQuotasResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterQuotasResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38232,6 +44299,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38279,7 +44351,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SyncAccessRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SyncAccessRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38289,6 +44371,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38320,7 +44407,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SyncAccessResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SyncAccessResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38330,6 +44427,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38403,7 +44505,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TestAccessRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TestAccessRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38441,6 +44553,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38525,7 +44642,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TestAccessResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TestAccessResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38551,6 +44678,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38625,7 +44757,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListConnectionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListConnectionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38659,6 +44801,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38747,7 +44894,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListConnectionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListConnectionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38773,6 +44930,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -38890,7 +45052,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ConnectionDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ConnectionDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -38948,6 +45120,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39079,7 +45256,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProtocolCount();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProtocolCount();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39097,6 +45284,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39151,7 +45343,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyTransactionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.VerifyTransactionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39167,6 +45369,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39229,7 +45436,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionToVerify();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TransactionToVerify();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39257,6 +45474,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39324,7 +45546,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyTransactionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.VerifyTransactionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39340,6 +45572,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39396,7 +45633,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifiedTransaction();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.VerifiedTransaction();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39418,6 +45665,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39485,7 +45737,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteMarkersRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WriteMarkersRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39501,6 +45763,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39575,7 +45842,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionMarker();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TransactionMarker();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39619,6 +45896,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39717,7 +45999,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteMarkersResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WriteMarkersResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39733,6 +46025,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39783,7 +46080,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WrittenMarker();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WrittenMarker();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39797,6 +46104,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39847,7 +46159,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckTransactionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CheckTransactionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39863,6 +46185,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -39936,7 +46263,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OpenTransaction();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.OpenTransaction();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -39966,6 +46303,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40040,7 +46382,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckTransactionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CheckTransactionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40056,6 +46408,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40109,7 +46466,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckedTransaction();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CheckedTransaction();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40127,6 +46494,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40181,7 +46553,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStateBlock();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueStateBlock();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40199,6 +46581,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40289,7 +46676,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoadQueueStateRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LoadQueueStateRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40327,6 +46724,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40408,7 +46810,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStateCursor();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueStateCursor();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40426,6 +46838,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40514,7 +46931,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoadQueueStateResponse(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LoadQueueStateResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40528,6 +46955,9 @@ case 2: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -40544,6 +46974,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -40567,6 +47000,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40655,7 +47093,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueHeartbeatsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40671,6 +47119,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40718,7 +47171,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueHeartbeatsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40728,6 +47191,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40765,7 +47233,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteQueueStateRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WriteQueueStateRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40781,6 +47259,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -40858,7 +47341,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStateWrite();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueStateWrite();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -40904,6 +47397,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41060,7 +47558,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobChange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobChange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41106,6 +47614,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41220,7 +47733,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobEntry();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobEntry();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41242,6 +47765,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41306,7 +47834,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteQueueStateResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WriteQueueStateResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41322,6 +47860,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41382,7 +47925,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WrittenQueueState(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WrittenQueueState();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41396,6 +47949,9 @@ case 2: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -41412,6 +47968,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -41425,6 +47984,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41491,7 +48055,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListShardQueuesRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListShardQueuesRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41509,6 +48083,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41566,7 +48145,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListShardQueuesResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListShardQueuesResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41586,6 +48175,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41648,7 +48242,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TakeQueuePermitsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TakeQueuePermitsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41670,6 +48274,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41728,7 +48337,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UnusedPermits();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.UnusedPermits();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41746,6 +48365,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41812,7 +48436,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TakeQueuePermitsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TakeQueuePermitsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41834,6 +48468,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -41907,7 +48546,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LetterOwnersRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LetterOwnersRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -41933,6 +48582,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42001,7 +48655,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LetterOwnersResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LetterOwnersResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42017,6 +48681,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42082,7 +48751,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueReadersRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueReadersRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42108,6 +48787,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42177,7 +48861,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueReadersResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueReadersResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42193,6 +48887,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42255,7 +48954,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueReader();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueReader();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42277,6 +48986,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42348,7 +49062,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStatusRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueStatusRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42368,6 +49092,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42427,7 +49156,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStatusResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueStatusResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42443,6 +49182,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42502,7 +49246,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreDeadLettersRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StoreDeadLettersRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42528,6 +49282,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42616,7 +49375,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreDeadLettersResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StoreDeadLettersResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42627,8 +49396,14 @@ if (!(m.jobOffsets && m.jobOffsets.length))
 m.jobOffsets = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.jobOffsets.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.jobOffsets.push(r.int64());
 break;
@@ -42641,6 +49416,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42723,7 +49503,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseReservationRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReleaseReservationRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42753,6 +49543,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42828,7 +49623,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseReservationResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReleaseReservationResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42838,6 +49643,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -42889,7 +49699,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HeldKeysRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HeldKeysRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -42916,8 +49736,14 @@ if (!(m.keyHashes && m.keyHashes.length))
 m.keyHashes = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.keyHashes.push(r.sint32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.keyHashes.push(r.sint32());
 break;
@@ -42926,6 +49752,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43020,7 +49851,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HeldKeysResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.HeldKeysResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43039,8 +49880,14 @@ if (!(m.freeMs && m.freeMs.length))
 m.freeMs = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.freeMs.push(r.uint32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.freeMs.push(r.uint32());
 break;
@@ -43049,6 +49896,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43118,7 +49970,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindTicksRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FindTicksRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43144,6 +50006,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43236,7 +50103,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindTicksResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FindTicksResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43260,6 +50137,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43332,7 +50214,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FoundTick();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FoundTick();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43350,6 +50242,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43428,7 +50325,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AppendTicksRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AppendTicksRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43458,6 +50365,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43537,7 +50449,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AppendTicksResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AppendTicksResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43555,6 +50477,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43618,7 +50545,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionId();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PartitionId();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43636,6 +50573,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43758,7 +50700,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquireRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AcquireRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43838,6 +50790,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -43966,7 +50923,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FollowedJob();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FollowedJob();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -43984,6 +50951,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44047,7 +51019,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquireResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AcquireResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44063,6 +51045,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44148,7 +51135,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquireResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AcquireResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44192,6 +51189,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44291,7 +51293,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquiredRange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AcquiredRange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44313,6 +51325,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44395,7 +51412,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcknowledgeRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AcknowledgeRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44419,6 +51446,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44562,7 +51594,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Acknowledgement();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.Acknowledgement();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44652,6 +51694,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44823,7 +51870,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44841,6 +51898,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44912,7 +51974,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcknowledgeResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AcknowledgeResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44928,6 +52000,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -44978,7 +52055,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcknowledgeResult();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AcknowledgeResult();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -44992,6 +52079,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45057,7 +52149,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobSubscriptionRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobSubscriptionRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45095,6 +52197,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45172,7 +52279,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobCredit();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobCredit();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45194,6 +52311,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45255,7 +52377,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobHold();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobHold();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45275,6 +52407,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45345,7 +52482,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReceivedJobs();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ReceivedJobs();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45356,8 +52503,14 @@ if (!(m.ranges && m.ranges.length))
 m.ranges = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.ranges.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.ranges.push(r.int64());
 break;
@@ -45366,6 +52519,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45427,7 +52585,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobSubscriptionResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobSubscriptionResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45449,6 +52617,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45510,7 +52683,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitRevocationRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AwaitRevocationRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45532,6 +52715,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45587,7 +52775,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitRevocationResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AwaitRevocationResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45601,6 +52799,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45660,7 +52863,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PeekQueueRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PeekQueueRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45690,6 +52903,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45771,7 +52989,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PeekQueueResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PeekQueueResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45787,6 +53015,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -45871,7 +53104,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -45909,6 +53152,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46045,7 +53293,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListJobsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListJobsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46093,6 +53351,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46213,7 +53476,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListJobsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListJobsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46239,6 +53512,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46324,7 +53602,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FinishedJob();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FinishedJob();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46354,6 +53642,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46478,7 +53771,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChangeJobsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ChangeJobsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46501,8 +53804,14 @@ if (!(m.offsets && m.offsets.length))
 m.offsets = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.offsets.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.offsets.push(r.int64());
 break;
@@ -46520,8 +53829,14 @@ if (!(m.firstOffsets && m.firstOffsets.length))
 m.firstOffsets = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.firstOffsets.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.firstOffsets.push(r.int64());
 break;
@@ -46534,6 +53849,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46643,7 +53963,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChangeJobsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ChangeJobsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46659,6 +53989,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46730,7 +54065,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PurgeJobsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PurgeJobsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46762,6 +54107,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46848,7 +54198,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PurgeJobsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PurgeJobsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46870,6 +54230,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -46961,7 +54326,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StartQueueRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StartQueueRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -46991,6 +54366,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47058,7 +54438,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StartQueueResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.StartQueueResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47068,6 +54458,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47105,7 +54500,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PrepareJobTopicRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PrepareJobTopicRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47123,6 +54528,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47200,7 +54610,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PrepareJobTopicResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PrepareJobTopicResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47222,6 +54642,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47314,7 +54739,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ResetQueueRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ResetQueueRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47348,6 +54783,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47429,7 +54869,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ResetQueueResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ResetQueueResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47443,6 +54893,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47511,7 +54966,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueMember();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueMember();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47539,6 +55004,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47612,7 +55082,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueHeartbeatRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47638,6 +55118,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47701,7 +55186,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WorkerOptions(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.WorkerOptions();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47711,6 +55206,9 @@ case 1: {
 if (m.settings === $util.emptyObject)
 m.settings = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -47727,6 +55225,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.settings, k);
 m.settings[k] = value;
@@ -47736,6 +55237,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47804,7 +55310,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueHeartbeatResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47834,6 +55350,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47901,7 +55422,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueConfigRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeQueueConfigRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47915,6 +55446,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -47966,7 +55502,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueConfigResponse(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeQueueConfigResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -47976,6 +55522,9 @@ case 1: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -47992,6 +55541,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -48001,6 +55553,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48111,7 +55668,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQueueConfigRequest(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterQueueConfigRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48125,6 +55692,9 @@ case 2: {
 if (m.set === $util.emptyObject)
 m.set = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -48141,6 +55711,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.set, k);
 m.set[k] = value;
@@ -48180,6 +55753,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48279,7 +55857,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQueueConfigResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AlterQueueConfigResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48289,6 +55877,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48323,7 +55916,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQueuesRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListQueuesRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48337,6 +55940,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48390,7 +55998,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQueuesResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListQueuesResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48410,6 +56028,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48478,7 +56101,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48500,6 +56133,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48556,7 +56194,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeQueueRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48570,6 +56218,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48651,7 +56304,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueResponse(), k, value;
+var c, m, k, value;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeQueueResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48665,6 +56328,9 @@ case 2: {
 if (m.config === $util.emptyObject)
 m.config = {};
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 k = "";
 value = "";
 while (r.pos < c2) {
@@ -48681,6 +56347,9 @@ r.skipType(tag2 & 7, n);
 break;
 }
 }
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 if (k === "__proto__")
 $util.makeProp(m.config, k);
 m.config[k] = value;
@@ -48718,6 +56387,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48820,7 +56494,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueuePartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueuePartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -48846,6 +56530,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -48991,7 +56680,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueuePartitionStatus();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueuePartitionStatus();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49095,6 +56794,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49415,7 +57119,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueProblem();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueProblem();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49437,6 +57151,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49504,7 +57223,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteQueueRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteQueueRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49526,6 +57255,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49585,7 +57319,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicIdSet();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TopicIdSet();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49601,6 +57345,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49648,7 +57397,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteQueueResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteQueueResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49658,6 +57417,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49695,7 +57459,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProducerIdentity();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ProducerIdentity();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49713,6 +57487,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49773,7 +57552,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindTransactionCoordinatorRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FindTransactionCoordinatorRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49787,6 +57576,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49837,7 +57631,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindTransactionCoordinatorResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.FindTransactionCoordinatorResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49855,6 +57659,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -49915,7 +57724,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InitTransactionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InitTransactionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -49941,6 +57760,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50000,7 +57824,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InitTransactionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InitTransactionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50014,6 +57848,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50067,7 +57906,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsInTransactionRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommitOffsetsInTransactionRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50089,6 +57938,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50147,7 +58001,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsInTransactionResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CommitOffsetsInTransactionResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50163,6 +58027,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50222,7 +58091,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EndTransactionRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.EndTransactionRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50248,6 +58127,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50307,7 +58191,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EndTransactionResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.EndTransactionResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50321,6 +58215,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50371,7 +58270,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListTransactionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListTransactionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50389,6 +58298,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50446,7 +58360,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListTransactionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListTransactionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50466,6 +58390,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50537,7 +58466,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TransactionSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50563,6 +58502,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50637,7 +58581,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTransactionRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeTransactionRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50651,6 +58605,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50710,7 +58669,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTransactionResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeTransactionResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50738,6 +58707,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50808,7 +58782,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionPartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.TransactionPartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50830,6 +58814,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50891,7 +58880,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbortTransactionRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AbortTransactionRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50905,6 +58904,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -50952,7 +58956,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbortTransactionResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AbortTransactionResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -50966,6 +58980,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -51025,7 +59044,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListDeclarationsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListDeclarationsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -51055,6 +59084,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -51148,7 +59182,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListDeclarationsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListDeclarationsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -51186,6 +59230,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -51271,7 +59320,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VirtualHostCounts();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.VirtualHostCounts();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -51297,6 +59356,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -51383,7 +59447,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListedExchange();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListedExchange();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -51431,6 +59505,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -51572,7 +59651,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListedQueue();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListedQueue();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -51632,6 +59721,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -51756,7 +59850,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListedBinding();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListedBinding();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -51794,6 +59898,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -51884,7 +59993,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeclareRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeclareRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -51916,6 +60035,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52007,7 +60131,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExchangeDeclaration();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ExchangeDeclaration();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52049,6 +60183,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52139,7 +60278,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueDeclaration();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.QueueDeclaration();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52173,6 +60322,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52261,7 +60415,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BindingDeclaration();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.BindingDeclaration();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52303,6 +60467,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52381,7 +60550,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeclareResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeclareResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52397,6 +60576,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52476,7 +60660,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeclareOutcome();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeclareOutcome();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52512,6 +60706,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52610,7 +60809,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClaimJobsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ClaimJobsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52646,6 +60855,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52764,7 +60978,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobClaim();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobClaim();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52810,6 +61034,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -52913,7 +61142,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClaimJobsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ClaimJobsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -52924,8 +61163,14 @@ if (!(m.duplicates && m.duplicates.length))
 m.duplicates = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.duplicates.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.duplicates.push(r.int64());
 break;
@@ -52934,6 +61179,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53015,7 +61265,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectJobsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InspectJobsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53047,6 +61307,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53150,7 +61415,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectedPartition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InspectedPartition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53180,6 +61455,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53265,7 +61545,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectJobsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InspectJobsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53281,6 +61571,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53346,7 +61641,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectedJob();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.InspectedJob();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53372,6 +61677,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53441,7 +61751,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobPosition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobPosition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53467,6 +61787,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53572,7 +61897,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeJobRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53606,6 +61941,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53681,7 +62021,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeJobResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53695,6 +62045,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -53831,7 +62186,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -53909,6 +62274,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54076,7 +62446,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitJobsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AwaitJobsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54104,6 +62484,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54197,7 +62582,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitedJob();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AwaitedJob();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54227,6 +62622,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54312,7 +62712,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitJobsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.AwaitJobsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54336,6 +62746,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54399,7 +62814,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobUpdate();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.JobUpdate();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54417,6 +62842,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54474,7 +62904,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CallGatewayRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CallGatewayRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54496,6 +62936,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54560,7 +63005,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CallGatewayResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CallGatewayResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54578,6 +63033,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54673,7 +63133,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleTiming();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ScheduleTiming();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54703,6 +63173,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54793,7 +63268,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleHeader();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ScheduleHeader();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54811,6 +63296,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -54937,7 +63427,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleDefinition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ScheduleDefinition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -54993,6 +63493,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55156,7 +63661,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleDescription();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ScheduleDescription();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55187,8 +63702,14 @@ if (!(m.nextTicksMs && m.nextTicksMs.length))
 m.nextTicksMs = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.nextTicksMs.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.nextTicksMs.push(r.int64());
 break;
@@ -55213,6 +63734,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55342,7 +63868,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UpsertScheduleRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.UpsertScheduleRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55364,6 +63900,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55419,7 +63960,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UpsertScheduleResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.UpsertScheduleResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55433,6 +63984,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55483,7 +64039,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeScheduleRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeScheduleRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55501,6 +64067,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55552,7 +64123,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeScheduleResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DescribeScheduleResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55566,6 +64147,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55616,7 +64202,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSchedulesRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListSchedulesRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55634,6 +64230,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55691,7 +64292,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSchedulesResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListSchedulesResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55711,6 +64322,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55770,7 +64386,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PauseScheduleRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PauseScheduleRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55788,6 +64414,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55836,7 +64467,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PauseScheduleResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PauseScheduleResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55846,6 +64487,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55880,7 +64526,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteScheduleRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteScheduleRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55894,6 +64550,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55938,7 +64599,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteScheduleResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteScheduleResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55948,6 +64619,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -55982,7 +64658,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RunScheduleRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RunScheduleRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -55996,6 +64682,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56049,7 +64740,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RunScheduleResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RunScheduleResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56071,6 +64772,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56138,7 +64844,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PreviewScheduleRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PreviewScheduleRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56156,6 +64872,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56212,7 +64933,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PreviewScheduleResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.PreviewScheduleResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56223,8 +64954,14 @@ if (!(m.ticksMs && m.ticksMs.length))
 m.ticksMs = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.ticksMs.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.ticksMs.push(r.int64());
 break;
@@ -56233,6 +64970,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56294,7 +65036,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SchemaReference();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SchemaReference();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56316,6 +65068,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56389,7 +65146,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SchemaDefinition();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SchemaDefinition();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56417,6 +65184,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56485,7 +65257,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SchemaDependency();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SchemaDependency();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56503,6 +65285,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56572,7 +65359,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ResolvedSchema();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ResolvedSchema();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56600,6 +65397,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56677,7 +65479,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VersionedSchema();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.VersionedSchema();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56707,6 +65519,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56782,7 +65599,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SchemaVersionSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SchemaVersionSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56812,6 +65639,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56884,7 +65716,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SubjectSummary();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SubjectSummary();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56910,6 +65752,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -56972,7 +65819,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSubjectsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListSubjectsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -56990,6 +65847,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57044,7 +65906,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSubjectsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListSubjectsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57060,6 +65932,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57113,7 +65990,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSchemaVersionsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListSchemaVersionsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57131,6 +66018,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57185,7 +66077,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSchemaVersionsResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ListSchemaVersionsResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57201,6 +66103,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57251,7 +66158,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GetSchemaRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GetSchemaRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57265,6 +66182,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57318,7 +66240,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GetSchemaVersionRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GetSchemaVersionRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57340,6 +66272,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57410,7 +66347,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GetSchemaVersionResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GetSchemaVersionResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57434,6 +66381,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57492,7 +66444,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GetHighestSchemaIdRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GetHighestSchemaIdRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57502,6 +66464,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57536,7 +66503,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GetHighestSchemaIdResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GetHighestSchemaIdResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57550,6 +66527,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57603,7 +66585,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LookUpSchemaRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.LookUpSchemaRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57625,6 +66617,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57700,7 +66697,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RegisterSchemaRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RegisterSchemaRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57726,6 +66733,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57790,7 +66802,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RegisterSchemaResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RegisterSchemaResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57808,6 +66830,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57871,7 +66898,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckSchemaRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CheckSchemaRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57893,6 +66930,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -57952,7 +66994,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckSchemaResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.CheckSchemaResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -57968,6 +67020,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58030,7 +67087,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SchemaIncompatibility();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SchemaIncompatibility();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58060,6 +67127,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58135,7 +67207,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteSchemasRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteSchemasRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58157,6 +67239,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58218,7 +67305,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteSchemasResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.DeleteSchemasResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58229,8 +67326,14 @@ if (!(m.versions && m.versions.length))
 m.versions = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
 while (r.pos < c2)
 m.versions.push(r.int32());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
 } else
 m.versions.push(r.int32());
 break;
@@ -58239,6 +67342,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58327,7 +67435,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RegistrySettings();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RegistrySettings();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58357,6 +67475,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58429,7 +67552,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.GetRegistrySettingsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.GetRegistrySettingsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58443,6 +67576,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58495,7 +67633,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RegistrySettingsReport();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.RegistrySettingsReport();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58517,6 +67665,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58590,7 +67743,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChangeRegistrySettingsRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.ChangeRegistrySettingsRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58618,6 +67781,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58693,7 +67861,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.grpc.health.v1.HealthCheckRequest();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.grpc.health.v1.HealthCheckRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58707,6 +67885,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };
@@ -58754,7 +67937,17 @@ if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.grpc.health.v1.HealthCheckResponse();
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.grpc.health.v1.HealthCheckResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -58768,6 +67961,11 @@ default:
 r.skipType(t & 7, n);
 break;
 }
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
 }
 return m;
 };

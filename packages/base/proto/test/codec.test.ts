@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from "node:url";
 import { ClusterError } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
 import {
@@ -94,8 +94,8 @@ const kinds = [
 
 test.for(kinds)(
   "$name: what we encode protobufjs decodes to the same fields, and the other way round",
-  ({ type, encode, decode }) => {
-    fc.assert(
+  async ({ type, encode, decode }) => {
+    await fc.assert(
       fc.property(messages(type), (message) => {
         const theirs = type.encode(type.fromObject(message)).finish();
         expect(Buffer.from(encode(message)).equals(theirs)).toBe(true);
@@ -108,7 +108,7 @@ test.for(kinds)(
 
 test.for(kinds)(
   "$name: corrupt bytes are decoded to something or rejected with INVALID_REQUEST",
-  ({ type, decode }) => {
+  async ({ type, decode }) => {
     const corrupt = fc
       .tuple(
         messages(type),
@@ -121,7 +121,7 @@ test.for(kinds)(
         for (const [at, value] of flips) if (bytes.length > 0) bytes[at % bytes.length] = value;
         return bytes.subarray(0, bytes.length - (cut % (bytes.length + 1)));
       });
-    fc.assert(
+    await fc.assert(
       fc.property(corrupt, (bytes) => {
         try {
           decode(bytes);
@@ -154,6 +154,11 @@ test("the key __proto__ of a map is a key like any other", () => {
   );
   expect(Object.entries(decoded.topics[0]!.config)).toEqual([["__proto__", "x"]]);
   expect(({} as { x?: string }).x).toBeUndefined();
+});
+
+test("a short string that was cut inside an emoji is read as it was stored", () => {
+  const stored = Uint8Array.of(0x0a, 5, 0x61, 0x62, 0xed, 0xa0, 0xbd);
+  expect(healthMethods.Check.request.decode(stored).service).toBe("ab\ud83d");
 });
 
 test("the paths of the methods are those of proto-loader's definitions", async () => {

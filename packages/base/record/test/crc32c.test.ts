@@ -1,7 +1,7 @@
 // The checksum in JavaScript, the native one and Kafka's are the same.
 
 import { nodeCompression } from "@varve/runtime/node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { crc32c, crc32cInScript, joinedCrc32c, nativeCrcBytesMin } from "../src/crc32c.ts";
 import { fromHex, table } from "./golden.ts";
@@ -17,10 +17,10 @@ test("every row of Kafka's table has Kafka's checksum", () => {
   }
 });
 
-test("a part of an array has the same checksum in JavaScript and natively, whatever its length and position", () => {
+test("a part of an array has the same checksum in JavaScript and natively, whatever its length and position", async () => {
   const bytes = fc.uint8Array({ minLength: 0, maxLength: 3 * nativeCrcBytesMin });
   const part = bytes.chain((all) => fc.tuple(fc.constant(all), fc.nat(all.length), fc.nat(all.length)));
-  fc.assert(
+  await fc.assert(
     fc.property(part, ([all, one, other]) => {
       const [from, to] = [Math.min(one, other), Math.max(one, other)];
       const native = nodeCompression.crc32c(all.subarray(from, to));
@@ -30,9 +30,9 @@ test("a part of an array has the same checksum in JavaScript and natively, whate
   );
 });
 
-test("the checksums of two parts combine into that of the whole", () => {
+test("the checksums of two parts combine into that of the whole", async () => {
   const bytes = fc.uint8Array({ minLength: 0, maxLength: 3_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (first, second) => {
       const whole = crc32cInScript(Uint8Array.of(...first, ...second));
       expect(joinedCrc32c(crc32cInScript(first), crc32cInScript(second), second.length)).toBe(whole);

@@ -3,7 +3,7 @@
 
 import { ClusterError, type Codec, type Compression, codecs } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   BatchBuilder,
@@ -51,8 +51,8 @@ function build(written: readonly Written[], codec: Codec): Uint8Array {
 }
 
 describe("written and read", () => {
-  test("the same records come back, with offsets from the stamped one on, for every codec", () => {
-    fc.assert(
+  test("the same records come back, with offsets from the stamped one on, for every codec", async () => {
+    await fc.assert(
       fc.property(records, codec, fc.maxSafeNat(), (written, codec, anyOffset) => {
         const batch = build(written, codec);
         const baseOffset = Math.min(anyOffset, Number.MAX_SAFE_INTEGER - written.length);
@@ -109,8 +109,8 @@ describe("corruption", () => {
     return corrupt;
   };
 
-  test("anywhere in a batch is rejected by its checksum or leaves the records as they were", () => {
-    fc.assert(
+  test("anywhere in a batch is rejected by its checksum or leaves the records as they were", async () => {
+    await fc.assert(
       fc.property(records, codec, flips, (written, codec, where) => {
         const batch = build(written, codec);
         const corrupt = damage(batch, where, 0);
@@ -125,8 +125,8 @@ describe("corruption", () => {
     );
   });
 
-  test("with a valid checksum is either reported or decoded as other records", () => {
-    fc.assert(
+  test("with a valid checksum is either reported or decoded as other records", async () => {
+    await fc.assert(
       fc.property(records, codec, flips, fc.nat(400), (written, codec, where, cut) => {
         const batch = build(written, codec);
         const whole = damage(batch, where, batchLengthAt + 9);
@@ -140,7 +140,7 @@ describe("corruption", () => {
     );
   });
 
-  test("random bytes cause no unexpected exception", () => {
+  test("random bytes cause no unexpected exception", async () => {
     const bounds = {
       batchBytesMax: 1_048_588,
       segmentBytesMax: 1_048_588,
@@ -148,7 +148,7 @@ describe("corruption", () => {
       timestampBeforeMaxMs: 0,
       timestampAfterMaxMs: 0,
     } as const;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), (random) => {
         expect(checkProducedBatch(random, bounds, 0, nodeCompression)).toBeDefined();
         readAll(random, true);

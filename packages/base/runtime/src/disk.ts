@@ -2,14 +2,7 @@
 // the page cache are synchronous; anything that may block returns a promise.
 
 export type DiskErrorKind =
-  | "not-found"
-  | "exists"
-  | "no-space"
-  | "too-many-files"
-  | "locked"
-  | "not-empty"
-  | "unreadable"
-  | "io";
+  "not-found" | "exists" | "no-space" | "too-many-files" | "locked" | "not-empty" | "unreadable" | "io";
 
 /**
  * A failed disk operation. `unreadable` is a failed read, which may succeed later or on another

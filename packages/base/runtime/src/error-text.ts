@@ -27,7 +27,7 @@ export function errorText(thrown: unknown, lengthMax: number = 1_000): string {
 function messagesOf(thrown: unknown): string[] {
   const messages: string[] = [];
   try {
-    for (let error = thrown; error !== undefined && error !== null && messages.length < messagesMax; ) {
+    for (let error = thrown; error !== undefined && error !== null && messages.length < messagesMax;) {
       const { message, cause, errors } = error as Partial<AggregateError>;
       messages.push(typeof message === "string" ? message : String(error));
       // Node reports a failed connection to several addresses as an AggregateError without a message.

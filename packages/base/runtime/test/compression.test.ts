@@ -3,7 +3,7 @@
 import { createRequire } from "node:module";
 import { crc32, gzipSync, zstdCompressSync } from "node:zlib";
 import { type Codec, DecompressionError } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { nodeCompression } from "../src/node/compression.ts";
 import { lz4Pieces } from "../src/node/lz4-frame.ts";
@@ -45,12 +45,12 @@ describe("CRC-32C", () => {
 });
 
 describe.each(compressed)("%s", (codec) => {
-  test("round-trips input of any size", () => {
+  test("round-trips input of any size", async () => {
     const content = fc.oneof(
       fc.uint8Array({ maxLength: 2_000 }),
       fc.nat(200_000).map((length) => new Uint8Array(length).map((_, index) => index >> 4)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(content, (bytes) => {
         expect(nodeCompression.decompress(codec, nodeCompression.compress(codec, bytes), bytes.length + 1)).toEqual(
           bytes,
@@ -100,13 +100,13 @@ describe.each(compressed)("%s", (codec) => {
     );
   });
 
-  test("stays within the limit on random corruption", () => {
+  test("stays within the limit on random corruption", async () => {
     const packed = nodeCompression.compress(codec, sentence);
     const flips = fc.array(fc.tuple(fc.nat(packed.length - 1), fc.integer({ min: 1, max: 255 })), {
       minLength: 1,
       maxLength: 5,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(flips, (where) => {
         const corrupt = packed.slice();
         for (const [at, mask] of where) corrupt[at]! ^= mask;

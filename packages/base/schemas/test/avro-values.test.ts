@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import avsc from "avsc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Serde } from "../src/index.ts";
 import { framed, TestSchema } from "./serde.ts";
@@ -26,7 +26,7 @@ const order = record({
 });
 const valid = { id: "a", count: 1, total: 2, isPaid: true, note: null, state: "NEW", tags: {}, parent: null };
 
-test("writes the bytes that avsc writes, and reads them with unions unwrapped", () => {
+test("writes the bytes that avsc writes, and reads them with unions unwrapped", async () => {
   const [schema, theirs] = [avro(order), avsc.Type.forSchema(order as avsc.Schema)];
   const long = fc.integer({ min: -(2 ** 50), max: 2 ** 50 });
   const orders = fc.record({
@@ -39,7 +39,7 @@ test("writes the bytes that avsc writes, and reads them with unions unwrapped", 
     tags: fc.dictionary(fc.stringMatching(/^[a-z]{0,5}$/), fc.array(long)),
     parent: fc.constantFrom(null, valid),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(orders, (value) => {
       const bytes = framed(...theirs.toBuffer(value));
       expect(schema.encode(value)).toEqual(bytes);
@@ -77,10 +77,10 @@ test("stores logical types as the specification says", () => {
     expect(() => time.encode(text)).toThrow("expected a time such as");
 });
 
-test("shows and reads times as Date does", () => {
+test("shows and reads times as Date does", async () => {
   const time = avro({ type: "long", logicalType: "timestamp-millis" });
   const range = { min: new Date("0000-01-01T00:00Z"), max: new Date("9999-12-31T23:59Z"), noInvalidDate: true };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.date(range), (date) => {
       const bytes = time.encode(date.getTime());
       expect([time.decode(bytes), time.encode(date)]).toEqual([date.toISOString(), bytes]);
@@ -162,10 +162,10 @@ test.each([
   expect(avro(schema).errorOf(framed(...payload))).toContain(message);
 });
 
-test("gives a value or an error for any bytes", () => {
+test("gives a value or an error for any bytes", async () => {
   const schema = avro(order);
   const bytes = fc.uint8Array({ max: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (payload) => {
       expect(() => schema.errorOf(framed(...payload))).not.toThrow();
     }),

@@ -1,7 +1,7 @@
 // Avro's identity and compatibility, with avsc as a second opinion.
 
 import avsc from "avsc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { compareSchemas, type ParsedSchema, parseSchema } from "../src/index.ts";
 
@@ -70,7 +70,7 @@ describe("compatibility", () => {
     expect(problems(reader, writer)).toEqual(expected);
   });
 
-  test("agrees with avsc on random types", () => {
+  test("agrees with avsc on random types", async () => {
     // avsc 5 lacks the promotion of bytes to string, so bytes are left out.
     const leaf = fc.constantFrom<unknown>("null", "boolean", "int", "long", "float", "double", "string");
     const container = fc.oneof(
@@ -93,7 +93,7 @@ describe("compatibility", () => {
         return false;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(
         record,
         record,

@@ -1,7 +1,7 @@
 // JSON Schema's references and compatibility. Ajv checks that what passes is in fact compatible.
 
 import { Ajv2019 } from "ajv/dist/2019.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { compareSchemas, type ParsedSchema, parseSchema } from "../src/index.ts";
 
@@ -115,7 +115,7 @@ describe("compatibility", () => {
     expect(rules(open({ a: string }), open({ a: number }))).toEqual(["TYPE_CHANGED"]);
   });
 
-  test("accepts each schema as its own reader, and no reader that rejects a sample of the writer's", () => {
+  test("accepts each schema as its own reader, and no reader that rejects a sample of the writer's", async () => {
     const leaf = fc.constantFrom<unknown>(true, false, string, integer, number, { enum: [1, "a"] }, { minimum: 1 });
     const { schema } = fc.letrec((tie) => ({
       schema: fc.oneof(
@@ -145,7 +145,7 @@ describe("compatibility", () => {
     const scalars = [null, 0, 1, 1.5, "a", "b", {}];
     const samples = scalars.flatMap((it) => [it, [it], { a: it }, { b: it }, { ab: it }, { a: 1, c: it }]);
     const ajv = new Ajv2019({ strict: false, validateSchema: false });
-    const pool = fc.sample(schema, { numRuns: 70, seed: 1 }).map((json) => {
+    const pool = (await fc.sample(schema, { numRuns: 70, seed: 1 })).map((json) => {
       const validate = ajv.compile(json as object);
       return { json, parsed: parse(json), accepts: samples.map((sample) => validate(sample)) };
     });

@@ -1,6 +1,6 @@
 // Protobuf values: agreement with protobufjs, message indexes, presence and hostile bytes.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
 import { framed, TestSchema } from "./serde.ts";
@@ -27,7 +27,7 @@ message Refund { fixed64 amount = 1; }`;
 const schema = new TestSchema("PROTOBUF", text);
 const empty = { order_id: "", count: 0, delta: 0, serial: 0, grade: 0, total: 0, parts: [], labels: {}, state: "NEW" };
 
-test("reads what protobufjs writes, and writes what it reads", () => {
+test("reads what protobufjs writes, and writes what it reads", async () => {
   const theirs = protobuf.parse(text, { keepCase: true }).root.lookupType("Order");
   const orders = fc.record({
     order_id: fc.string({ unit: "grapheme" }),
@@ -41,7 +41,7 @@ test("reads what protobufjs writes, and writes what it reads", () => {
     state: fc.constantFrom("NEW", "SENT"),
     is_gift: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(orders, (value) => {
       expect(schema.decode(framed(0, ...theirs.encode(theirs.fromObject(value)).finish()))).toEqual(value);
       const read = theirs.decode(schema.encode(value).subarray(6));
@@ -168,9 +168,9 @@ test.each([
   expect(schema.errorOf(framed(...payload))).toContain(message);
 });
 
-test("gives a value or an error for any bytes", () => {
+test("gives a value or an error for any bytes", async () => {
   const bytes = fc.uint8Array({ max: 110 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (payload) => {
       expect(() => schema.errorOf(framed(0, ...payload))).not.toThrow();
     }),

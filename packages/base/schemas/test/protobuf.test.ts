@@ -2,7 +2,7 @@
 
 import { createRequire } from "node:module";
 import { SchemaError } from "@varve/api";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { describe, expect, test } from "vitest";
 import {
@@ -78,10 +78,10 @@ describe("descriptors", () => {
     });
   });
 
-  test("and texts that are corrupt are parsed or rejected, and nothing else", () => {
+  test("and texts that are corrupt are parsed or rejected, and nothing else", async () => {
     const mutations = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
     const descriptor = Buffer.from(descriptorOf(parse(rich)), "base64");
-    fc.assert(
+    await fc.assert(
       fc.property(mutations, fc.boolean(), (changes, isText) => {
         const bytes = Buffer.from(isText ? rich : descriptor);
         for (const [at, byte] of changes) bytes[at % bytes.length] = byte;

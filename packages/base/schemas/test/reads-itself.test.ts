@@ -1,7 +1,7 @@
 // Every generated schema is compatible with itself, also when its annotations change.
 
 import type { SchemaFormat } from "@varve/api";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkEvolution, parseSchema } from "../src/index.ts";
 
@@ -134,8 +134,8 @@ test.each<[SchemaFormat, fc.Arbitrary<Annotated<string>>]>([
   ["JSON", jsonSchemas()],
   ["AVRO", avroSchemas()],
   ["PROTOBUF", protobufSchemas()],
-])("a schema of type %s reads itself, with any annotations", (format, schemas) => {
-  fc.assert(
+])("a schema of type %s reads itself, with any annotations", async (format, schemas) => {
+  await fc.assert(
     fc.property(schemas, (textOf) => {
       const [plain, copy, first, second] = [undefined, undefined, "one", "two"].map((note) =>
         parseSchema({ format, text: textOf(note) }),

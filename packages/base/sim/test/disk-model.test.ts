@@ -2,7 +2,7 @@
 
 import type { Disk } from "@varve/runtime";
 import { type DiskOnly, diskOnly } from "@varve/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { turn } from "./platform.ts";
 
@@ -167,18 +167,18 @@ async function compare(disk: Disk, model: Map<string, NameModel>): Promise<void>
   }
 }
 
-test("a power loss keeps all synced data and invents none", () =>
-  fc.assert(
-    fc.asyncProperty(fc.integer(), fc.array(step, { minLength: 5, maxLength: 40 }), async (seed, steps) => {
+test("a power loss keeps all synced data and invents none", async () =>
+  await fc.assert(
+    fc.property(fc.integer(), fc.array(step, { minLength: 5, maxLength: 40 }), async (seed, steps) => {
       const model = new Map(names.map((name) => [name, new NameModel()]));
       await play(diskOnly({ seed, turn }), model, [...steps, finalCut]);
     }),
     { numRuns: histories },
   ));
 
-test("a process that dies leaves exactly what it had written, as often as it dies", () =>
-  fc.assert(
-    fc.asyncProperty(fc.integer(), fc.array(step, { minLength: 5, maxLength: 40 }), async (seed, steps) => {
+test("a process that dies leaves exactly what it had written, as often as it dies", async () =>
+  await fc.assert(
+    fc.property(fc.integer(), fc.array(step, { minLength: 5, maxLength: 40 }), async (seed, steps) => {
       const model = new Map(names.map((name) => [name, new NameModel()]));
       const machine = diskOnly({ seed, turn });
       await play(

@@ -111,7 +111,7 @@ class Watch {
     const start = (await this.#poll(id, undefined, false)).revision ?? 0;
     const query = { ...checkCatalogQuery(this.#table.name, { prefix: this.#prefix }), table: this.#table.name };
     let end = start;
-    for (let after: string | undefined = ""; after !== undefined; ) {
+    for (let after: string | undefined = ""; after !== undefined;) {
       const read: CatalogRead = { ...query, id, after, isExact: false };
       const { entries, more, revision } = await this.#call(id, (peer, signal) => peer.readCatalog(read, signal));
       const updates = entries

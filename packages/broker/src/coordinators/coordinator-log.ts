@@ -51,7 +51,7 @@ export function coordinatorLog(
         await beforeRead();
         throwIfFailed();
       }
-      for (let from = start ?? partition.log.logStart; from < end; ) {
+      for (let from = start ?? partition.log.logStart; from < end;) {
         const result = await Promise.resolve(partition.read(leadership, from, readBytes)).catch(unreadable);
         if ("code" in result) throw new ClusterError(result.code, result.message);
         throwIfFailed();

@@ -31,7 +31,7 @@ export async function readIntactBatches(
 }
 
 async function readLog(log: PartitionLog, { from, below }: OffsetRange): Promise<readonly Uint8Array[]> {
-  for (let next = Math.max(from, log.logStart) as Offset; next < Math.min(below, log.logEnd); ) {
+  for (let next = Math.max(from, log.logStart) as Offset; next < Math.min(below, log.logEnd);) {
     const read = await Promise.resolve(log.read(next, readBytes, log.logEnd)).catch(unreadable);
     if ("code" in read) throw new ClusterError(read.code, read.message);
     if (read.kind === "damaged") {

@@ -199,7 +199,7 @@ export class Membership {
     const backoff = new Backoff(entropy, registrationBackoffMsMin, registrationBackoffMsMax, shorteningJitter);
     let request = registration;
     let lastMessage = "";
-    for (let backoffs = 0; ; ) {
+    for (let backoffs = 0; ;) {
       await this.#waitForQuorumLeader(signal);
       await this.#waitForFloor(signal);
       try {

@@ -154,7 +154,7 @@ export class CopiedTicks {
     const runs = new Map<string, TickRun>();
     const { intent, first } = intents.get(id.partition) ?? {};
     let isWritten = false;
-    for (let fromOffset = offsetZero, more = true; more; ) {
+    for (let fromOffset = offsetZero, more = true; more;) {
       const page = await this.#readPage({ id, sinceMs, fromOffset }, cursors, events);
       // The unread range may hold the intent.
       isWritten ||= page === "waived";

@@ -227,7 +227,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
       const count = Math.min(limit, scheduleLimits.pageSchedulesMax);
       let previous: CatalogEntry | undefined;
       let bytes = 0;
-      for (let more = true; more; ) {
+      for (let more = true; more;) {
         const query = { prefix: schedulePrefix, after: previous?.key ?? specKey(after) };
         const page = await catalog.list(scheduleTable, query, signal);
         for (const entry of page.entries) {

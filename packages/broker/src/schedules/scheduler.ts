@@ -139,7 +139,7 @@ export class Scheduler implements CatalogService {
     const slicer = new TimeSlicer(clock);
     // An intent must not be sent before it is committed.
     while (await this.#table.confirm().catch(failureOf)) await sleep(clock, retryMs, signal);
-    for (let after: string | undefined, more = true; more; ) {
+    for (let after: string | undefined, more = true; more;) {
       const page = this.#table.list({ after });
       for (const { key, value } of page.entries) {
         const name = nameOfSpec(key);

@@ -58,7 +58,7 @@ export class RetriedTask {
   async #run(): Promise<void> {
     const { clock, signal } = this.#options;
     this.#isRunning = true;
-    for (let hasMore = true; hasMore && !signal.aborted; ) {
+    for (let hasMore = true; hasMore && !signal.aborted;) {
       const startedMs = clock.monotonicMs();
       try {
         hasMore = (await this.#step()) === "more";

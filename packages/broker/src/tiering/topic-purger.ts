@@ -48,7 +48,7 @@ export class TopicPurger {
   }
 
   async #purgeAll(): Promise<void> {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { entries, more } = this.#tombstones.list({ after });
       for (const entry of entries) await this.#purgeIfDue(entry);
       if (!more) return;

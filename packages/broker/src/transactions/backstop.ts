@@ -41,7 +41,7 @@ interface Suspect {
  */
 export async function runBackstop(options: BackstopOptions, signal: AbortSignal): Promise<never> {
   const keyOf = ({ open, start }: Suspect) => `${partitionKey(open.id)}/${open.producerId}/${start}`;
-  for (let seen = new Set<string>(); ; ) {
+  for (let seen = new Set<string>(); ;) {
     await sleep(options.context.clock, backstopIntervalMs, signal);
     const open = [...(await openInPartitions(options)), ...openInGroups(options)];
     const old = open.filter((suspect) => seen.has(keyOf(suspect)));

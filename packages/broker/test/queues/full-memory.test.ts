@@ -194,7 +194,7 @@ test("a deleted queue frees its leader's memory at once", () =>
 /** Sends batches of 50 delayed jobs until the queue is full, and retries the throttled ones. Returns how many jobs it took. */
 async function fillWithDelayed(rig) {
   const headers = { "varve.deliver.at": Math.ceil(rig.clock.wallMs()) + 3_600_000 };
-  for (let accepted = 0; accepted < 5_000; ) {
+  for (let accepted = 0; accepted < 5_000;) {
     const job = (_, at) => ({ headers: { ...headers, [queueHeaders.deduplicationId]: `${rig.clock.wallMs()}-${at}` } });
     const error = await rig.send(Array.from({ length: 50 }, job)).catch((error) => error);
     if (error?.message.includes("is full")) return accepted;

@@ -75,7 +75,7 @@ test("pages by state cover tracked and unread jobs once each", () =>
     await rig.acquire({ maxRecords: 2 });
     const offsetsOf = async (limit, ...states) => {
       const offsets = [];
-      for (let fromOffset = 0; fromOffset !== undefined; ) {
+      for (let fromOffset = 0; fromOffset !== undefined;) {
         const { jobs, nextOffset } = await rig.api.listJobs({ ...place, fromOffset, limit, states }, signal);
         offsets.push(...jobs.map(({ offset }) => offset));
         fromOffset = nextOffset;

@@ -286,7 +286,7 @@ export class ReplicaCluster {
       const partition = new Partition("orders", log, this.config);
       partitions.add(partition);
       const batches: Batch[] = [];
-      for (let from = log.logStart; from < log.logEnd; ) {
+      for (let from = log.logStart; from < log.logEnd;) {
         const read = await log.read(from, 1_000_000, log.logEnd);
         if (read.kind !== "batches") throw new Error(`a read at the log start returned ${read.kind}`);
         for (const chunk of read.chunks) batches.push(...batchesIn(chunk));

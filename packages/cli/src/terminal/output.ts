@@ -104,7 +104,7 @@ export class Output {
   /** Writes to a regular file directly, since Node's stream ignores the short writes of a nearly full disk. */
   #writeToFile(file: number, bytes: Buffer): void {
     try {
-      for (let done = 0; done < bytes.length; ) done += writeSync(file, bytes, done);
+      for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done);
     } catch (error) {
       this.#onError(error as Error);
     }

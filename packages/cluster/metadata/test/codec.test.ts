@@ -2,7 +2,7 @@
 
 import { ClusterError, InvariantError } from "@varve/model";
 import { encodeMetadataRecord } from "@varve/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   decodeRecord,
@@ -58,8 +58,8 @@ test("every kind of record round-trips, with ids as text", () => {
   expect([...decodeRecords(encodeRecords(records))]).toEqual(records);
 });
 
-test("record lists concatenate, and take resets the writer", () => {
-  fc.assert(
+test("record lists concatenate, and take resets the writer", async () => {
+  await fc.assert(
     fc.property(histories, histories, (some, others) => {
       const writer = new RecordListWriter();
       const parts = [some, others].map((records) => {
@@ -182,8 +182,8 @@ test("an unknown record kind is reported as unsupported, not corrupt", () => {
   expect(() => decodeRecord(fieldNumber99)).toThrow(ClusterError);
 });
 
-test("truncated or mutated bytes yield records or an error", () => {
-  fc.assert(
+test("truncated or mutated bytes yield records or an error", async () => {
+  await fc.assert(
     fc.property(histories, fc.nat(), fc.nat(255), fc.boolean(), (records, at, value, isCut) => {
       const list = encodeRecords(records);
       if (list.length === 0) return;

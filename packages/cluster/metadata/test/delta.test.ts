@@ -1,7 +1,7 @@
 // Deltas between images, from records and from snapshots.
 
 import type { TopicId } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   deltaBetween,
@@ -111,8 +111,8 @@ class Follower {
 const plain = (image: MetadataImage) =>
   new Map([...image.topics].map(([topicId, { partitions }]) => [topicId, new Map(partitions)]));
 
-test("applying the deltas of any split of a history yields the image's partitions", () => {
-  fc.assert(
+test("applying the deltas of any split of a history yields the image's partitions", async () => {
+  await fc.assert(
     fc.property(histories, fc.array(fc.nat(120), { maxLength: 5 }), (records, cuts) => {
       const follower = new Follower();
       let image = emptyImage;
@@ -129,8 +129,8 @@ test("applying the deltas of any split of a history yields the image's partition
   );
 });
 
-test("a snapshot of the same state changes nothing, and one of a later state changes what the records between did", () => {
-  fc.assert(
+test("a snapshot of the same state changes nothing, and one of a later state changes what the records between did", async () => {
+  await fc.assert(
     fc.property(histories, fc.nat(120), (records, cut) => {
       const early = replayAll(emptyImage, records.slice(0, cut));
       const late = replayAll(emptyImage, records);

@@ -2,7 +2,7 @@
 
 import type { TopicId } from "@varve/model";
 import { toTopicId, uuidToText } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type BrokerRecord,
   canCollide,

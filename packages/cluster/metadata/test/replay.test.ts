@@ -1,7 +1,7 @@
 // What each record does to the image, what no record may do, and that a snapshot rebuilds the image.
 
 import { InvariantError } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   defaultTopicConfig,
@@ -137,8 +137,8 @@ const numbers = ({ clusterId, partitionCount, replicaCount, lastBrokerEpoch, nex
   nextProducerId,
 });
 
-test("a snapshot rebuilds its image, and does not depend on the history", () => {
-  fc.assert(
+test("a snapshot rebuilds its image, and does not depend on the history", async () => {
+  await fc.assert(
     fc.property(histories, (records) => {
       const made = replayAll(emptyImage, records);
       const snapshot = [...snapshotRecords(made)];
@@ -156,8 +156,8 @@ test("a snapshot rebuilds its image, and does not depend on the history", () => 
   );
 });
 
-test("after any history the counts and the index of names agree with the topics", () => {
-  fc.assert(
+test("after any history the counts and the index of names agree with the topics", async () => {
+  await fc.assert(
     fc.property(histories, (records) => {
       const made = replayAll(emptyImage, records);
       const topics = [...made.topics.values()];

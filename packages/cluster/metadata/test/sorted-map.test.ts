@@ -1,6 +1,6 @@
 // The sorted map against a plain Map, and the differences it finds against a comparison of all entries.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Change, SortedMap } from "../src/index.ts";
 
@@ -30,8 +30,8 @@ function apply(
 
 const sorted = (plain: ReadonlyMap<number, number>) => [...plain].sort(([one], [other]) => one - other);
 
-test("after any history it holds what a Map holds, in key order", () => {
-  fc.assert(
+test("after any history it holds what a Map holds, in key order", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(600), (history, probe) => {
       const plain = new Map<number, number>();
       const map = apply(SortedMap.empty(), plain, history);
@@ -47,8 +47,8 @@ test("after any history it holds what a Map holds, in key order", () => {
   );
 });
 
-test("with other values it holds what a Map holds without the undefined ones, and is sound", () => {
-  fc.assert(
+test("with other values it holds what a Map holds without the undefined ones, and is sound", async () => {
+  await fc.assert(
     fc.property(steps, steps, (before, after) => {
       const plain = new Map<number, number>();
       const map = apply(SortedMap.empty(), plain, before).withValues((value) => (value === 0 ? undefined : value % 2));
@@ -60,8 +60,8 @@ test("with other values it holds what a Map holds without the undefined ones, an
   );
 });
 
-test("a change leaves the map that it was made from as it was", () => {
-  fc.assert(
+test("a change leaves the map that it was made from as it was", async () => {
+  await fc.assert(
     fc.property(steps, steps, (before, after) => {
       const plain = new Map<number, number>();
       const map = apply(SortedMap.empty(), plain, before);
@@ -73,8 +73,8 @@ test("a change leaves the map that it was made from as it was", () => {
   );
 });
 
-test("the changes between two maps are what a comparison of all entries finds, related by history or not", () => {
-  fc.assert(
+test("the changes between two maps are what a comparison of all entries finds, related by history or not", async () => {
+  await fc.assert(
     fc.property(steps, steps, fc.boolean(), (first, second, areRelated) => {
       const plainBefore = new Map<number, number>();
       const before = apply(SortedMap.empty(), plainBefore, first);

@@ -30,8 +30,7 @@ const idle: Role = { kind: "idle" };
 
 /** The local leadership, or the error to return to the caller. */
 export type LeaderLookup =
-  | { readonly kind: "leader"; readonly leadership: Leadership }
-  | { readonly kind: "failed"; readonly failure: Failure };
+  { readonly kind: "leader"; readonly leadership: Leadership } | { readonly kind: "failed"; readonly failure: Failure };
 
 function boundsOf(config: TopicConfig): ProduceBounds {
   return {
@@ -45,9 +44,7 @@ function boundsOf(config: TopicConfig): ProduceBounds {
 
 /** Whether an append ran, was queued, or was rejected because the queue is full. */
 export type AppendAdmission =
-  | { readonly kind: "ran" }
-  | { readonly kind: "refused" }
-  | { readonly kind: "waits"; readonly cancel: () => void };
+  { readonly kind: "ran" } | { readonly kind: "refused" } | { readonly kind: "waits"; readonly cancel: () => void };
 
 const ran: AppendAdmission = { kind: "ran" };
 const refused: AppendAdmission = { kind: "refused" };

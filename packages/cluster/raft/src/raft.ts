@@ -32,8 +32,7 @@ import { startTransfer, successorsOf } from "./transfer.ts";
 import { takeUrgent } from "./urgent.ts";
 
 export type Proposed =
-  | { readonly kind: "appended"; readonly firstIndex: number }
-  | { readonly kind: "refused"; readonly why: string };
+  { readonly kind: "appended"; readonly firstIndex: number } | { readonly kind: "refused"; readonly why: string };
 
 export type RaftStatus =
   /**

@@ -10,7 +10,7 @@ import {
   encodeMessage,
   type Message,
 } from "@varve/raft";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 const number = fc.maxSafeNat();
@@ -94,8 +94,8 @@ function tried<Value>(decode: () => Value): Value | string {
   }
 }
 
-test("a message round-trips", () => {
-  fc.assert(
+test("a message round-trips", async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       expect(decodeMessage(encodeMessage(sent))).toEqual(sent);
     }),
@@ -121,16 +121,16 @@ test("messages round-trip wherever the writer's buffer grows", () => {
   }
 });
 
-test("an entry's content round-trips", () => {
-  fc.assert(
+test("an entry's content round-trips", async () => {
+  await fc.assert(
     fc.property(content, (stored) => {
       expect(decodeContent(encodeContent(stored))).toEqual(stored);
     }),
   );
 });
 
-test("rejects truncated messages and trailing bytes", () => {
-  fc.assert(
+test("rejects truncated messages and trailing bytes", async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       const whole = encodeMessage(sent);
       for (let length = 0; length < whole.length; length++)
@@ -141,8 +141,8 @@ test("rejects truncated messages and trailing bytes", () => {
   );
 });
 
-test("rejects malformed bytes, whatever lengths they claim", () => {
-  fc.assert(
+test("rejects malformed bytes, whatever lengths they claim", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(15), (garbage, kind) => {
       const outcome = tried(() => decodeMessage(Uint8Array.of(2, kind, ...garbage)));
       if (typeof outcome === "string") expect(outcome).toBe("INVALID_REQUEST");

@@ -46,7 +46,7 @@ export function blameLinks(
   const blamed = new Map<NodeId, string | undefined>();
   const demoted = new Set(brokers.filter(({ demotedFor }) => demotedFor).map(({ id }) => nodeOfBroker(id)));
   const outages = recentOutages(brokers);
-  for (let links = failingLinks(brokers); links.length > 0; ) {
+  for (let links = failingLinks(brokers); links.length > 0;) {
     const [node, own] = likeliestCause(links, outages, demoted, controllerId);
     const evidence = evidenceOf(node, own);
     for (const { id } of brokers) if (nodeOfBroker(id) === node) blamed.set(id, evidence);

@@ -36,7 +36,7 @@ export class Delivery {
   /** Delivers committed entries to the listener. Resolves once all are delivered, or on close. */
   async commit(entries: Ready["committed"]): Promise<void> {
     let stepEndMs = this.clock.monotonicMs() + stepBudgetMs;
-    for (let at = 0; at < entries.length && !this.isClosed; ) {
+    for (let at = 0; at < entries.length && !this.isClosed;) {
       const call: LogEntry[] = [];
       for (let bytes = 0; at < entries.length && bytes < callBytesMax; at += 1) {
         const entry = asLogEntry(entries[at]!);

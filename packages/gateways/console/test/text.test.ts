@@ -1,7 +1,7 @@
 // The text that the console derives from records and forms.
 
 import { execFileSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { replayCommand } from "../src/page/replay/commands.ts";
 import { cliPosition, commandLine } from "../src/page/text/cli.ts";
@@ -55,8 +55,8 @@ test("only an offset gets an @", () => {
   expect(["42", "@42", "-2h", "1777636800000"].map(cliPosition)).toEqual(["@42", "@42", "-2h", "1777636800000"]);
 });
 
-test("JSON is indented like JSON.stringify, but its numbers stay as written", () => {
-  fc.assert(
+test("JSON is indented like JSON.stringify, but its numbers stay as written", async () => {
+  await fc.assert(
     fc.property(
       fc.jsonValue({ maxDepth: 5 }),
       (value) => indented(JSON.stringify(value)) === JSON.stringify(value, undefined, 2),

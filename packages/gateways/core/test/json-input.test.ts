@@ -2,7 +2,7 @@
 
 import { ConsumerRecord, toOffset } from "@varve/client";
 import { nodeClock } from "@varve/runtime/node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkJson, type JsonInputOptions, parseJsonRecords, recordJson } from "../src/index.ts";
 
@@ -91,7 +91,7 @@ test.each([
   await expect(parse(body)).rejects.toThrow(message);
 });
 
-test("the scanner accepts exactly what JSON.parse accepts", () => {
+test("the scanner accepts exactly what JSON.parse accepts", async () => {
   const accepts = (check: () => unknown) => {
     try {
       check();
@@ -101,7 +101,7 @@ test("the scanner accepts exactly what JSON.parse accepts", () => {
     }
   };
   const insertion = fc.constantFrom("", ...'{}[]",:\\-+.eE0 \n\t\u0001uné');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), fc.nat(), fc.nat(2), insertion, (json, position, removed, inserted) => {
       const at = position % (json.length + 1);
       const text = json.slice(0, at) + inserted + json.slice(at + removed);
@@ -117,7 +117,7 @@ test("a record that is read and sent again keeps its bytes", async () => {
     fc.oneof(fc.uint8Array(), fc.oneof(fc.json(), fc.string({ unit: "grapheme" }), lookalikes).map(bytes)),
   );
   await fc.assert(
-    fc.asyncProperty(field, field, field, fc.boolean(), async (key, value, header, embedsJson) => {
+    fc.property(field, field, field, fc.boolean(), async (key, value, header, embedsJson) => {
       const record = new ConsumerRecord("t", 0, toOffset(0), 5, key, value, [{ key: "h", value: header }]);
       const [again] = await parse(recordJson(record, { embedsJson }));
       expect([again!.key, again!.value, again!.headers![0][1]].map(toBytes)).toEqual([key, value, header]);

@@ -1,7 +1,7 @@
 // Filters, the trie and routes agree on which subjects match.
 
 import { subjectOfText, textOfSubject, translateSubject } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Routes } from "../src/bus/routes.ts";
 import {
@@ -39,16 +39,16 @@ test("a misplaced wildcard is no filter", () => {
   expect(["", "a#", "#/a", "a/b+"].map(parseFilter)).toEqual([undefined, undefined, undefined, undefined]);
 });
 
-test("a prefix filter matches exactly the subjects that start with it", () => {
-  fc.assert(
+test("a prefix filter matches exactly the subjects that start with it", async () => {
+  await fc.assert(
     fc.property(subject, subject, (prefix, each) => {
       expect(matchesFilter(prefixFilter(prefix, "/"), each, "/")).toBe(each.startsWith(prefix));
     }),
   );
 });
 
-test("the trie finds what a scan of its filters finds, and is empty after they are removed", () => {
-  fc.assert(
+test("the trie finds what a scan of its filters finds, and is empty after they are removed", async () => {
+  await fc.assert(
     fc.property(fc.array(filter, { maxLength: 20 }), subject, (filters, each) => {
       const trie = new SubjectTrie<number>("/");
       for (const [at, one] of filters.entries()) trie.add(one, at);
@@ -62,8 +62,8 @@ test("the trie finds what a scan of its filters finds, and is empty after they a
   );
 });
 
-test("overlap, cover and literal prefix hold for every matching subject", () => {
-  fc.assert(
+test("overlap, cover and literal prefix hold for every matching subject", async () => {
+  await fc.assert(
     fc.property(wildcardFilter, filter, subject, (outer, inner, each) => {
       if (!matchesFilter(inner, each, "/")) return;
       expect(each.startsWith(literalPrefix(inner, "/"))).toBe(true);
@@ -74,9 +74,9 @@ test("overlap, cover and literal prefix hold for every matching subject", () => 
   );
 });
 
-test("translating a subject there and back restores it", () => {
+test("translating a subject there and back restores it", async () => {
   const separator = fc.constantFrom("/", ".", ":");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom("a", "/", ".", ":") }), separator, separator, (text, from, to) => {
       const translated = translateSubject(text, from, to);
       expect(translated.split(to)).toHaveLength(text.split(from).length);

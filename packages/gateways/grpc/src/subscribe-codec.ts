@@ -43,7 +43,7 @@ export function decodeSubscribeRequest(message: Uint8Array, nowMs: number): Subs
     else if (tag === varintTag(6)) asBytes = reader.uint32() !== 0;
     else if (tag === varintTag(7)) partitions.push(reader.uint32());
     else if (tag === lengthTag(7))
-      for (const packed = new WireReader(reader.bytes()); packed.more; ) partitions.push(packed.uint32());
+      for (const packed = new WireReader(reader.bytes()); packed.more;) partitions.push(packed.uint32());
     else reader.skip(tag);
   }
   const parsed = parseLogPlace("start", start.slice(0, 100) || "end", nowMs);

@@ -3,7 +3,7 @@
 import { status } from "@grpc/grpc-js";
 import { gatewayMethods } from "@varve/proto";
 import { startCluster } from "@varve/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { publishRecordsMax } from "../src/limits.ts";
 import { RecordsClient } from "./client.ts";
@@ -124,7 +124,7 @@ test("arbitrary bytes are a client error", async () => {
       client.stub.makeUnaryRequest(path, same, same, Buffer.from(bytes), (error) => resolve(error?.code)),
     );
   const paths = fc.constantFrom(gatewayMethods.publish, gatewayMethods.subscribe);
-  const property = fc.asyncProperty(paths, fc.uint8Array({ max: 63 }), async (path, bytes) => {
+  const property = fc.property(paths, fc.uint8Array({ max: 63 }), async (path, bytes) => {
     expect([status.INVALID_ARGUMENT, status.NOT_FOUND]).toContain(await codeOf(path, bytes));
   });
   await fc.assert(property, { seed: 1, numRuns: 60 });

@@ -98,7 +98,7 @@ describe("read", () => {
 
   async function pages(route: string, from: string, link: "cursor" | "previous"): Promise<unknown[][]> {
     const found: unknown[][] = [];
-    for (let start = `from=${from}`, more = true; more; ) {
+    for (let start = `from=${from}`, more = true; more;) {
       const { json } = await call(`GET ${route}&${start}`);
       found.push(valuesOf(json));
       [start, more] = [`cursor=${json[link]}`, json.more];

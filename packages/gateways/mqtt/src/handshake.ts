@@ -92,7 +92,7 @@ export async function handshake(
       return plan.dueWill ?? plan.next;
     };
     await node.store.take(claim, replace, signal);
-    for (let replacesLost = false; ; ) {
+    for (let replacesLost = false; ;) {
       // A new session that no CONNACK has announced must not be present at the next attempt.
       const withoutWill = { ...plan.next, expiryMs: plan.isPresent ? expiryMs : 0, will: undefined };
       fallback = plan.dueWill ?? withoutWill;

@@ -77,7 +77,7 @@ function filtersOf(packet: ChangePacket): readonly TopicFilter[] {
  */
 function* packetsOf(bytes: Uint8Array, recipient: Recipient): Generator<ClientPacket> {
   try {
-    for (let at = 0, length = packetLength(bytes, 0); length > 0 && at + length <= bytes.length; ) {
+    for (let at = 0, length = packetLength(bytes, 0); length > 0 && at + length <= bytes.length;) {
       yield decodePacket(bytes, at, at + length, recipient);
       at += length;
       length = packetLength(bytes, at);

@@ -14,7 +14,7 @@ function isSpace(character: string | undefined): boolean {
  */
 export function splitInline(line: string): string[] {
   const words: string[] = [];
-  for (let at = 0; at < line.length; ) {
+  for (let at = 0; at < line.length;) {
     if (isSpace(line[at])) {
       at += 1;
       continue;

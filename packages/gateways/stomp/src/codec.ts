@@ -139,7 +139,7 @@ function parseHeaders(head: Uint8Array, version: Version): Headers {
 function linesOf(head: Uint8Array, countMax: number): string[] {
   if (head.length <= sharedHeadBytesMax) return decoder.decode(head).split("\n", countMax);
   const lines: string[] = [];
-  for (let start = 0; start <= head.length && lines.length < countMax; ) {
+  for (let start = 0; start <= head.length && lines.length < countMax;) {
     const found = head.indexOf(lineFeed, start);
     const end = found < 0 ? head.length : found;
     lines.push(decoder.decode(head.subarray(start, end)));

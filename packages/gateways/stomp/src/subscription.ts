@@ -169,7 +169,7 @@ export class Subscription implements Subscriber {
     const { version, output } = this.#client;
     this.#isDraining = true;
     // A drain also ends when the client is behind, so only one that brings nothing shows the end.
-    for (let before = -1; this.#consumer !== undefined && output.takesMessages; ) {
+    for (let before = -1; this.#consumer !== undefined && output.takesMessages;) {
       if (before === this.#delivered) {
         const headers = this.#headersOf(this.destination).set("browser", "end");
         output.send(encodeFrame("MESSAGE", headers, version, new Uint8Array(0)));

@@ -140,7 +140,7 @@ export function splitShort(bytes: Uint8Array, what: string): [field: Uint8Array,
  */
 export function decodeSocketType(metadata: Uint8Array): string {
   let type: string | undefined;
-  for (let rest = metadata; rest.length > 0; ) {
+  for (let rest = metadata; rest.length > 0;) {
     const [name, value] = splitShort(rest, "a property's name");
     const end = 4 + value.subarray(0, 4).reduce((size, digit) => size * 256 + digit, 0);
     if (end > value.length) throw new FrameError("a property's value is truncated");

@@ -22,7 +22,7 @@ export class FrameScanner {
    */
   scan(chunk: Uint8Array): boolean {
     let hasCommand = false;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#sizeBytes > 0) {
         this.#bodyBytes = 256 * this.#bodyBytes + chunk[at++]!;
         this.#sizeBytes -= 1;

@@ -68,7 +68,7 @@ test("the parser gives the same result byte by byte, with a command inside a mes
       command: (name: string) => void seen.push(name),
       message: (frames: readonly Uint8Array[]) => void seen.push(frames.map(String)),
     };
-    for (let start = 0, end = step; start < bytes.length; ) {
+    for (let start = 0, end = step; start < bytes.length;) {
       const size = parser.next(bytes.subarray(start, end), 0, listener);
       if (size === 0) end += step;
       start += size;

@@ -81,7 +81,7 @@ async function liveKeys(context: MirrorContext, copy: LogCopy, sourceStart: Offs
     if (isTombstone) live.delete(key);
     else live.set(key, offset);
   });
-  for (let from = start; from < logEnd; ) {
+  for (let from = start; from < logEnd;) {
     copy.check();
     const batches = batchesOf(await copy.read(from, readBytes));
     if (batches.length === 0) throw new Incomparable();

@@ -158,7 +158,7 @@ export class VarveSource implements MirrorSource {
     if (!this.#snapshot?.exported.has(catalogTopicName)) return [];
     return this.#brokers.onAny(async ({ schedules: api }) => {
       const active: { name: string; topicName: string }[] = [];
-      for (let after: string | undefined = ""; after !== undefined; ) {
+      for (let after: string | undefined = ""; after !== undefined;) {
         const page = await api.listSchedules(after, listedSchedulesMax, signal);
         for (const { name, state, definition } of page.schedules)
           if (state === "active") active.push({ name, topicName: definition.topic });
@@ -248,7 +248,7 @@ export class VarveSource implements MirrorSource {
         if (failureOf(error).code !== "GROUP_AUTHORIZATION_FAILED") throw error;
         groups.push(failed(error));
       });
-    for (let after: string | undefined = ""; after !== undefined; ) {
+    for (let after: string | undefined = ""; after !== undefined;) {
       const page = await api.listGroups(shard, after, signal);
       for (const some of slices(page.groups, concurrentCallsMax)) await Promise.all(some.map(readOrFail));
       after = page.more ? page.groups.at(-1)?.groupId : undefined;

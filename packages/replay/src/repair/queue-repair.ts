@@ -94,7 +94,7 @@ export class QueueRepair {
     for (const place of await this.#partitions()) {
       const { all } = scan.foundIn(place.partition);
       const unfinished = new OffsetSet();
-      for (let from = all.ranges[0]?.[0]; from !== undefined && from < all.end; ) {
+      for (let from = all.ranges[0]?.[0]; from !== undefined && from < all.end;) {
         const query = { groupId: this.#name, fromOffset: from as Offset, limit: changedJobsMax, states: [] };
         const page = await varve.raw.jobs.summaries(place, query, signal);
         for (const { offset } of page?.jobs ?? []) unfinished.add(offset, offset + 1);
@@ -114,7 +114,7 @@ export class QueueRepair {
   async *handOver(scan: RepairScan, range: TopicRange, state: HandOver, mark: string): AsyncGenerator<boolean> {
     const { varve, signal } = this.#context;
     const done = new Set<number>();
-    for (let era = 0; ; ) {
+    for (let era = 0; ;) {
       // This finds the later records that the queue has finished since the last round.
       const points = (await this.#advance(scan, range))[era]?.points;
       const places = (await this.#partitions()).filter(({ partition }) => !done.has(partition));

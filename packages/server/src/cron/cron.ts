@@ -52,7 +52,7 @@ export function parseCron(expression: string, timeZone: string): NextTick {
   const { firstFrom, isHourly } = localTicksOf(expression);
   const zone = zoneOf(timeZone);
   return (afterMs) => {
-    for (let fromMs = afterMs + 1; ; ) {
+    for (let fromMs = afterMs + 1; ;) {
       const { offsetMs, change } = zone.at(fromMs);
       let localMs = fromMs + offsetMs;
       if (!isHourly && change !== undefined && change.atMs <= fromMs) {

@@ -59,7 +59,7 @@ export class IsrRejoin {
     const beganMs = clock.monotonicMs();
     let { count } = this.#behind();
     if (count === 0) return;
-    for (let changedMs = beganMs; count > 0; ) {
+    for (let changedMs = beganMs; count > 0;) {
       await sleep(clock, pollIntervalMs, signal).catch(() => {});
       if (signal.aborted) return;
       const behind = this.#behind();

@@ -7,8 +7,7 @@ import type { Clock } from "@varve/runtime";
 import type { Voter } from "../config/voters.ts";
 
 export type PeerResponse<Value> =
-  | { readonly kind: "ok"; readonly value: Value }
-  | { readonly kind: "failed"; readonly code: ErrorCode };
+  { readonly kind: "ok"; readonly value: Value } | { readonly kind: "failed"; readonly code: ErrorCode };
 
 export class PeerCalls {
   readonly #clock: Clock;

@@ -1,7 +1,7 @@
 // Checkpoint encoding, validation and atomic replacement.
 
 import { CorruptionError, type Offset, partitionKey } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   logStartFile,
@@ -54,7 +54,7 @@ test("log starts round-trip, and a missing file reads as empty", async () => {
 
 test("malformed text is reported as corruption, with the file name", async () => {
   await machine().run(async ({ disk }) => {
-    const texts = fc.sample(
+    const texts = await fc.sample(
       fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom("", "1\n0\n", "1\n1000000000\n1 1 1\n", "0\n0\n\n")),
       15,
     );

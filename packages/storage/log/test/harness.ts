@@ -87,7 +87,7 @@ export async function appendDurably(
 /** Everything that a log holds, batch by batch. @throws {Error} if the log is corrupt. */
 export async function contents(log: PartitionLog): Promise<readonly StoredBatch[]> {
   const chunks: Uint8Array[] = [];
-  for (let from = log.logStart; from < log.logEnd; ) {
+  for (let from = log.logStart; from < log.logEnd;) {
     const result = await log.read(from, 4_096, log.logEnd);
     if (result.kind !== "batches") throw new Error(`a read at ${from} returned ${result.kind}`);
     chunks.push(...result.chunks);

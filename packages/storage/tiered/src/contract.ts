@@ -171,8 +171,7 @@ export function compareManifests(one: ManifestName, other: ManifestName): number
  * manifest (a partition's list of segments).
  */
 export type ArchivedObject =
-  | ({ readonly kind: "segment" } & SegmentName)
-  | ({ readonly kind: "manifest" } & ManifestName);
+  ({ readonly kind: "segment" } & SegmentName) | ({ readonly kind: "manifest" } & ManifestName);
 
 /**
  * One object in a listing of a partition's part of the bucket. A segment appears once for its data and once for

@@ -110,7 +110,7 @@ export async function readSegments(
 }
 
 async function* storedPages(catalog: CatalogApi, id: PartitionId, signal: AbortSignal): AsyncGenerator<CatalogEntry> {
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const { entries, more } = await catalog.list(manifestTable, { prefix: pagePrefix(id), after, limit: 64 }, signal);
     yield* entries;
     if (!more) return;

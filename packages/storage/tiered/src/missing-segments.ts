@@ -34,7 +34,7 @@ export async function uploadAgain({ log, archive, signal }: Tier, segment: Remot
   const aborted = new Map<Offset, AbortedRange>();
   let producerSnapshot: Uint8Array | undefined;
   // Replicas roll at different offsets, so it may span several local segments.
-  for (let next = baseOffset; next < endOffset; ) {
+  for (let next = baseOffset; next < endOffset;) {
     const exported = await log.tiering.exportSegment(next, log.logEnd);
     if (exported === undefined) return false;
     for (const range of exported.aborted) if (range.firstOffset < endOffset) aborted.set(range.markerOffset, range);

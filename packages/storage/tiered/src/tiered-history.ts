@@ -100,7 +100,7 @@ export class TieredHistory {
 
   async findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined> {
     const { log, manifest, archive, signal } = this.#tier;
-    for (let next = Math.max(from ?? 0, this.logStart) as Offset; ; ) {
+    for (let next = Math.max(from ?? 0, this.logStart) as Offset; ;) {
       const { current } = manifest;
       const localStart = log.logStart;
       for (let at = indexAfter(current, next); next < localStart && at < current.segments.length; at++) {

@@ -99,7 +99,7 @@ export async function* readChunks(
   bytes: number,
 ): AsyncGenerator<Uint8Array> {
   let leftBytes = bytes;
-  for (let next = from; next < below; ) {
+  for (let next = from; next < below;) {
     const read = await log.readStored(next, chunkBytes, below).catch((error: unknown) => {
       throw error instanceof DiskError ? new ClusterError("KAFKA_STORAGE_ERROR", error.message) : error;
     });

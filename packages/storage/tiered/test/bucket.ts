@@ -73,7 +73,7 @@ export async function fill(archive: BucketArchive, count: number): Promise<Remot
 export async function replay(archive: BucketArchive, segments: readonly RemoteSegment[], from = id): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   for (const [at, segment] of segments.entries()) {
-    for (let offset = segment.baseOffset; offset < segment.endOffset; ) {
+    for (let offset = segment.baseOffset; offset < segment.endOffset;) {
       const read = await archive.reader.read(from, segment, offset, 3_000, signal, segments.slice(at + 1));
       chunks.push(...read.chunks);
       offset = read.nextOffset;

@@ -203,7 +203,7 @@ test("more schedules than one write or batch holds tick together, and list in pa
     await until(62);
     expect((await read()).map((one) => one.header("varve.schedule")).sort()).toEqual(names);
     const listed: string[] = [];
-    for (let after: string | undefined = ""; after !== undefined; ) {
+    for (let after: string | undefined = ""; after !== undefined;) {
       const page = await schedules.list({ after, limit: 500 });
       listed.push(...page.schedules.filter(({ runs }) => runs === 1).map(({ name }) => name));
       after = page.next;

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import type { TopicId } from "@varve/model";
 import { uuidToText } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { attachedBytesMin } from "../src/wire/wire-writer.ts";
 

@@ -1,7 +1,7 @@
 // Runs: the repeated entries and results of a fetch stream.
 
 import { fetchMethod } from "@varve/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "../src/fetch/runs.ts";
 import { ServedRuns } from "../src/fetch/served-runs.ts";
@@ -14,7 +14,7 @@ const entryOf = (partition, from = 0) => ({ id: { topicId, partition }, from, ma
 const idleAt = (highWatermark) => ({ kind: "batches", highWatermark, logStart: 0, chunks: [], byteLength: 0 });
 const requestOf = (entries) => ({ maxWaitMs: 500, minBytes: 1, maxBytes: 1_000, entries });
 
-test("any series of requests and responses is unpacked to what was packed", () => {
+test("any series of requests and responses is unpacked to what was packed", async () => {
   const entry = fc.constantFrom({}, {}, {}, { from: 1 }, { maxBytes: 1 }, { leaderEpoch: 2 }, { isLeaderOnly: true });
   const changes = [{}, {}, {}, { highWatermark: 6 }, { logStart: 1 }, { lastStableOffset: 2 }, { preferredReplica: 3 }];
   const result = fc.constantFrom(
@@ -23,7 +23,7 @@ test("any series of requests and responses is unpacked to what was packed", () =
     { kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: "" }, highWatermark: 5, logStart: 0 },
   );
   const message = fc.uniqueArray(fc.tuple(fc.nat(5), entry, result), { selector: ([partition]) => partition });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message), (messages) => {
       const ends = [repeatableEntries, repeatableResults].map((kind) => [new RunPacker(kind), new RunUnpacker(kind)]);
       for (const drawn of messages) {

@@ -3,7 +3,7 @@
 import type { ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, type ErrorCode, errorTable, type Offset, TopicIds } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { entriesMax } from "../src/limits.ts";
 import { decodeProduceRequest, encodeProduceRequest } from "../src/produce/produce-codec.ts";
@@ -62,8 +62,8 @@ function lengthChecked({ message, byteLength }: { message: OutgoingMessage; byte
   return bytes;
 }
 
-test("a request that we encode is decoded by protobufjs to the same fields", () => {
-  fc.assert(
+test("a request that we encode is decoded by protobufjs to the same fields", async () => {
+  await fc.assert(
     fc.property(requests, (drawn) => {
       const decoded = theirs(
         "ProduceRequest",
@@ -80,9 +80,9 @@ test("a request that we encode is decoded by protobufjs to the same fields", () 
   );
 });
 
-test("a request of any other implementation is decoded to the same fields: any order, unknown fields, repeated singular ones", () => {
-  fc.assert(
-    fc.property(requests, fc.infiniteStream(fc.nat()), (drawn, stream) => {
+test("a request of any other implementation is decoded to the same fields: any order, unknown fields, repeated singular ones", async () => {
+  await fc.assert(
+    fc.property(requests, fc.iterator(fc.nat(), { minLength: Infinity }), (drawn, stream) => {
       const draw = (below: number) => stream.next().value! % below;
       const bytes = rearranged(messageType("ProduceRequest"), encodeTheirs("ProduceRequest", drawn), draw);
       const decoded = decodeProduceRequest(plain(bytes), ids);
@@ -147,8 +147,8 @@ function responseMessage(response: ProduceResponse): object {
   return { answers, creditBytes: response.creditBytes };
 }
 
-test("a response that we encode is decoded by protobufjs to the same fields", () => {
-  fc.assert(
+test("a response that we encode is decoded by protobufjs to the same fields", async () => {
+  await fc.assert(
     fc.property(responses, (response) => {
       const expected = theirs("ProduceResponse", encodeTheirs("ProduceResponse", responseMessage(response)));
       expect(theirs("ProduceResponse", lengthChecked(encodeProduceResponse(response)))).toEqual(expected);
@@ -156,9 +156,9 @@ test("a response that we encode is decoded by protobufjs to the same fields", ()
   );
 });
 
-test("a response of any other implementation is decoded to the same fields", () => {
-  fc.assert(
-    fc.property(responses, fc.infiniteStream(fc.nat()), (response, stream) => {
+test("a response of any other implementation is decoded to the same fields", async () => {
+  await fc.assert(
+    fc.property(responses, fc.iterator(fc.nat(), { minLength: Infinity }), (response, stream) => {
       const draw = (below: number) => stream.next().value! % below;
       const bytes = rearranged(
         messageType("ProduceResponse"),
@@ -170,10 +170,10 @@ test("a response of any other implementation is decoded to the same fields", () 
   );
 });
 
-test("corrupt messages are decoded or rejected with INVALID_REQUEST, and never read past their end", () => {
+test("corrupt messages are decoded or rejected with INVALID_REQUEST, and never read past their end", async () => {
   const some = requests.map((drawn) => encodeTheirs("ProduceRequest", drawn));
   const others = responses.map((response) => lengthChecked(encodeProduceResponse(response)));
-  fc.assert(
+  await fc.assert(
     fc.property(corrupted(fc.oneof(some, others, fc.uint8Array())), (bytes) => {
       for (const decode of [decodeProduceRequest, decodeProduceResponse] as const) {
         try {

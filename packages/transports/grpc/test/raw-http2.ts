@@ -72,7 +72,7 @@ export interface RawFrame {
 /** The whole frames at the start of `bytes`. */
 export function parseFrames(bytes: Buffer): RawFrame[] {
   const frames: RawFrame[] = [];
-  for (let at = 0; at + frameHeaderBytes <= bytes.length; ) {
+  for (let at = 0; at + frameHeaderBytes <= bytes.length;) {
     const end = at + frameHeaderBytes + bytes.readUIntBE(at, 3);
     if (end > bytes.length) break;
     const payload = bytes.subarray(at + frameHeaderBytes, end);

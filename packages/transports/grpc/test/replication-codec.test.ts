@@ -10,7 +10,7 @@ import {
   topicConfigTable,
   uuidFromText,
 } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   peerMessageBytesMax,
@@ -178,8 +178,8 @@ function lengthChecked({ message, byteLength }: ReturnType<typeof encodeLeaderEn
 
 test.for(sides)(
   "$name: protobufjs reads the same from our bytes as from its own",
-  ({ name, messages, encode, encodeTheirs }) => {
-    fc.assert(
+  async ({ name, messages, encode, encodeTheirs }) => {
+    await fc.assert(
       fc.property(messages, (message) => {
         expect(theirs(name, encode(message))).toEqual(theirs(name, encodeTheirs(message)));
       }),
@@ -187,19 +187,22 @@ test.for(sides)(
   },
 );
 
-test.for(sides)("$name: what we encode we decode to the same values", ({ messages, encode, decode, expected }) => {
-  fc.assert(
-    fc.property(messages, (message) => {
-      expect(decode(encode(message))).toEqual(expected(message));
-    }),
-  );
-});
+test.for(sides)(
+  "$name: what we encode we decode to the same values",
+  async ({ messages, encode, decode, expected }) => {
+    await fc.assert(
+      fc.property(messages, (message) => {
+        expect(decode(encode(message))).toEqual(expected(message));
+      }),
+    );
+  },
+);
 
 test.for(sides)(
   "$name: another implementation's bytes are decoded to the same values: any order, unknown fields, repeated singular ones",
-  ({ name, messages, encodeTheirs, decode, expected }) => {
-    fc.assert(
-      fc.property(messages, fc.infiniteStream(fc.nat()), (message, stream) => {
+  async ({ name, messages, encodeTheirs, decode, expected }) => {
+    await fc.assert(
+      fc.property(messages, fc.iterator(fc.nat(), { minLength: Infinity }), (message, stream) => {
         const bytes = rearranged(messageType(name), encodeTheirs(message), (below) => stream.next().value! % below);
         expect(decode(plain(bytes))).toEqual(expected(message));
       }),
@@ -209,8 +212,8 @@ test.for(sides)(
 
 test.for(sides)(
   "$name: a truncated message is rejected, unless it ends between two entries",
-  ({ messages, encode, decode, expected }) => {
-    fc.assert(
+  async ({ messages, encode, decode, expected }) => {
+    await fc.assert(
       fc.property(messages, (message) => {
         const whole = encode(message);
         const { entries } = expected(message) as { readonly entries: readonly object[] };
@@ -234,19 +237,22 @@ test.for(sides)(
   },
 );
 
-test.for(sides)("$name: corrupt bytes are decoded or rejected with INVALID_REQUEST", ({ messages, encode, decode }) => {
-  fc.assert(
-    fc.property(corrupted(messages.map(encode)), (bytes) => {
-      try {
-        decode(bytes);
-      } catch (error) {
-        expect(error).toBeInstanceOf(ClusterError);
-        expect((error as ClusterError).code).toBe("INVALID_REQUEST");
-      }
-    }),
-    { numRuns: 500 },
-  );
-});
+test.for(sides)(
+  "$name: corrupt bytes are decoded or rejected with INVALID_REQUEST",
+  async ({ messages, encode, decode }) => {
+    await fc.assert(
+      fc.property(corrupted(messages.map(encode)), (bytes) => {
+        try {
+          decode(bytes);
+        } catch (error) {
+          expect(error).toBeInstanceOf(ClusterError);
+          expect((error as ClusterError).code).toBe("INVALID_REQUEST");
+        }
+      }),
+      { numRuns: 500 },
+    );
+  },
+);
 
 const topicId = new Uint8Array(16).fill(3);
 const sound = { topicId, partition: 1, leaderEpoch: 4, generation: 2 };

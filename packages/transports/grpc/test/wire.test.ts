@@ -1,15 +1,15 @@
 // Protobuf number edge cases and the topic id cache.
 
 import { TopicIds, topicIdsCachedMax, uuidToText } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
 import { WireReader } from "../src/wire/wire-reader.ts";
 import { attachedBytesMin, WireWriter } from "../src/wire/wire-writer.ts";
 import { sent } from "./contract.ts";
 
-test("an int64 is written as protobufjs writes it and read back, over all safe integers", () => {
-  fc.assert(
+test("an int64 is written as protobufjs writes it and read back, over all safe integers", async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.maxSafeInteger(),
@@ -27,8 +27,8 @@ test("an int64 is written as protobufjs writes it and read back, over all safe i
   );
 });
 
-test("32-bit numbers are written as protobufjs writes them and read back", () => {
-  fc.assert(
+test("32-bit numbers are written as protobufjs writes them and read back", async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.nat(0xffff_ffff), (signed, unsigned) => {
       const writer = new WireWriter();
       writer.int64(undefined, signed);
@@ -41,12 +41,12 @@ test("32-bit numbers are written as protobufjs writes them and read back", () =>
   );
 });
 
-test("nested messages get the lengths that protobufjs gives them, whether their bytes are copied or attached", () => {
+test("nested messages get the lengths that protobufjs gives them, whether their bytes are copied or attached", async () => {
   const length = fc.oneof(fc.nat(140), fc.constantFrom(attachedBytesMin - 1, attachedBytesMin, 16_380, 70_000));
   const { message: messages } = fc.letrec((tie) => ({
     message: fc.array(fc.oneof({ maxDepth: 3 }, length, tie("message")), { maxLength: 4 }),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(messages, (message) => {
       const [ours, theirs] = [new WireWriter(), new protobuf.Writer()];
       const write = (fields: unknown[]) => {

@@ -1,7 +1,7 @@
 // Frames come out whole however the socket splits them, and wherever it reads them to.
 
 import { isLeased, release, retain } from "@varve/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FrameBuffer } from "../src/index.ts";
 
@@ -11,7 +11,7 @@ function frameOf(length, seed) {
   return bytes;
 }
 
-test("any mix of direct reads, copied reads, pauses and growing buffers yields the frames that were sent", () => {
+test("any mix of direct reads, copied reads, pauses and growing buffers yields the frames that were sent", async () => {
   const sizes = fc.array(fc.constantFrom(1, 100, 20_000, 65_536, 200_000), { minLength: 1, maxLength: 6 });
   const step = fc.record({
     bytes: fc.constantFrom(3, 5_000, 70_000, 1e6),
@@ -19,7 +19,7 @@ test("any mix of direct reads, copied reads, pauses and growing buffers yields t
     isBusy: fc.boolean(),
     isShortOfMemory: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.array(step, { minLength: 1, maxLength: 12 }), (lengths, steps) => {
       const sent = lengths.map(frameOf);
       let unread = new Uint8Array(Buffer.concat(sent));

@@ -109,7 +109,7 @@ export class WebSocketStream implements HostSocket, TcpEvents {
     let length = 0;
     let violation: string | undefined;
     if (this.#isInputOver) return;
-    for (let at = 0; at < chunk.length && !this.#isInputOver; ) {
+    for (let at = 0; at < chunk.length && !this.#isInputOver;) {
       if (this.#payloadBytes === undefined) {
         this.#header[this.#headerBytes++] = chunk[at++] as number;
         violation = this.#readHeader();

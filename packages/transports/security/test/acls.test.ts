@@ -2,7 +2,7 @@
 
 import { type Acl, type AclOperation, aclKey, aclMatchesFilter, clusterResource } from "@varve/model";
 import { auditEventsMax, auditWindowMs } from "@varve/security";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Authorizer } from "../src/acl/authorizer.ts";
 import { acl, Rig } from "./rig.ts";
@@ -61,7 +61,7 @@ test("allow.everyone.if.no.acl.found opens only topics and groups without any AC
   expect(permissions.allows("alter", topic("payments"))).toBe(true);
 });
 
-test("the index decides as a scan of all ACLs does, through additions and removals", () => {
+test("the index decides as a scan of all ACLs does, through additions and removals", async () => {
   const name = fc.stringMatching(/^[ab]{1,3}$/);
   const anyAcl = fc.record({
     principal: fc.constantFrom("User:alice", "User:bob", "User:*"),
@@ -72,7 +72,7 @@ test("the index decides as a scan of all ACLs does, through additions and remova
     resourceName: fc.oneof({ weight: 5, arbitrary: name }, fc.constant("*")),
     patternType: fc.constantFrom("literal", "prefixed"),
   }) as fc.Arbitrary<Acl>;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uniqueArray(anyAcl, { selector: aclKey, maxLength: 30, size: "max" }),
       fc.nat(15),

@@ -26,7 +26,7 @@ test("pages of 15,000 connections repeat and skip none while others close", asyn
   const { registry, open, list } = rig();
   const gates = Array.from({ length: 15_000 }, (_, at) => open("mqtt", `user-${at}`, `device-${at}`));
   const ids: number[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await list({ afterId: ids.at(-1) ?? 0 });
     expect(page.counts).toEqual([{ protocol: "mqtt", count: 15_000 - ids.length / 1_000 }]);
     registry.track(Object.assign(gates[ids.length]!, { isClosed: true }));

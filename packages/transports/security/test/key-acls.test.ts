@@ -3,7 +3,7 @@
 
 import { type Acl, aclKey, aclProblem, subjectOfText } from "@varve/model";
 import { gatewayNodePrincipal } from "@varve/security";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Authorizer } from "../src/acl/authorizer.ts";
 import { nodeMay } from "../src/acl/node-principals.ts";
@@ -170,13 +170,13 @@ test("neither a prefix nor the lack of an ACL grants a topic that holds many use
   }
 });
 
-test("the cached rules agree with the explained decision for every key", () => {
+test("the cached rules agree with the explained decision for every key", async () => {
   const text = fc.string({ unit: fc.constantFrom("a", "b"), maxLength: 3 });
   const rule = fc.record({ prefix: text, permission: fc.constantFrom("allow", "allow", "deny") });
   // The third letter stands for the keys that no longer prefix names.
   const under = (prefix: string): string[] =>
     prefix.length > 3 ? [prefix] : [prefix, `${prefix}c`, ...under(`${prefix}a`), ...under(`${prefix}b`)];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(rule, { maxLength: 8 }), text, (given, asked) => {
       const authorizer = new Authorizer({ superUsers: new Set(), allowWithoutAcl: false });
       const acls = given.map(({ prefix, permission }) =>

@@ -141,7 +141,7 @@ export class Rig {
       const client = saslClient(blockingHashing, credentials, "client-nonce");
       const login = gate.login(credentials.mechanism);
       let session: Session<undefined> | undefined;
-      for (let next = await client.next(); !next.done; ) {
+      for (let next = await client.next(); !next.done;) {
         const step = await login.step(next.value);
         session = step.session;
         next = await client.next(step.response);

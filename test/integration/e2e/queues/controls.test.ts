@@ -78,7 +78,7 @@ test("jobs are listed by state in pages, and purged by state", () =>
     );
     const pages = async (states: JobState[] | undefined, limit: number) => {
       const found: string[] = [];
-      for (let after: string | undefined; found.length === 0 || after !== undefined; ) {
+      for (let after: string | undefined; found.length === 0 || after !== undefined;) {
         const { jobs, next } = await queues.jobs("g", { states, limit, after });
         found.push(jobs.map(({ record }) => record.text()).join(" "));
         after = next;

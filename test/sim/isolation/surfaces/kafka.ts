@@ -51,7 +51,7 @@ export async function callKafka(caller: Tenant, api: ApiSchema, version: number,
   using wire = await connectWire(caller.tcp, addresses.kafka!);
   await wire.call(schemas.SaslHandshake, 1, { mechanism: caller.scram.mechanism });
   const exchange = saslClient(simulatedHashing, caller.scram, "nonce");
-  for (let next = await exchange.next(); !next.done; )
+  for (let next = await exchange.next(); !next.done;)
     next = await exchange.next((await wire.call(schemas.SaslAuthenticate, 1, { authBytes: next.value })).authBytes);
   throwFirstError(await wire.call(api, version, request));
 }

@@ -51,7 +51,7 @@ function runOf(driver: QueueDriver, context: RunContext): WorkloadRun {
     });
   }
   async function receive({ ports: { clock }, signal }: Client, queue: QueueClient): Promise<void> {
-    for (const untilMs = clock.monotonicMs() + stayMs; clock.monotonicMs() < untilMs && !signal.aborted; ) {
+    for (const untilMs = clock.monotonicMs() + stayMs; clock.monotonicMs() < untilMs && !signal.aborted;) {
       const messages = await queue.receive(name);
       for (const { payload } of messages) ledger.delivered(payload);
       await Promise.all(messages.map(({ payload, ack }) => ack().then(() => ledger.finished(payload))));

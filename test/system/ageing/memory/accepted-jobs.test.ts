@@ -13,7 +13,7 @@ async function failUntil({ varve, retry }: SmallCluster, wanted: string): Promis
   const { jobs } = varve.raw;
   const release = { kind: "release", error: "a planned failure", delayMs: 30 * 86_400_000 } as const;
   const failed = new Set<number>();
-  for (let isFound = false; !isFound; ) {
+  for (let isFound = false; !isFound;) {
     const taken = await retry(() => jobs.take("mail", "mail", takeOptions));
     const others = taken.filter(({ record }) => record.text() !== wanted);
     const found = taken.filter((job) => !others.includes(job));

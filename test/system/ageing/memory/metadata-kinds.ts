@@ -146,7 +146,7 @@ export const schedules: Kind = {
       add: (name) => admin.upsert(name, { everyMs: 86_400_000, topic, record: { value: "v" } }),
       async verify(names) {
         const stored = new Set<string>();
-        for (let after: string | undefined = ""; after !== undefined; ) {
+        for (let after: string | undefined = ""; after !== undefined;) {
           const page = await cluster.retry(() => admin.list({ after, limit: 500 }));
           for (const { name } of page.schedules) stored.add(name);
           after = page.next;

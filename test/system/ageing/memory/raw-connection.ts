@@ -6,7 +6,7 @@ import type { RawClient, Time } from "../../../support/protocols/raw-client.ts";
 
 export const realTime: Time = {
   async until(condition, withinMs = 60_000) {
-    for (const endMs = performance.now() + withinMs; !condition() && performance.now() < endMs; ) await delay(5);
+    for (const endMs = performance.now() + withinMs; !condition() && performance.now() < endMs;) await delay(5);
     return condition();
   },
 };

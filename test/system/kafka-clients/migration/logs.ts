@@ -22,7 +22,7 @@ export type Batch = Omit<BatchHeader, "at">;
 
 export function batchesIn(bytes: Uint8Array): Batch[] {
   const batches: Batch[] = [];
-  for (let next = 0; next < bytes.length; ) {
+  for (let next = 0; next < bytes.length;) {
     const { at, ...batch } = readBatchHeader(bytes, next);
     batches.push(batch);
     next = at + batch.sizeBytes;
@@ -38,7 +38,7 @@ export async function fetchBatches(broker: string, topicName: string): Promise<B
   const [bounds] = await source.describeBounds(leader, [read], signal);
   if (bounds!.kind === "failed") throw new Error(bounds!.failure.message);
   const batches: Batch[] = [];
-  for (let from = bounds!.value.logStart; from < bounds!.value.highWatermark; ) {
+  for (let from = bounds!.value.logStart; from < bounds!.value.highWatermark;) {
     const [fetched] = await source.fetch(leader, [{ ...read, from }], limits, signal);
     if (fetched!.kind === "failed") throw new Error(fetched!.failure.message);
     batches.push(...batchesIn(Buffer.concat(fetched!.value.chunks)));

@@ -53,7 +53,7 @@ async function converse(address, ...exchanges) {
   const chunks = socket[Symbol.asyncIterator]();
   for (const [request, expected] of exchanges) {
     socket.write(request, "latin1");
-    for (let received = ""; !expected.test(received); ) {
+    for (let received = ""; !expected.test(received);) {
       const { done, value } = await chunks.next();
       assert.ok(!done, `the server closed the connection after: ${received}`);
       received += value;

@@ -29,7 +29,7 @@ export function invalidSelector(reason: string): ClusterError {
 
 export function tokensOf(selector: string): Token[] {
   const tokens: Token[] = [];
-  for (let at = 0; at < selector.length; ) {
+  for (let at = 0; at < selector.length;) {
     tokenPattern.lastIndex = at;
     const match = tokenPattern.exec(selector);
     if (match === null) throw invalidSelector(`cannot read ${JSON.stringify(selector.slice(at, at + 20))}`);

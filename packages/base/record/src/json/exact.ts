@@ -42,7 +42,7 @@ function mayHaveLargeInteger(text: string): boolean {
  * never read.
  */
 function hasDigitRun(text: string, length: number): boolean {
-  for (let start = 0; start + length <= text.length; ) {
+  for (let start = 0; start + length <= text.length;) {
     let at = start + length - 1;
     while (at >= start && isDigit(text.charCodeAt(at))) at -= 1;
     if (at < start) return true;

@@ -35,7 +35,7 @@ export class LogOutput {
     const bytes = Buffer.concat([this.#unwritten ?? Buffer.of(), this.#take()]);
     this.#unwritten = undefined;
     let retriesLeft = flushRetriesMax;
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       try {
         done += writeSync(this.#descriptor, bytes, done);
       } catch (error) {

@@ -40,7 +40,7 @@ function scratchFileOf(name: string, descriptor: number, onClosed: () => void): 
     },
     writeSync(bytes, position) {
       try {
-        for (let at = 0; at < bytes.length; ) at += writeSync(descriptor, bytes, at, bytes.length - at, position + at);
+        for (let at = 0; at < bytes.length;) at += writeSync(descriptor, bytes, at, bytes.length - at, position + at);
       } catch (error) {
         throw diskError(error, name, "write to a scratch file");
       }

@@ -138,7 +138,7 @@ export class SocketWriter {
     let filled = 0;
     for (const chunk of chunks) {
       const mapping = mappingOf(chunk);
-      for (let at = 0; at < chunk.length && this.#raw.writable; ) {
+      for (let at = 0; at < chunk.length && this.#raw.writable;) {
         piece ??= slabs.take(Math.min(leftBytes, this.#pieceBytes));
         const part = chunk.subarray(at, at + piece.length - filled);
         const result = mapping?.copyTo(piece.subarray(filled), part) ?? "detached";

@@ -51,7 +51,7 @@ export function zstdBytesBound(bytes: Uint8Array): number {
     const sizeBytes = descriptor >> 6 === 0 ? Number(isSingleSegment) : 1 << (descriptor >> 6);
     const declared = read(sizeBytes) + (sizeBytes === 2 ? 256 : 0);
     let possible = 0;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const header = read(3);
       const type = (header >> 1) & 3;
       const size = header >> 3;

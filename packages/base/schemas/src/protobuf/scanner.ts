@@ -147,7 +147,7 @@ export class Scanner {
 
   #skipBlanks(): void {
     const text = this.#text;
-    for (this.#start = this.#end; this.#start < text.length; ) {
+    for (this.#start = this.#end; this.#start < text.length;) {
       if (text.startsWith("//", this.#start)) this.#start = text.indexOf("\n", this.#start) + 1 || text.length;
       else if (text.startsWith("/*", this.#start)) {
         const end = text.indexOf("*/", this.#start + 2);

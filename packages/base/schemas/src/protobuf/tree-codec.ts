@@ -52,7 +52,7 @@ export class TreeCodec {
     if (depth > schemaLimits.depthMax) throw invalidSchema(`the schema nests deeper than ${schemaLimits.depthMax}`);
     const members = this.#membersOf(typeName);
     const entries: ProtoOption[] = [];
-    for (const reader = new Reader(bytes); !reader.isDone; ) {
+    for (const reader = new Reader(bytes); !reader.isDone;) {
       this.#budget.spend(4);
       const tag = Number(reader.varint());
       const [wireType, member] = [tag % 8, members.get(Math.floor(tag / 8))];

@@ -69,7 +69,7 @@ class ProtobufReader {
     const found = new Map<FieldPlan, Value[]>();
     let chosen: Map<string, FieldPlan> | undefined;
     for (const part of parts) {
-      for (const input = new ValueReader(part); input.remaining > 0; ) {
+      for (const input = new ValueReader(part); input.remaining > 0;) {
         const [number, wireType] = readTag(input);
         const field = plan.byNumber.get(number);
         if (field === undefined) {
@@ -173,7 +173,7 @@ class ProtobufReader {
 
   /** Skips a Protobuf group, and returns the length of its content. */
   #skipGroup(input: ValueReader, group: number, depth: number): number {
-    for (const before = input.remaining; ; ) {
+    for (const before = input.remaining; ;) {
       const length = before - input.remaining;
       const [number, wireType] = readTag(input);
       if (wireType === wireTypes.endGroup && number === group) return length;

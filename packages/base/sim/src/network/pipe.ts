@@ -162,7 +162,7 @@ export class Pipe<Frame extends { readonly bytes: number }> {
 
   #advance(end: number): void {
     this.#receivedEnd = Math.min(end, this.#breakAt);
-    for (let at = 0; at < this.#outOfOrder.length; ) {
+    for (let at = 0; at < this.#outOfOrder.length;) {
       const packet = this.#outOfOrder[at] as Packet;
       if (packet.start > this.#receivedEnd) {
         at++;

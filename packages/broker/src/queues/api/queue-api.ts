@@ -227,7 +227,7 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       // Without the offsets topic no broker coordinates consumer groups, so the queue coordinators list theirs.
       const partitions = (offsetsTopicOf(broker.metadata.image) ?? host.topic)?.partitions;
       const local: QueueSummary[] = [];
-      for (let after = "", more = host.topic !== undefined; more; ) {
+      for (let after = "", more = host.topic !== undefined; more;) {
         const page = await listQueues(after, signal);
         local.push(
           ...page.queues.filter(

@@ -15,7 +15,7 @@ export function someRecord(
 ): boolean {
   const reader = new RecordReader(compression);
   try {
-    for (reader.open(batch, 0, { verify: false }); reader.next(); )
+    for (reader.open(batch, 0, { verify: false }); reader.next();)
       if (reader.headerCount <= jobHeadersMax && matches(reader)) return true;
   } catch (error) {
     failureOf(error);

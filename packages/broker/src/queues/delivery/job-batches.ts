@@ -110,7 +110,7 @@ export class JobBatches {
 
   /** Adds one uncompressed batch per range of consecutive offsets. */
   #encode(runs: readonly RecordRun[], leaderEpoch: number, chunks: Uint8Array[]): void {
-    for (let at = 0; at < runs.length; ) {
+    for (let at = 0; at < runs.length;) {
       const { offset: baseOffset, sizeBytes } = runs[at]!;
       let end = at + 1;
       let capacity = batchHeaderBytes + sizeBytes;

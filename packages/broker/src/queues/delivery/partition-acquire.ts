@@ -322,7 +322,7 @@ export class PartitionAcquire {
    */
   #takeRecords(first: number, count: number, budget: AcquireBudget): RecordRun[] {
     let runs: RecordRun[] = [];
-    for (let offset = first; offset < first + count; ) {
+    for (let offset = first; offset < first + count;) {
       const cached = this.queue.source.cachedRun(offset);
       const fitting = cached === undefined ? 0 : this.#fitting(cached, offset, first + count - offset, budget);
       if (fitting === 0 && offset > first) break;

@@ -41,7 +41,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 /** Reads and joins pages of AMQP declarations, up to `limit` items. The counts come from the last page. */
 async function readPages(admin: Admin, options: AmqpListOptions, limit: number): Promise<AmqpPage> {
   const all = { exchanges: [] as AmqpExchange[], queues: [] as AmqpQueue[], bindings: [] as AmqpBinding[] };
-  for (let { after } = options, left = limit; ; ) {
+  for (let { after } = options, left = limit; ;) {
     const page = await admin.amqp.list({ ...options, after, limit: Math.min(listedDeclarationsMax, left) });
     all.exchanges.push(...page.exchanges);
     all.queues.push(...page.queues);

@@ -39,7 +39,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 async function readPages(admin: Admin, options: ConnectionListOptions, limit: number): Promise<ConnectionPage> {
   const connections: ListedConnection[] = [];
   const unreachable = new Map<number, UnreachableNode>();
-  for (let { after } = options; ; ) {
+  for (let { after } = options; ;) {
     const pageLimit = Math.min(listedConnectionsMax, limit - connections.length);
     const page = await admin.listConnections({ ...options, after, limit: pageLimit });
     connections.push(...page.connections);

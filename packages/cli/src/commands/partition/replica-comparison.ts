@@ -61,7 +61,7 @@ export async function compareReplicas(
       if (!("checksum" in response)) verdicts.set(nodeId, response);
     }
   }
-  for (let from = start; from < below; ) {
+  for (let from = start; from < below;) {
     const remaining = [...verdicts].filter(([, { kind }]) => kind === "same").map(([nodeId]) => nodeId);
     let expected: RangeChecksum | undefined;
     while (expected === undefined && remaining.length > 0) {

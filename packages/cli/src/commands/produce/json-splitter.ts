@@ -48,7 +48,7 @@ export class JsonSplitter {
     // Reject lines of arrays before the elements of the first one are stored.
     if (this.#layout === "unknown" && /^\s*\[.*\]\r?\n\s*\[/.test(chunk.toString("latin1")))
       throw new InputError(this.#line, linesOfArrays);
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#startLine === undefined && this.#skips(chunk[at]!)) {
         at += 1;
         continue;

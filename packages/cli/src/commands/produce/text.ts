@@ -37,7 +37,7 @@ export async function* readText(
   function* split(chunk: Buffer): Iterable<InputRecord> {
     // One check for all lines but the first, which may have begun in another chunk.
     const isClean = isExact || (!chunk.includes(carriageReturn) && isUtf8(chunk));
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       const end = chunk.indexOf(lineFeed, start) + 1;
       const part = chunk.subarray(start, end || chunk.length);
       if (fragments.byteLength + part.length > recordBytesMax) throw tooLong(line + 1, recordBytesMax);

@@ -15,7 +15,7 @@ export async function run(invocation: Invocation<ScheduleFlags>): Promise<number
   const { flags, output, say, signal } = invocation;
   const schedules: Schedule[] = [];
   await withCluster(invocation, async ({ admin }) => {
-    for (let after: string | undefined = ""; after !== undefined; ) {
+    for (let after: string | undefined = ""; after !== undefined;) {
       const page = await admin.schedules.list({ after, limit: scheduleLimits.pageSchedulesMax, signal });
       schedules.push(...page.schedules);
       after = page.next;

@@ -19,7 +19,7 @@ export class Values {
     const words = Array.from({ length: wordCount }, () => `${randomBytes(6).toString("base64")} `);
     this.#valueBytes = valueBytes;
     this.#pool = Buffer.alloc(poolBytes + valueBytes);
-    for (let at = 0; at < this.#pool.length; ) at += this.#pool.write(words[randomInt(wordCount)]!, at, "latin1");
+    for (let at = 0; at < this.#pool.length;) at += this.#pool.write(words[randomInt(wordCount)]!, at, "latin1");
   }
 
   /** Returns the next record value, which starts with the send time. It is valid until the next call. */

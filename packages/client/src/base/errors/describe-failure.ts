@@ -8,7 +8,7 @@ const causesMax = 4;
 export function describeFailure(thrown: unknown): string | undefined {
   if (!isErrorLike(thrown)) return undefined;
   const chain: unknown[] = [thrown];
-  for (let cause = thrown.cause; cause !== undefined && chain.length <= causesMax && !chain.includes(cause); ) {
+  for (let cause = thrown.cause; cause !== undefined && chain.length <= causesMax && !chain.includes(cause);) {
     chain.push(cause);
     cause = isErrorLike(cause) ? cause.cause : undefined;
   }

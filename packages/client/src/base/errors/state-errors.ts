@@ -12,13 +12,7 @@ import { describeValue } from "./describe-value.ts";
  * before the pipeline read them.
  */
 export type StateErrorReason =
-  | "partition-count"
-  | "schema"
-  | "definition"
-  | "rewound"
-  | "changelog"
-  | "store"
-  | "input";
+  "partition-count" | "schema" | "definition" | "rewound" | "changelog" | "store" | "input";
 
 /** Ends a stateful pipeline that would give wrong results if it continued, whatever `retry` and `deadLetter` say. */
 export class StateError extends Error {

@@ -78,7 +78,7 @@ export class OffsetSet {
   without(other: OffsetSet): OffsetSet {
     const rest = new OffsetSet();
     for (const [from, to] of this.#ranges) {
-      for (let start = other.nextAbsent(from); start < to; ) {
+      for (let start = other.nextAbsent(from); start < to;) {
         const end = Math.min(to, other.#ranges[other.#firstEndingAfter(start)]?.[0] ?? to);
         rest.add(start, end);
         start = other.nextAbsent(end);

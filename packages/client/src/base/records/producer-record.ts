@@ -7,8 +7,7 @@ import type { JobOptions } from "./job-options.ts";
 
 /** Headers as an object, or as pairs if a key repeats. Order is preserved. */
 export type HeadersInput =
-  | readonly (readonly [key: string, value: RecordField])[]
-  | Readonly<Record<string, RecordField>>;
+  readonly (readonly [key: string, value: RecordField])[] | Readonly<Record<string, RecordField>>;
 
 export interface ProducerRecord {
   /** The record's key. Records with the same key go to the same partition, in send order. */

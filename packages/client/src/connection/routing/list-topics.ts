@@ -8,7 +8,7 @@ export const topicsPerPage = 1_000;
 
 export async function listTopics({ brokers }: ClientContext, signal: AbortSignal | undefined): Promise<TopicSummary[]> {
   const topics: TopicSummary[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const after = topics.at(-1)?.name ?? "";
     const page = await brokers.lookUp(
       "listing topics",

@@ -9,7 +9,7 @@ export async function listQueues(
   signal: AbortSignal | undefined,
 ): Promise<QueuePageEntry[]> {
   const listed: QueuePageEntry[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const after = listed.at(-1)?.groupId ?? "";
     const page = await brokers.lookUp(
       "listing queues",

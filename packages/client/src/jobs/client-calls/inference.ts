@@ -63,5 +63,4 @@ export interface TypedJobStream<Item> extends AsyncIterable<Item>, AsyncDisposab
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement returns null
 type OrVoid<Value, IsAllowed> = IsAllowed extends true ? Value | void : Value;
 type Returned<Value, MayBeVoid = null extends Value ? true : false> =
-  | OrVoid<Value, MayBeVoid>
-  | Promise<OrVoid<Value, MayBeVoid>>;
+  OrVoid<Value, MayBeVoid> | Promise<OrVoid<Value, MayBeVoid>>;

@@ -152,7 +152,7 @@ export async function* unfinishedJobs(
   query: Omit<JobQuery, "id">,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<PeekedJob, void> {
-  for (let fromOffset: Offset | undefined = query.fromOffset; fromOffset !== undefined; ) {
+  for (let fromOffset: Offset | undefined = query.fromOffset; fromOffset !== undefined;) {
     const page: JobPage | undefined = await summariesOf(context, partition, { ...query, fromOffset }, signal);
     if (page !== undefined) yield* withRecords(context, partition, page.jobs, signal);
     fromOffset = page?.nextOffset;

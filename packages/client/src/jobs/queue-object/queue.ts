@@ -376,7 +376,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   async schedules({ signal }: CallOptions = {}): Promise<Schedule[]> {
     const prefix = this.#scheduleName("");
     const found: Schedule[] = [];
-    for (let after: string | undefined = prefix; after?.startsWith(prefix); ) {
+    for (let after: string | undefined = prefix; after?.startsWith(prefix);) {
       const page: { schedules: readonly Schedule[]; next: string | undefined } = await this.#host.admin.schedules.list({
         after,
         signal,

@@ -49,7 +49,7 @@ export async function gatewaysUsing(
   if (!queues.some((queue) => gatewayOf(queue) === undefined && mayBeDeclared(queue))) return gateways;
 
   const query = { kind: "queue", limit: listedDeclarationsMax, signal } as const;
-  for (let after: string | undefined = ""; after !== undefined; ) {
+  for (let after: string | undefined = ""; after !== undefined;) {
     const page = await new AmqpAdmin(context).list({ ...query, after });
     for (const { groupId } of page.queues) if (groupId !== undefined) gateways.set(groupId, "amqp");
     after = page.next || undefined;

@@ -60,7 +60,7 @@ export async function acknowledgeJobs(
 ): Promise<(AckFailure | undefined)[]> {
   const failures = new Array<AckFailure | undefined>(jobs.length).fill(undefined);
   const isReport = action.progress !== undefined || action.result !== undefined;
-  for (let ranges = rangesOf(jobs, isReport ? 1 : rangeJobsMax); ranges.length > 0; ) {
+  for (let ranges = rangesOf(jobs, isReport ? 1 : rangeJobsMax); ranges.length > 0;) {
     const requests = Map.groupBy(ranges, ({ topic, topicId, memberId }) => `${topic} ${topicId} ${memberId}`);
     await Promise.all([...requests.values()].map((some) => send(context, groupId, some, action, options)));
     ranges = ranges.flatMap(({ result, indexes, attempts }) => {

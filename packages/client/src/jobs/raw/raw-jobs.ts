@@ -225,7 +225,7 @@ export class RawJobs {
   ): Promise<void> {
     const id = { topicId: place.topicId, partition: place.partition };
     const request = { groupId, id, states, beforeOffset: before };
-    for (let more = true; more; )
+    for (let more = true; more;)
       ({ more } = await callQueueLeader(this.#context, place, `purging queue ${groupId}`, signal, (queues, _, within) =>
         queues.purgeJobs(request, within),
       ));
@@ -271,7 +271,7 @@ export class RawJobs {
     all: readonly Offset[],
     signal: AbortSignal,
   ): Promise<void> {
-    for (let offsets = all; offsets.length > 0; ) {
+    for (let offsets = all; offsets.length > 0;) {
       const results = await this.change(place, { groupId, offsets, action: "cancel" }, signal);
       offsets = offsets.filter((_, at) => results[at] === "unread");
     }

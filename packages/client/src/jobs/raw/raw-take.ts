@@ -162,7 +162,7 @@ class TakeCall {
     const { metadata, ports } = this.#context;
     const { waitMs, pollMs = pollMsDefault } = this.#options;
     const jobs = this.#jobs;
-    for (let mayPollAll = false; ; ) {
+    for (let mayPollAll = false; ;) {
       const sources = await sourcesOf(this.#context, this.#topic, this.#options, this.#failed, this.#signal);
       const maxWaitMs = Math.min(this.#leftMs(waitMs), pollMs);
       const grown = new AbortController();

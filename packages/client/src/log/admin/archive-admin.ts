@@ -210,7 +210,7 @@ export class ArchiveAdmin {
   ): Promise<ArchivedPartition> {
     const { brokers, ports, requestTimeoutMs } = this.#context;
     const what = `restoring partition ${id.partition}`;
-    for (let turn = id.partition, failures = 0, copiedBytesMax = 0; ; ) {
+    for (let turn = id.partition, failures = 0, copiedBytesMax = 0; ;) {
       try {
         const live = (await brokers.describeCluster(what, signal)).brokers;
         const brokerId = live[turn % live.length]?.id ?? -1;

@@ -11,8 +11,7 @@ import { type FetchedBatch, QueuedBatch } from "./queued-batch.ts";
  * partition. Nothing follows an error.
  */
 type Delivery =
-  | QueuedBatch
-  | { readonly kind: "error"; readonly position: PartitionPosition; readonly error: ClusterError };
+  QueuedBatch | { readonly kind: "error"; readonly position: PartitionPosition; readonly error: ClusterError };
 
 export type Ending = { readonly kind: "done" } | { readonly kind: "failed"; readonly error: unknown };
 

@@ -30,7 +30,7 @@ export async function skipRecord(
   const request = () =>
     context.coordinators.call(groupId, `skipping ${place}`, call, { signal }).then(() => true, falseIfNotOffered);
   if (!(await request())) throw notOffered(record, (await describeGroup(context, groupId, signal)).waits ?? []);
-  for (const endMs = clock.monotonicMs() + skipMsMax; ; ) {
+  for (const endMs = clock.monotonicMs() + skipMsMax; ;) {
     await sleep(clock, pollMs, signal);
     const { waits = [] } = await describeGroup(context, groupId, signal);
     const stuck = waits.find((wait) => offersSkip(wait, record));

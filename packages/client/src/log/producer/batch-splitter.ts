@@ -88,7 +88,7 @@ export class BatchSplitter {
     const bytesMax = this.#bytesMax(original);
     const shared = this.#builderFor(bytesMax);
     const parts: PendingBatch[] = [];
-    for (let at = 0; at < units.length; ) {
+    for (let at = 0; at < units.length;) {
       // A flow that may exceed the limit gets a batch of its own, and the broker decides on it.
       const isAlone = !hasSpace(shared, units[at]!, bytesMax);
       const builder = isAlone ? this.#builderFor(Number.POSITIVE_INFINITY) : shared;

@@ -72,7 +72,7 @@ export class Worker {
   async handle(record: ConsumerRecord, partition: OwnedPartition): Promise<boolean> {
     const { member, handler, policy } = this.#shared;
     const { clock } = member.context.ports;
-    for (let attempt = 1; ; ) {
+    for (let attempt = 1; ;) {
       while (clock.monotonicMs() >= member.yieldAtMs) await member.yield();
       if (partition.state !== "active") return false;
       const running: Running = { record, partition, context: new Attempt(attempt), timeout: undefined };

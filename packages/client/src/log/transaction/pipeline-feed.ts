@@ -80,7 +80,7 @@ export class PipelineFeed implements Feed {
       inputs.end();
     };
     tx.signal.addEventListener("abort", onAbort, { once: true });
-    for (let count = 0; count < commitRecordsMax && !inputs.ended.aborted; ) {
+    for (let count = 0; count < commitRecordsMax && !inputs.ended.aborted;) {
       const nowMs = clock.monotonicMs();
       if (count > 0 && nowMs >= endMs) break;
       const open = this.#current;

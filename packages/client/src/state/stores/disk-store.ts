@@ -96,7 +96,7 @@ class DiskStore implements Store {
 
   async *keys(prefix: string): AsyncGenerator<string, void> {
     const entries = `${this.#prefix}e`;
-    for (let gte = entries + prefix; ; ) {
+    for (let gte = entries + prefix; ;) {
       const page = await this.#guard("read", () => this.#database.keys({ gte, limit: pageKeysMax }).all());
       const found = page.filter((key) => key.startsWith(entries + prefix));
       for (const key of found) yield key.slice(entries.length);
@@ -135,7 +135,7 @@ class DiskStore implements Store {
     return this.#guard("write", async () => {
       await this.#database.del(`${this.#prefix}c`, { sync: true });
       // The library's own `clear` does not fsync, so a power failure could bring entries back.
-      for (let gt = this.#prefix; ; ) {
+      for (let gt = this.#prefix; ;) {
         const keys = await this.#database.keys({ gt, lt: `${this.#prefix}f`, limit: clearKeysMax }).all();
         if (keys.length === 0) return;
         await this.#database.batch(

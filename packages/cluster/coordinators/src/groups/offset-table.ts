@@ -179,7 +179,7 @@ export class OffsetTable {
   #findPage(topicName: string, partition: number): number {
     const firstPartition = partition & ~slotMask;
     let low = 0;
-    for (let high = this.#pages.length; low < high; ) {
+    for (let high = this.#pages.length; low < high;) {
       const middle = (low + high) >>> 1;
       const page = this.#pages[middle]!;
       const isSameTopic = page.topicName === topicName;

@@ -1,6 +1,6 @@
 // The packed offsets of a group, against a plain map.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { OffsetTable } from "../../src/groups/offset-table.ts";
 
@@ -16,8 +16,8 @@ const stored = fc.record({
 });
 const write = fc.tuple(fc.constantFrom("a", "b"), fc.constantFrom(0, 1, 2, 63, 64, 65, 2 ** 31 - 1), orNone(stored));
 
-test("a table returns what was last written to each partition, and counts no bytes once it is empty", () => {
-  fc.assert(
+test("a table returns what was last written to each partition, and counts no bytes once it is empty", async () => {
+  await fc.assert(
     fc.property(fc.array(write, { maxLength: 50, size: "max" }), (writes) => {
       const table = new OffsetTable();
       const model = new Map();

@@ -11,7 +11,7 @@ function compact(batches) {
   const builder = new BatchBuilder({ bytesTarget: 4096, bytesMax: 4096 }, compression);
   const latest = new Map();
   for (const batch of batches) {
-    for (reader.open(batch, 0); reader.next(); ) {
+    for (reader.open(batch, 0); reader.next();) {
       builder.append(0, reader.key, reader.value);
       latest.delete(String(reader.key));
       latest.set(String(reader.key), builder.finish());

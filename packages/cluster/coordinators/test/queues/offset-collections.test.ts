@@ -53,7 +53,7 @@ test.each([0, 2 ** 40 - 100])(
     expect(map.fill(start + 3, start + 300, added)).toBe(296);
     expect(map.get(start + 70)).toBe(old);
     const deleted = { old: 0, added: 0 };
-    for (let offset = start + 4; offset < start + 299; ) {
+    for (let offset = start + 4; offset < start + 299;) {
       const { name } = map.get(offset);
       const count = map.deleteRun(offset, start + 299);
       deleted[name] += count;

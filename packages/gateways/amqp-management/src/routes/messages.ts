@@ -50,7 +50,7 @@ async function getMessages({ body, signal }: Call, session: HostSession, queue: 
   const deliveries: Delivery[] = [];
   const messages: object[] = [];
   try {
-    for (let bytes = 0; messages.length < count && bytes < bytesPerGetMax && !signal.aborted; ) {
+    for (let bytes = 0; messages.length < count && bytes < bytesPerGetMax && !signal.aborted;) {
       const found = await session.get(queue);
       if (found === undefined) break;
       const { message, delivery, left } = found;

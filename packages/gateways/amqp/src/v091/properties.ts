@@ -126,7 +126,7 @@ export function changeProperties(bytes: Uint8Array, changes: PropertyChanges): U
     if ((flags & bit) === 0) continue;
     if (bit === flag.headers) {
       const mark = writer.startSized();
-      for (const table = new Reader(bytes, start + 4, reader.position); table.remaining > 0; ) {
+      for (const table = new Reader(bytes, start + 4, reader.position); table.remaining > 0;) {
         const entryStart = table.position;
         const name = table.shortString();
         readValue(table, 1);

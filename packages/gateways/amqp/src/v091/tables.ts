@@ -62,7 +62,7 @@ export function readValue(reader: Reader, depth: number): HeaderValue {
       return { kind: "table", entries: readEntries(reader.nested(), depth + 1) };
     case "A": {
       const items: HeaderValue[] = [];
-      for (const list = reader.nested(); list.remaining > 0; ) items.push(readValue(list, depth + 1));
+      for (const list = reader.nested(); list.remaining > 0;) items.push(readValue(list, depth + 1));
       return { kind: "list", items };
     }
     default:

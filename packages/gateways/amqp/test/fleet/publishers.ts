@@ -11,7 +11,7 @@ export async function publishWithConfirms(scene: Scene, ports: FleetPorts): Prom
   while (scene.isBusy)
     await scene.connected(ports, async (connection) => {
       const unconfirmed = await selectConfirms(scene, connection);
-      for (const hasLasted = scene.roamer(ports); scene.isBusy && !hasLasted(); ) {
+      for (const hasLasted = scene.roamer(ports); scene.isBusy && !hasLasted();) {
         for (let burst = burstOf(ports); burst > 0 && unconfirmed.size < inFlightMax; burst -= 1) unconfirmed.publish();
         await connection.rest(scene.options.publishMs * 2 * ports.random());
       }
@@ -52,7 +52,7 @@ export async function publishInTransactions(scene: Scene, ports: FleetPorts): Pr
   while (scene.isBusy)
     await scene.connected(ports, async (connection) => {
       await connection.call("TxSelect");
-      for (const hasLasted = scene.roamer(ports); scene.isBusy; ) {
+      for (const hasLasted = scene.roamer(ports); scene.isBusy;) {
         const transaction: Sent[] = [];
         for (let burst = burstOf(ports); burst > 0; burst -= 1) publish(scene, connection, transaction);
         if (ports.random() < 0.2) await connection.call("TxRollback");

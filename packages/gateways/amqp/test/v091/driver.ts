@@ -69,7 +69,7 @@ class Fields {
   /** Leaves each value encoded, but for its type and length. */
   table(): [string, string][] {
     const entries: [string, string][] = [];
-    for (const table = new Fields(this.string(4)); !table.isDone; ) {
+    for (const table = new Fields(this.string(4)); !table.isDone;) {
       const [name, type] = [table.string(1), table.take(1)];
       const size = { V: 0, t: 1, l: 8, d: 8, T: 8 }[type];
       demand(size !== undefined || "SxAF".includes(type), "an unknown field type");

@@ -227,7 +227,7 @@ export class Amqp10Client extends RawClient {
 
   #parseMessage(reader: Reader): void {
     const sections = new Map<number, Parsed>();
-    for (let previous = 0x6f; reader.rest !== ""; ) {
+    for (let previous = 0x6f; reader.rest !== "";) {
       const { code, value } = reader.value() as Composite;
       demand(code > previous && code <= 0x78, "a section out of order");
       previous = code;

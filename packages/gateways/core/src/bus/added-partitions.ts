@@ -75,7 +75,7 @@ export class AddedPartitions {
 
   #advance(track: Track, ends: readonly number[]): void {
     const barrier = this.#waiting.get(track)!;
-    for (let at = 0; track.openPartitions < track.next.length; ) {
+    for (let at = 0; track.openPartitions < track.next.length;) {
       // A log may have been truncated since.
       if (track.position(at) < Math.min(barrier.ends[at] ?? 0, ends[at] ?? 0)) return;
       at += 1;

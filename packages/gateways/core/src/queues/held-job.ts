@@ -155,7 +155,7 @@ export async function acknowledgeAll(sender: RangeSender, all: HeldJob[], mayJoi
   const { subscription, groupId, memberId } = sender;
   const again: HeldJob[] = [];
   if (all.some((job, at) => at > 0 && byPartitionAndOffset(all[at - 1]!, job) > 0)) all.sort(byPartitionAndOffset);
-  for (let start = 0; start < all.length; ) {
+  for (let start = 0; start < all.length;) {
     const acknowledgements: (Acknowledgement & { lastOffset: Offset })[] = [];
     for (let at = start; at < Math.min(all.length, start + jobsPerRequestMax); at += 1) {
       const { id, offset, deliveryCount, leaderEpoch } = all[at]!;

@@ -47,7 +47,7 @@ export class QueueReaper implements CatalogService {
   }
 
   async #scan(): Promise<void> {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       await turn(this.#ports.clock);
       if (this.#table.signal.aborted) return;
       const { entries, more } = this.#table.list({ after, limit: scanEntries });

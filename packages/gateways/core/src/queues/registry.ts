@@ -139,7 +139,7 @@ export class QueueRegistry {
    */
   async #join(identity: string, put: CatalogChange): Promise<Joined | undefined> {
     const key = registryKeys.queue(identity);
-    for (let entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing); entry !== undefined; ) {
+    for (let entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing); entry !== undefined;) {
       const check: CatalogChange = { kind: "check", key, ifVersion: entry.version };
       const result = await this.#catalog.write(temporaryQueuesTable, [check, put], this.#closing);
       if (result.kind === "written") return { groupId: decodeQueue(entry).groupId, version: result.version };

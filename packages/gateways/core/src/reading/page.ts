@@ -139,7 +139,7 @@ async function scanBackward(
   const progress = ({ next, end }: Span) => {
     scanner.mayStop ||= next >= end;
   };
-  for (let width = firstWindowOffsets; !scanner.isSpent; ) {
+  for (let width = firstWindowOffsets; !scanner.isSpent;) {
     const open = lanes.filter((lane) => !lane.isFull && lane.frontier > bounds.get(lane.partition)!.start);
     if (open.length === 0) return;
     const windows = open.map((lane) => {
@@ -175,7 +175,7 @@ function merge(lanes: readonly Lane[], limit: number, sign: 1 | -1): ConsumerRec
     .filter(({ records }) => records.length > 0)
     .sort((one, other) => rank(other) - rank(one) || sign * (other.partition - one.partition));
   const records: ConsumerRecord[] = [];
-  for (let bytes = 0; heads.length > 0 && records.length < limit && bytes < pageBytesMax; ) {
+  for (let bytes = 0; heads.length > 0 && records.length < limit && bytes < pageBytesMax;) {
     const lane = heads.pop()!;
     const record = lane.records[lane.taken++]!;
     records.push(record);

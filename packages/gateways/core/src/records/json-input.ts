@@ -54,7 +54,7 @@ export async function parseJsonRecords(
     throw new ClusterError("INVALID_REQUEST", 'the body is empty; send a record, as in {"value":"hello"}');
   const isArray = scanner.take(ascii.openBracket);
   let sliceEnd = sliceBytes;
-  for (let hasNext = !isArray || scanner.peek() !== ascii.closeBracket; hasNext; ) {
+  for (let hasNext = !isArray || scanner.peek() !== ascii.closeBracket; hasNext;) {
     if (records.length === produceRecordsMax) {
       throw new ClusterError(
         "MESSAGE_TOO_LARGE",

@@ -188,7 +188,7 @@ test.each([1, 2, 3])(
             if (Number(value) >= 10 && !seen.has(String(Number(value) - 10))) problems.push(`${value} came early`);
             seen.add(value);
           }
-          for (let results: readonly unknown[] = [undefined]; results.some((result) => result !== "done"); ) {
+          for (let results: readonly unknown[] = [undefined]; results.some((result) => result !== "done");) {
             results = await registry(acker).settle(ann, queue, receiptsOf(jobs), accept);
             if (results.includes("stale")) throw new Error(`a receipt of ${valuesOf(jobs)} is stale`);
           }

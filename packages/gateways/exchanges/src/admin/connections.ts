@@ -36,7 +36,7 @@ export class Connections {
     let selected = 0;
     for (const [at, nodeId] of nodes.entries()) {
       const count = counts[at]!.selected;
-      for (let next = Math.max(0, skip - selected); next < count && connections.length < limit; ) {
+      for (let next = Math.max(0, skip - selected); next < count && connections.length < limit;) {
         const page = await this.#ask(nodeId, { ...allowed, skip: next, limit: limit - connections.length });
         connections.push(...page.connections);
         next += page.connections.length || count;

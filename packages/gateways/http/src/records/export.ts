@@ -15,7 +15,7 @@ export async function* exportPages(
   read: ReadNextPage,
 ): AsyncGenerator<readonly ConsumerRecord[]> {
   const range = given.cursor.direction === "older" ? await newest(given, limit, read) : given;
-  for (let { cursor } = range, left = limit, more = true; more && left > 0; ) {
+  for (let { cursor } = range, left = limit, more = true; more && left > 0;) {
     const page = await read({ ...range, cursor }, Math.min(left, pageRecordsMax));
     ({ more, newer: cursor } = page);
     left -= page.records.length;
@@ -26,7 +26,7 @@ export async function* exportPages(
 /** Walks back over `limit` records, and returns the forward range that holds them. */
 async function newest(range: ReadRange, limit: number, read: ReadNextPage): Promise<ReadRange> {
   let { cursor } = range;
-  for (let left = limit, more = true; more && left > 0; ) {
+  for (let left = limit, more = true; more && left > 0;) {
     const page = await read({ ...range, cursor }, Math.min(left, pageRecordsMax));
     ({ more, older: cursor } = page);
     left -= page.records.length;

@@ -128,9 +128,4 @@ export interface DisconnectPacket {
 
 /** A packet that a client may send after CONNECT. */
 export type ClientPacket =
-  | PublishPacket
-  | AckPacket
-  | SubscribePacket
-  | UnsubscribePacket
-  | DisconnectPacket
-  | { readonly type: "pingreq" };
+  PublishPacket | AckPacket | SubscribePacket | UnsubscribePacket | DisconnectPacket | { readonly type: "pingreq" };

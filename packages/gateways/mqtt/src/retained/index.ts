@@ -132,7 +132,7 @@ export class RetainedStore implements Retained {
           ahead.load(signal).catch(() => {});
           scans.push(ahead);
         }
-        for (const scan = scans[0]!; !scan.isDone; ) {
+        for (const scan = scans[0]!; !scan.isDone;) {
           if (slicer.shouldYield) await slicer.yieldNow();
           signal.throwIfAborted();
           const entry = scan.take();

@@ -63,7 +63,7 @@ export class RetainedSweeper {
    */
   async #sweep(topicId: TopicId): Promise<boolean> {
     const catalog = this.#catalog;
-    for (let after = keysStart; ; ) {
+    for (let after = keysStart; ;) {
       const { entries, more } = await catalog.list(this.#table, { after, limit: pageEntries }, this.#signal);
       const deletions = entries
         .filter(({ value }) => homeOf(value)?.topicId === topicId)

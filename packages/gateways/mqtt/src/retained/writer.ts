@@ -211,7 +211,7 @@ export class RetainedWriter {
   async #resumeFollowing(): Promise<void> {
     if (this.#isResuming) return;
     this.#isResuming = true;
-    for (let isDone = false; !isDone && !this.#signal.aborted; ) {
+    for (let isDone = false; !isDone && !this.#signal.aborted;) {
       try {
         await sleep(this.#gateway.ports.clock, resumeMs, this.#signal);
         if ((await this.#catalog.get(retainedTable, versionMarker.key, this.#signal)) !== undefined)

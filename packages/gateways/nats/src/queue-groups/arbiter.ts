@@ -179,7 +179,7 @@ function startingAt(proposal: Proposal, ruling: Ruling): Proposal {
 /** Maps the leading proposals, and stops once the results fill one call between nodes (`arbiterCallBytes`). */
 function fillCall<Result extends Ruling>(proposals: readonly Proposal[], map: (one: Proposal) => Result): Result[] {
   const results: Result[] = [];
-  for (let bytes = 0; bytes < arbiterCallBytes && results.length < proposals.length; ) {
+  for (let bytes = 0; bytes < arbiterCallBytes && results.length < proposals.length;) {
     results.push(map(proposals[results.length]!));
     bytes += rulingBytes(results.at(-1)!);
   }

@@ -72,7 +72,7 @@ export class ViewNames {
 
   async #fetch(nodeId: NodeId, key: string): Promise<View | undefined> {
     try {
-      for (let view = ""; ; ) {
+      for (let view = ""; ;) {
         const request: PartRequest = { key, from: view.length };
         const part = await callNode<string | null>(this.#gateway, nodeId, partService, request, offerCallMs);
         if (typeof part !== "string") return undefined;

@@ -39,7 +39,7 @@ export async function pageOf<Entry extends { readonly name: string }>(
   if (pageToken !== "" && !(pageToken.startsWith(prefix) && /^projects\/[!-~]{1,600}$/.test(pageToken)))
     throw invalidArgument("page_token does not belong to this listing");
   const entries: Entry[] = [];
-  for (let after = pageToken || undefined; ; ) {
+  for (let after = pageToken || undefined; ;) {
     const { items, more } = await listAfter(after);
     for (const entry of items.filter(matches)) {
       if (entries.length === size) return { entries, nextPageToken: entries.at(-1)!.name };

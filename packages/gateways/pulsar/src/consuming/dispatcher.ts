@@ -271,7 +271,7 @@ export class Dispatcher {
       const jobs = this.#waiting;
       this.#waiting = [];
       const finished: TakenBytes[] = [];
-      for (let at = 0; at < jobs.length; ) {
+      for (let at = 0; at < jobs.length;) {
         const count = this.#deliver(jobs, at);
         if (count === 0) this.#waiting.push(jobs[at++]!);
         for (const end = at + count; at < end; at += 1) {
@@ -345,7 +345,7 @@ export class Dispatcher {
  */
 function batchAt(jobs: readonly WaitingJob[], at: number, countMax: number): Message[] {
   const messages = [jobs[at]!.message];
-  for (let { bytes } = messages[0]!; messages.length < countMax; ) {
+  for (let { bytes } = messages[0]!; messages.length < countMax;) {
     const next = jobs[at + messages.length];
     if (next === undefined || next.hash !== undefined || !continuesBatch(messages.at(-1)!, next.message)) break;
     bytes += next.message.bytes;

@@ -206,6 +206,6 @@ export class QueuePartition {
   async #purge(before: number): Promise<void> {
     const states: JobState[] = ["ready", "locked", "delayed"];
     const request = { groupId: this.#terms.groupId, id: this.#partition.id, states, beforeOffset: before as Offset };
-    for (let more = true; more; ) ({ more } = await this.#queues.purgeJobs(request, this.#signal));
+    for (let more = true; more;) ({ more } = await this.#queues.purgeJobs(request, this.#signal));
   }
 }

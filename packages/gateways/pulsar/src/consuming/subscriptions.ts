@@ -88,7 +88,7 @@ export class Subscriptions {
   async list(caller: BusCaller, { topic, topicId }: Place, signal: AbortSignal): Promise<Map<string, Subscription>> {
     const prefix = `${topic}/`;
     const found = new Map<string, Subscription>();
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { items, more } = await this.registry.list(caller, { prefix, after }, signal);
       for (const entry of items) if (entry.topicId === topicId) found.set(entry.name.slice(prefix.length), entry);
       if (!more) return found;

@@ -99,7 +99,7 @@ export class MessageIds {
   }
 
   #ledgerAt(offset: number): Ledger {
-    for (let { epoch, endOffset } = this.#endOfEpoch(this.#epochMax); ; ) {
+    for (let { epoch, endOffset } = this.#endOfEpoch(this.#epochMax); ;) {
       if (epoch <= firstLedgerEpochMax) return { id: this.#firstLedgerId, start: -1, end: endOffset };
       const before = this.#endOfEpoch(epoch - 1);
       if (before.endOffset <= offset)

@@ -106,7 +106,7 @@ export class Store {
   }
 
   async #commit<Result>(decide: (index: RegistryIndex) => Decision<Result>, signal: AbortSignal): Promise<Result> {
-    for (let conflicts = 0; ; ) {
+    for (let conflicts = 0; ;) {
       signal.throwIfAborted();
       const index = await this.read(signal);
       const { result, changes, id = 0, beginsImport } = decide(index);

@@ -118,7 +118,7 @@ export class Deduplication {
   ): Promise<Claim> {
     const { clock, entropy } = this.#ports;
     const value = { messageId: fixedId ?? uuidOf(entropy.bytes(16)), sentAtMs };
-    for (let version = 0; ; ) {
+    for (let version = 0; ;) {
       const expiresAtMs = Math.ceil(clock.wallMs()) + sqsDeduplicationMs;
       const current = await this.#claims.put({ key, value, expiresAtMs, version }, signal);
       if (current?.value === value) return current;

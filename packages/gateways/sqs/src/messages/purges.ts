@@ -26,7 +26,7 @@ export class Purges {
   async record(queue: Queue, ends: readonly number[], signal: AbortSignal): Promise<void> {
     const key = this.#purges.keyOf(queue.id);
     const expiresAtMs = Math.ceil(this.#ports.clock.wallMs()) + sqsDeduplicationMs;
-    for (let current: Purge | undefined; ; ) {
+    for (let current: Purge | undefined; ;) {
       // A concurrent purge may have seen later ends.
       const length = Math.max(ends.length, current?.value.length ?? 0);
       const value = Array.from({ length }, (_, at) => Math.max(ends[at] ?? 0, current?.value[at] ?? 0));

@@ -65,7 +65,7 @@ export async function withQueue<Result>(
 /** The queues that the caller may see, in order. */
 export async function* visibleQueues(call: Call, { prefix, after }: CatalogQuery): AsyncGenerator<Queue> {
   const { node, caller, signal } = call;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await node.queues.list(caller, { prefix, after }, signal);
     yield* page.items.filter((queue) => node.queues.hasTopic(queue));
     after = page.items.at(-1)?.name;

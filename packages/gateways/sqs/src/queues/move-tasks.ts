@@ -118,7 +118,7 @@ export class MoveTasks {
         reportedMs: this.#ports.clock.wallMs(),
       }));
     try {
-      for (let isRunning = true; isRunning; ) {
+      for (let isRunning = true; isRunning;) {
         const count = moved < total ? await step(total - moved, stopped) : undefined;
         moved += count ?? 0;
         stopped.throwIfAborted();

@@ -41,7 +41,7 @@ export async function deadLetterTopicOf(
  */
 async function chainFrom({ node, signal }: Call, first: string): Promise<string[]> {
   const chain: string[] = [];
-  for (let name: string | undefined = first; name !== undefined && chain.length <= deadLetterHopsMax; ) {
+  for (let name: string | undefined = first; name !== undefined && chain.length <= deadLetterHopsMax;) {
     chain.push(name);
     const queue: Queue | undefined = await node.queues.get(name, signal);
     name = queue && deadLetterQueueOf(queue.attributes.attributes);

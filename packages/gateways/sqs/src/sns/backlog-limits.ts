@@ -128,7 +128,7 @@ export class BacklogLimits {
 
   /** Yields, in pages, all undelivered publishes of the subscription that `entry` belongs to. */
   async *#pagesOf(entry: Pending): AsyncGenerator<readonly Pending[]> {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { items, more } = await this.#outbox.backlogOf(entry, this.#signal, after);
       yield items;
       if (!more) return;

@@ -49,7 +49,7 @@ export async function* subscriptionRows(
   after?: string,
 ): AsyncGenerator<Row<Subscription>> {
   const prefix = topicName && `${topicName}:`;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await node.sns().subscriptions.list({ prefix, after }, signal);
     yield* page.items;
     after = page.items.at(-1)?.key;

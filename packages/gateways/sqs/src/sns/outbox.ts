@@ -166,7 +166,7 @@ export class Outbox {
   /** Reads the oldest undelivered publish of each subscription that has any. */
   async firstEntries(signal: AbortSignal): Promise<Pending[]> {
     const firsts = new Map<string, Pending>();
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { entries, more } = await this.#catalog.list(table, { after, limit: pageSize }, signal);
       for (const entry of entries)
         if (entry.key.includes("\0copy\0") && !firsts.has(prefixOf(entry.key)))

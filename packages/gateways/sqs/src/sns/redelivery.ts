@@ -83,7 +83,7 @@ async function* read(
       isolation: "read-uncommitted",
       prefetchBytes: stepBytes,
     });
-    for (let next = from.offset; next <= last; ) {
+    for (let next = from.offset; next <= last;) {
       const batch = await consumer.take({ signal });
       if (batch === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down");
       timer.cancel();

@@ -39,7 +39,7 @@ const subscribe: Action = async (call) => {
   const key = `${topic.name}:${uuidOf(node.ports.hashing.hash("sha256", utf8(`${topic.id} ${queue}`)))}`;
   const attributes = mergeAttributes(defaultSubscriptionAttributes, given);
   const subscription = await ownedByCaller(call, { topicEntryId: topic.id, endpoint, attributes });
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const rows = await subscriptionsOf(call, topic);
     const existing = rows.find((row) => row.key === key);
     if (existing === undefined && rows.length >= snsSubscriptionsMax)

@@ -6,14 +6,7 @@ import type { RecentFindings } from "../recent-findings.ts";
 
 /** Why a subscribed queue has rejected an SNS message for good. */
 export type Reason =
-  | "deleted"
-  | "unreadable"
-  | "unwritable"
-  | "policy"
-  | "too-large"
-  | "rejected"
-  | "expired"
-  | "backlog";
+  "deleted" | "unreadable" | "unwritable" | "policy" | "too-large" | "rejected" | "expired" | "backlog";
 
 export interface Undelivered {
   /** The SNS topic's Varve topic. */

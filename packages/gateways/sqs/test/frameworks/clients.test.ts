@@ -44,7 +44,7 @@ for (const [at, [title, { run, expected }]] of Object.entries(scenarios).entries
 }
 
 /** The first is from before SQS had its JSON protocol. */
-const botoVersions = { query: "1.26.90", json: "1.45.8" };
+const botoVersions = { query: "1.26.90", json: "1.45.15" };
 
 async function runBoto(version: string, endpoint: string, login = {}): Promise<unknown> {
   const directory = join(import.meta.dirname, `../../../../../node_modules/.cache/boto3-${version}`);

@@ -106,7 +106,7 @@ function serverErrorOf(error: unknown): ServerError | undefined {
 /** Lists `error` and the errors that it wraps, outermost first. */
 function causesOf(error: Foreign): Foreign[] {
   const causes: Foreign[] = [];
-  for (let next = error; typeof next === "object" && next !== null && causes.length < causesMax; ) {
+  for (let next = error; typeof next === "object" && next !== null && causes.length < causesMax;) {
     causes.push(next);
     next = next.cause ?? next.driverError ?? next.meta?.driverAdapterError;
   }

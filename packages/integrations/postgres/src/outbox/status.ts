@@ -63,7 +63,7 @@ export async function reportStatusForever(
   const key = "status";
   signal.addEventListener("abort", () => waits.clear(key));
   let sinceMs = Number.POSITIVE_INFINITY;
-  for (let countMs = 0; ; ) {
+  for (let countMs = 0; ;) {
     // Counting a large backlog must leave the database to the sender, whose own statements show a failure.
     await sleep(Math.max(reportIntervalMs, 20 * countMs), signal);
     const startMs = performance.now();

@@ -73,7 +73,7 @@ export class PacketHistory {
     const joined = new Set(rooms);
     const found = new Set<Entry>();
     for (const key of [keyOf(namespace), ...rooms.map((room) => keyOf(namespace, room))]) {
-      for (let offset = this.#latest.get(key) ?? -1; offset >= from; ) {
+      for (let offset = this.#latest.get(key) ?? -1; offset >= from;) {
         const entry = this.#entries.get(offset)!;
         if (addresses(entry, joined) && (entry.left?.some((room) => joined.has(room)) ?? true)) {
           if (entry.value === undefined) return undefined;

@@ -219,7 +219,7 @@ export class DirectoryStore implements ObjectStore {
       let unsyncedBytes = 0;
       for await (const chunk of chunks) {
         // `writeFile` would make a system call per 512 KiB.
-        for (let at = 0; at < chunk.length; ) at += (await io(() => file.write(chunk, at))).bytesWritten;
+        for (let at = 0; at < chunk.length;) at += (await io(() => file.write(chunk, at))).bytesWritten;
         unsyncedBytes += chunk.length;
         if (unsyncedBytes < unsyncedBytesMax) continue;
         await io(() => file.datasync());

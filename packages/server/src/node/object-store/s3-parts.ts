@@ -37,7 +37,7 @@ export async function* partsOf(
   let part = { chunks: [] as Uint8Array[], length: 0, hash: hashOf(kind) };
   const finished = (): Part => ({ chunks: part.chunks, length: part.length, checksum: part.hash.digest() });
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (part.length === partBytes) {
         yield finished();
         part = { chunks: [], length: 0, hash: hashOf(kind) };

@@ -93,7 +93,7 @@ export class KeySpill implements SupersededRecords {
     const map = this.#map;
     const slicer = new TimeSlicer(this.#state.context.ports.clock);
     const scan = async (bucket: number, visit: (entry: BucketCursor) => void) => {
-      for (const cursor = this.#keys.cursor(bucket); await cursor.nextChunk(); ) {
+      for (const cursor = this.#keys.cursor(bucket); await cursor.nextChunk();) {
         while (cursor.next()) visit(cursor);
         await this.#superseded.flush();
         if (slicer.shouldYield) await slicer.yieldNow();

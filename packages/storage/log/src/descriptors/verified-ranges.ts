@@ -211,7 +211,7 @@ export class VerifiedRanges {
       (span.end > position && span.position < end) || nowMs - span.checkedMs >= recheckMs;
     const low = countWhile(spans, (span) => span.end <= position - pageBytesMax);
     // Backwards, so that a removal does not move the spans that are still to come.
-    for (let past = countWhile(spans, (span) => span.position < end + readaheadBytesMax); past > low; ) {
+    for (let past = countWhile(spans, (span) => span.position < end + readaheadBytesMax); past > low;) {
       let first = past - 1;
       if (isDue(spans[first]!)) {
         while (first > low && spans[first - 1]!.end === spans[first]!.position && isDue(spans[first - 1]!)) first--;

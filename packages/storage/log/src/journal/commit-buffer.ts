@@ -59,7 +59,7 @@ export class CommitBuffer {
    * @returns the bytes to write.
    */
   seal(generation: Generation, compression: Compression): Uint8Array {
-    for (let at = 0; at < this.length; ) at = sealFrame(this.bytes, at, generation, this.firstLsn, compression);
+    for (let at = 0; at < this.length;) at = sealFrame(this.bytes, at, generation, this.firstLsn, compression);
     return this.bytes.subarray(0, alignCommit(this.length)).fill(0, this.length);
   }
 

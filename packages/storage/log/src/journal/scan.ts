@@ -188,7 +188,7 @@ async function findLaterFrames(
   from: number,
   found: (header: FrameHeader, position: number) => void,
 ): Promise<void> {
-  for (let at = from; at + frameHeaderBytes <= file.sizeBytes; ) {
+  for (let at = from; at + frameHeaderBytes <= file.sizeBytes;) {
     const header = await file.header(at);
     if (header !== undefined && (await file.isValid(at, header))) {
       found(header, at);

@@ -44,7 +44,7 @@ class RepairAborted extends Error {}
 export async function repairLog(state: LogState, host: RepairHost): Promise<void> {
   const errors: unknown[] = [];
   await locateLoss(state, host);
-  for (let range = nextCorrupt(state, 0); range !== undefined && host.isOnline(); ) {
+  for (let range = nextCorrupt(state, 0); range !== undefined && host.isOnline();) {
     let reached = range.below;
     try {
       reached = await new SegmentRepair(state, host).run(range);

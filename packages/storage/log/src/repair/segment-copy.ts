@@ -136,7 +136,7 @@ export class SegmentCopy {
     };
     return state.swapLock.read(async () => {
       this.#options.check();
-      for (let position = this.#position; position < segment.bytes; ) {
+      for (let position = this.#position; position < segment.bytes;) {
         const valid = await findNextValid(state, segment, position, this.#next);
         const batch = valid && (await batchAt(valid.bytes));
         if (valid === undefined || batch === undefined) return valid;

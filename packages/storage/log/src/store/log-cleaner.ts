@@ -64,7 +64,7 @@ export class LogCleaner {
       freeBytesMin: diskFreeBytesMin / 2,
     };
     const slicer = new TimeSlicer(clock);
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       hasMore = false;
       for (const log of [...logs()]) {
         if (!log.isCleanable) continue;

@@ -55,7 +55,7 @@ export interface StoredBatch {
 /** Takes back-to-back batches apart; the bytes are copied. */
 export function takeApart(bytes: Uint8Array): readonly StoredBatch[] {
   const batches: StoredBatch[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = batchSize(bytes, at);
     batches.push({
       base: baseOffsetOf(bytes, at),

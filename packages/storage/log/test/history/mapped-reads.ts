@@ -10,7 +10,7 @@ const readBytesMax = 1_048_576;
 /** Stops at an injected read error. @throws {Violation} if a mapping differs from an ordinary read. */
 export async function mapAll(log: PartitionLog): Promise<void> {
   try {
-    for (let from = log.logStart; from < log.logEnd; ) {
+    for (let from = log.logStart; from < log.logEnd;) {
       // The first read opens the file and verifies its batches, so that the second can map them.
       const verified = await log.read(from, readBytesMax, log.logEnd, "mapped");
       if (verified.kind !== "batches") return;

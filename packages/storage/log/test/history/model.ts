@@ -259,7 +259,7 @@ const readBytes = 4096;
 
 async function readAll(name: string, log: PartitionLog): Promise<FoundLog> {
   const chunks: Uint8Array[] = [];
-  for (let from = log.logStart; from < log.logEnd; ) {
+  for (let from = log.logStart; from < log.logEnd;) {
     const result = await log.read(from, readBytes, log.logEnd);
     if (result.kind !== "batches")
       throw new Violation(

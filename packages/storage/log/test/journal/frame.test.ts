@@ -2,7 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import { type Offset, partitionKey } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   appendFrameBytes,
@@ -78,17 +78,17 @@ function read(bytes: Uint8Array, at = 0): Frame | undefined {
   return decodeFrame(bytes, at, claim);
 }
 
-test("every kind of frame commit-trips", () => {
-  fc.assert(
+test("every kind of frame commit-trips", async () => {
+  await fc.assert(
     fc.property(frames, fc.nat(200), (frame, before) => {
       expect(read(written(frame, before), before)).toEqual(frame);
     }),
   );
 });
 
-test("a combined checksum equals the checksum of the frame's bytes", () => {
+test("a combined checksum equals the checksum of the frame's bytes", async () => {
   const sizes = fc.array(fc.constantFrom(20, 3_000, joinedBatchBytesMin, 20_000), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.nat(50), (valueBytes, before) => {
       const batches = joined(valueBytes.map((bytes, at) => batchAt(at, { valueBytes: bytes })));
       const frame: Frame = {
@@ -130,8 +130,8 @@ test("a frame with another generation or salt is ignored", () => {
   expect(readFrameHeader(bytes, 0, { ...generation, salt: 1 }, bytes.length)).toBeUndefined();
 });
 
-test("random bytes neither throw nor decode as a frame", () => {
-  fc.assert(
+test("random bytes neither throw nor decode as a frame", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: frameHeaderBytes, maxLength: 400 }), (bytes) => {
       expect(read(bytes)).toBeUndefined();
     }),

@@ -46,7 +46,7 @@ async function readOver(log: SegmentedLog): Promise<Reading> {
   const batches: Uint8Array[] = [];
   const bases: number[] = [];
   const corruption: { from: number; resumeAt: number; file: string; position: number }[] = [];
-  for (let offset: Offset = toOffset(0); offset < log.logEnd; ) {
+  for (let offset: Offset = toOffset(0); offset < log.logEnd;) {
     const result = await log.read(offset, 150, log.logEnd);
     if (result.kind === "out-of-range") throw new Error("out of range");
     if (result.kind === "damaged") {

@@ -138,7 +138,7 @@ export async function readAll(
   bytesMax = 4_096,
 ): Promise<readonly Uint8Array[]> {
   const all: Uint8Array[] = [];
-  for (let offset = from; offset < below; ) {
+  for (let offset = from; offset < below;) {
     const batches = batchesOf(await log.read(toOffset(offset), bytesMax, toOffset(below)));
     if (batches.length === 0) break;
     all.push(...batches);

@@ -333,7 +333,7 @@ test("a bit flip in a cleanly closed directory loses only its batch", async () =
       error: { file: `${logDirectory}/00000000000000000092.log`, position: 225 },
     });
     const readable: number[] = [];
-    for (let offset: Offset = toOffset(0); offset < log.logEnd; ) {
+    for (let offset: Offset = toOffset(0); offset < log.logEnd;) {
       const part = await log.read(offset, 700, log.logEnd);
       if (part.kind === "batches") readable.push(...basesOf(part));
       offset = part.kind === "damaged" ? part.resumeAt : part.kind === "batches" ? part.nextOffset : log.logEnd;

@@ -78,7 +78,7 @@ async function startLog(choice: "native" | "portable", batchCount = 30, config =
       }),
     /** Reads until the end or a corrupt range, and checks every byte. */
     async readToEnd(bytesMax: number): Promise<ReadResult> {
-      for (let from = 0; ; ) {
+      for (let from = 0; ;) {
         const result = await rig.read(from, bytesMax);
         if (result.kind !== "batches" || result.byteLength === 0) return result;
         expect(result.byteLength).toBeLessThanOrEqual(Math.max(bytesMax, batchBytes));

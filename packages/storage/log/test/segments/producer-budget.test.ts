@@ -1,7 +1,7 @@
 // The producer entries of several partitions in one broker's rows.
 
 import { nodeCompression as compression } from "@varve/runtime/node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { emptyProducer } from "../../src/producers/producer.ts";
 import { ProducerBudget, sheddableIdleMs, unsheddableEntries } from "../../src/producers/producer-eviction.ts";
@@ -19,9 +19,9 @@ function tableOf(budget: ProducerBudget, count: number, changes = {}): ProducerT
   return table;
 }
 
-test("rows keep their order in the queue while removals renumber them", () => {
+test("rows keep their order in the queue while removals renumber them", async () => {
   const step = fc.tuple(fc.constantFrom("add", "add", "remove", "requeue"), fc.nat());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: "max" }), (steps) => {
       const rows = new ProducerRows();
       const queue: number[] = [];

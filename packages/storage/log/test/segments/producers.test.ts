@@ -1,7 +1,7 @@
 // Sequence validation, duplicate detection and producer snapshots.
 
 import { toOffset } from "@varve/model";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { producerBatchesMax } from "../../src/producers/producer.ts";
 import {
@@ -121,18 +121,18 @@ test("a base snapshot with one batch per producer has no extension", () => {
   expect(encodeProducerSnapshot([], undefined, compression).length).toBe(10);
 });
 
-test("a modified or random snapshot is rejected", () => {
+test("a modified or random snapshot is rejected", async () => {
   const { table, send } = producing();
   for (let sequence = 0; sequence < 3; sequence++) send(sequence);
   const snapshot = encodeProducerSnapshot(table.all(), restart, compression);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(snapshot.length - 1), fc.integer({ min: 1, max: 255 }), (at, change) => {
       const changed = snapshot.slice();
       changed[at]! ^= change;
       expect(decodeProducerSnapshot(changed, compression, 0)).toBeUndefined();
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (rubbish) => {
       expect(decodeProducerSnapshot(rubbish, compression, 0)).toBeUndefined();
     }),
@@ -141,8 +141,8 @@ test("a modified or random snapshot is rejected", () => {
     expect(decodeProducerSnapshot(snapshot.slice(0, length), compression, 0)).toBeUndefined();
 });
 
-test("a snapshot with a valid checksum but wrong counts is never read past its end", () => {
-  fc.assert(
+test("a snapshot with a valid checksum but wrong counts is never read past its end", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 4, maxLength: 300 }), (rest) => {
       const bytes = new Uint8Array(6 + rest.length);
       bytes[1] = 1;

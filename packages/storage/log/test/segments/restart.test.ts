@@ -2,7 +2,7 @@
 
 import { toOffset } from "@varve/model";
 import type { MachinePorts } from "@varve/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segmented-log/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segmented-log/segmented-log.ts";
@@ -128,7 +128,7 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
       fc.string({ maxLength: 20 }).map((text) => new TextEncoder().encode(`0\n1\n${text}\n`)),
     );
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...names), rubbish, async (name, content) => {
+      fc.property(fc.constantFrom(...names), rubbish, async (name, content) => {
         const path = `${logDirectory}/${name}`;
         const file = await ports.disk.open(path, "write");
         const before = new Uint8Array(file.size);
@@ -214,7 +214,7 @@ test("a missing or short segment takes only its own offsets offline", async () =
       log.appendStamped(batchAt(9));
       const readable = loss === "missing" ? [0, 1, 2, 3, 4, 5, 9] : [0, 1, 2, 3, 4, 5, 6, 9];
       const found: number[] = [];
-      for (let offset = zero; offset < log.logEnd; ) {
+      for (let offset = zero; offset < log.logEnd;) {
         const result = await log.read(offset, 10_000, log.logEnd);
         if (result.kind === "batches") found.push(...basesOf(result));
         if (result.kind === "damaged") expect(result.resumeAt).toBe(9);

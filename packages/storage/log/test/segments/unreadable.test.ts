@@ -38,7 +38,7 @@ interface Reading {
 async function readOver(log: SegmentedLog): Promise<Reading> {
   const bases: number[] = [];
   const corruption: { from: number; resumeAt: number; file: string; position: number }[] = [];
-  for (let offset = log.logStart; offset < log.logEnd; ) {
+  for (let offset = log.logStart; offset < log.logEnd;) {
     const result = await log.read(offset, 8_000, log.logEnd);
     if (result.kind === "out-of-range") throw new Error("out of range");
     if (result.kind === "damaged")

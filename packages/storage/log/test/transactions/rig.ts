@@ -31,7 +31,7 @@ export async function readCommitted(
   bytesMax = 1_048_576,
 ): Promise<Stored[]> {
   const visible: Uint8Array[] = [];
-  for (let next = at(from); next < below; ) {
+  for (let next = at(from); next < below;) {
     const read = await log.readCommitted(next, bytesMax, below);
     if (read.kind !== "batches") throw new Error(`the read at ${next} returned ${read.kind}`);
     const filter = new CommittedFilter(read.aborted);

@@ -16,7 +16,7 @@ export async function watchForHang(
   link: Pick<BrokerLink, "probe" | "isClosed">,
   wait: () => Promise<unknown> = () => delay(intervalMs, undefined, { ref: false }),
 ): Promise<boolean> {
-  for (let silentChecks = 0; silentChecks < silentChecksMax; ) {
+  for (let silentChecks = 0; silentChecks < silentChecksMax;) {
     await wait();
     if (link.isClosed) return false;
     silentChecks = (await link.probe("liveness")).kind === "silent" ? silentChecks + 1 : 0;

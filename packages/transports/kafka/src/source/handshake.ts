@@ -103,7 +103,7 @@ async function logIn(
     login.mechanism === "OAUTHBEARER" ? { ...login, token: await login.token(options.signal) } : login;
   const exchange = saslClient(hashing, credentials, nonce);
   let lifetimeMs = 0;
-  for (let next = await exchange.next(); !next.done; ) {
+  for (let next = await exchange.next(); !next.done;) {
     const response = await connection.call(SaslAuthenticate, { authBytes: next.value }, options);
     // A broker rejects a token with a challenge that holds the cause (RFC 7628, section 3.2.2).
     if (credentials.mechanism === "OAUTHBEARER" && (response.errorCode !== 0 || response.authBytes.length > 0)) {

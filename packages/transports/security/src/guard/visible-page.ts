@@ -14,7 +14,7 @@ export async function visiblePage<Field extends string, Item>(
   after: string,
   read: (after: string) => Promise<Page<Field, Item>>,
 ): Promise<Page<Field, Item>> {
-  for (let from = after; ; ) {
+  for (let from = after; ;) {
     const page = await read(from);
     const visible = page[field].filter(isVisible);
     if (visible.length > 0 || !page.more) return { ...page, [field]: visible };

@@ -58,7 +58,7 @@ export function* zlibPieces(
   const { _handle: handle, _writeState: state, _finishFlushFlag: flush } = stream as unknown as ZlibInternals;
   try {
     let left = bytes.length;
-    for (let free = 0; free === 0; ) {
+    for (let free = 0; free === 0;) {
       const piece = new Uint8Array(pieceBytes);
       handle.writeSync(flush, bytes, bytes.length - left, left, piece, 0, piece.length);
       const cause = stream.errored;

@@ -352,7 +352,7 @@ export class QueueShard {
       if (topicIds === undefined) records.push({ kind: "group", key: { groupId }, value: null });
       return { records, response: true, canSplit: true };
     };
-    for (let isDone = false; !isDone; ) isDone = await this.#replicated.execute(step);
+    for (let isDone = false; !isDone;) isDone = await this.#replicated.execute(step);
     this.#unread.forgetDeleted(this.#replicated.state);
     this.ledger.wakeAll(groupId);
   }

@@ -47,7 +47,7 @@ export class ShardSpiller {
     const before = this.#residentBytes;
     let count = this.#state.ledger.spillIndexes(this.#pages);
     const isDone = () => before - this.#residentBytes >= spilledBytesPerStep;
-    for (let rounds = 0, blocks = 0; rounds < 2 && blocks < spilledEntriesPerStep && !isDone(); ) {
+    for (let rounds = 0, blocks = 0; rounds < 2 && blocks < spilledEntriesPerStep && !isDone();) {
       this.#maps ??= this.#allMaps();
       const { value: map } = this.#maps.next();
       if (map === undefined) [this.#maps, rounds] = [undefined, rounds + 1];

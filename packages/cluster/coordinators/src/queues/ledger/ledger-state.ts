@@ -194,7 +194,7 @@ export class LedgerState {
     const block = partition.blocks.get(index) ?? this.#addBlock(partition, index);
     const { bytes: old, unfinished } = block;
     const added: Entry[] = [];
-    for (let from = 0, to = 0; from < old.length || to < bytes.length; ) {
+    for (let from = 0, to = 0; from < old.length || to < bytes.length;) {
       const slot = Math.min(old[from] ?? ledgerBlockOffsets, bytes[to] ?? ledgerBlockOffsets);
       const [wasThere, isThere] = [old[from] === slot, bytes[to] === slot];
       if (!(wasThere && isThere && isSameEntry(old, from, bytes, to))) {

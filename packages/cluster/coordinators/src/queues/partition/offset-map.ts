@@ -55,7 +55,7 @@ export class OffsetMap<Value extends object> {
    */
   fill(start: number, end: number, value: Value): number {
     const sizeBefore = this.#size;
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       // `set` creates the offset's page if it is missing.
       if (this.get(offset) === undefined) this.set(offset, value);
       const page = this.#pageOf(offset)!;

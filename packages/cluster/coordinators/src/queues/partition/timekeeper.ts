@@ -87,7 +87,7 @@ export class Timekeeper {
   #correct(correction: Correction): void {
     const { index, packed } = this.#store;
     const { byMs } = correction;
-    for (let cost = 0; cost < stepJobs; ) {
+    for (let cost = 0; cost < stepJobs;) {
       const block = Math.min(index.table.nextBlock(correction.nextBlock), packed.nextBlock(correction.nextBlock));
       if (block === Infinity) return void this.#corrections.shift();
       const changed = index.hastenRetries(block, byMs) + packed.hastenRetries(block, byMs);

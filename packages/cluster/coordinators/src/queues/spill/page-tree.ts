@@ -148,7 +148,7 @@ function hasKeyAt(numbers: Float64Array, words: number, at: number, major: numbe
 
 /** The index in `numbers` of the first entry, from the one numbered `low` on, that is not below the key. */
 function lowerBound(numbers: Float64Array, words: number, major: number, minor: number, low = 0): number {
-  for (let high = numbers[0]!; low < high; ) {
+  for (let high = numbers[0]!; low < high;) {
     const middle = (low + high) >> 1;
     const at = 1 + middle * words;
     if (numbers[at]! < major || (numbers[at] === major && numbers[at + 1]! < minor)) low = middle + 1;

@@ -58,7 +58,7 @@ export function readSections(bytes: Uint8Array): Sections {
   };
   const decoder = new Decoder(bytes);
   let firstBodyStart: number | undefined;
-  for (let previous = 0; decoder.position < bytes.length; ) {
+  for (let previous = 0; decoder.position < bytes.length;) {
     const start = decoder.position;
     const code = decoder.descriptor();
     if (code < codes.header || code > codes.footer) throw decodeError("a message has an unknown section");

@@ -140,7 +140,7 @@ export class TopicClaims {
   /** Finds the topics that an operator has deleted, and lets the stored records of their use by queues expire. */
   async #prune(signal: AbortSignal): Promise<void> {
     const { cluster, catalog, topicOf } = this.#options;
-    for (let after: string | undefined, more = true; more; ) {
+    for (let after: string | undefined, more = true; more;) {
       const page = await cluster.catalog.list(topicClaimsTable, { after }, signal);
       await cluster.catchUp(signal);
       const live = new Set<string | undefined>([...catalog().topicIds.keys()].map((name) => topicOf(name)?.topicId));

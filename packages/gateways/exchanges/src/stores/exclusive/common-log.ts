@@ -206,7 +206,7 @@ export class CommonLog {
     const partition = feed.partitions[0]!;
     const { clock } = this.#gateway.ports;
     let slicer = new TimeSlicer(clock);
-    for (let work = 0; !signal.aborted && !feed.isClosed; ) {
+    for (let work = 0; !signal.aborted && !feed.isClosed;) {
       const found = this.at(this.#next);
       if (found === undefined) {
         this.#resolveWaiters();

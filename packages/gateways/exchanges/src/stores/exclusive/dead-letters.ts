@@ -55,7 +55,7 @@ export class DeadLetters {
     while (this.size > 0) {
       const letters = this.#waiting;
       this.#waiting = [];
-      for (let at = 0; at < letters.length; ) {
+      for (let at = 0; at < letters.length;) {
         const writes: Promise<void>[] = [];
         for (let bytes = 0; at < letters.length && writes.length < batchLengthMax && bytes < batchBytesMax; at += 1) {
           const { position } = letters[at]!;

@@ -47,10 +47,7 @@ export async function dropHead(
     rules.deadLetterExchange === undefined ? { kind: "accept" } : { kind: "reject", cause: overflowCause };
   let size = await measure();
   // Later messages are left to the next call, or a fast publisher would keep this one from ending.
-  for (
-    let left = size.count, idleAttempts = 0;
-    left > 0 && idleAttempts < idleAttemptsMax && !isWithin(rules, size);
-  ) {
+  for (let left = size.count, idleAttempts = 0; left > 0 && idleAttempts < idleAttemptsMax && !isWithin(rules, size);) {
     if (idleAttempts > 0) await sleep(clock, entropy.u32() % backoffMsMax, signal);
     const limit = Math.min(excessOf(rules, size), exactLengthMax);
     const taken = await jobs.take(groupId, topic, { limit, waitMs: 0, from: "earliest", ifOwner, signal });

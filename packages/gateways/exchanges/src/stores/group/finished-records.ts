@@ -69,7 +69,7 @@ export class FinishedRecords {
   /** Checks the disk periodically, and deletes finished records while space is low. Resolves at shutdown. */
   async run(): Promise<void> {
     const { clock } = this.#model.context.gateway.ports;
-    for (let waitMs = checkMs; !this.#signal.aborted; ) {
+    for (let waitMs = checkMs; !this.#signal.aborted;) {
       try {
         await sleep(clock, waitMs, this.#signal);
         const candidates = await this.#candidatesIfShort();

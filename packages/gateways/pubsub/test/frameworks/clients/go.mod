@@ -1,5 +1,5 @@
 module client
 
-go 1.26.8
+go 1.27
 
 require cloud.google.com/go/pubsub/v2 v2.10.0

@@ -30,7 +30,7 @@ function noteAppended(state: LogState, batches: Uint8Array): void {
   const { active, tail } = state;
   const indexIntervalBytes = state.config["index.interval.bytes"];
   if (active.bytes === 0) active.openedMs = state.context.ports.clock.wallMs();
-  for (let at = 0; at < batches.length; ) {
+  for (let at = 0; at < batches.length;) {
     const sizeBytes = batchSize(batches, at);
     const baseOffset = baseOffsetOf(batches, at);
     if (sizeBytes < batchHeaderBytes || baseOffset !== active.end)

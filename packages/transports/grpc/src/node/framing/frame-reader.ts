@@ -70,7 +70,7 @@ export class FrameReader {
    * @throws {ProtocolError} after which the reader is unusable.
    */
   read(chunk: Uint8Array): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#headerFilled < frameHeaderBytes) {
         while (this.#headerFilled < frameHeaderBytes && at < chunk.length)
           this.#header[this.#headerFilled++] = chunk[at++]!;

@@ -172,7 +172,7 @@ export class FramedStream implements ServerStream {
     writer.header(frameTypes.data, 0, this.id, length);
     this.sendCreditBytes -= length;
     this.#framedBytes += length;
-    for (let left = length; left > 0; ) {
+    for (let left = length; left > 0;) {
       const chunk = chunks[this.#chunk]!;
       const count = Math.min(left, chunk.length - this.#offset);
       writer.bytes(count === chunk.length ? chunk : chunk.subarray(this.#offset, this.#offset + count));

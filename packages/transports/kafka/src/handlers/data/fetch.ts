@@ -170,7 +170,7 @@ async function readPastEmptyBatches(
   /** For each partition of the fetch, by its index, the last batch without records that was skipped. */
   const passed = new Map<number, Pick<Batches, "chunks" | "aborted">>();
   let { entries } = first;
-  for (let results = firstResults; ; ) {
+  for (let results = firstResults; ;) {
     const chunks = chunksOf(results);
     const next = [...entries];
     const slicer = new TimeSlicer(clock);

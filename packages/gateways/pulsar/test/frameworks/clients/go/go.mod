@@ -1,6 +1,6 @@
 module scenarios
 
-go 1.26.8
+go 1.27
 
 require github.com/apache/pulsar-client-go v0.21.0
 
