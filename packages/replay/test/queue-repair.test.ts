@@ -54,8 +54,36 @@ test.for([0, 1])("a job that has overtaken a delayed one of its key is not repai
     for (const n of [2, 3]) await stage.varve.send("orders", order("b", n), { delayMs: 1_000 });
     await drained(stage);
     const spec = { ...repair, from: { offset }, where: undefined };
-    await expect(stage.replay(spec)).rejects.toThrow('jobs of the keys "a" ran before');
+    await expect(stage.replay(spec)).rejects.toThrow('jobs of the keys "a" may have run out of');
     expect(await stage.replay({ ...spec, where: '!(key in ["a"])' })).toMatchObject({ written: 2 });
+  }),
+);
+
+test.for([
+  { fate: "waits", isFirst: true, isRejected: true },
+  { fate: "waits", isFirst: false, isRejected: false },
+  { fate: "retry", isFirst: true, isRejected: true },
+  { fate: "retry", isFirst: false, isRejected: true },
+  { fate: "cancel", isFirst: true, isRejected: false },
+  { fate: "cancel", isFirst: false, isRejected: false },
+])("a repair of a key with a job that is not due: %j", ({ fate, isFirst, isRejected }) =>
+  onStage(async (stage) => {
+    const queue = stage.varve.queue("mails", { jobs: { send: {} }, orderBy: "key" });
+    const seen: unknown[] = [];
+    const worker = queue.work({ send: (job) => void seen.push(job.data) });
+    if (!isFirst) await queue.add("send", "prompt", { key: "a" });
+    const delayed = await queue.add("send", "delayed", { key: "a", delayMs: 3_600_000 });
+    if (isFirst) await queue.add("send", "prompt", { key: "a" });
+    await sleep(stage, 5_000);
+    if (fate !== "waits") await delayed[fate]();
+    await sleep(stage, 5_000);
+    const before = seen.splice(0);
+    const repairing = stage.replay({ topic: "mails", to: { group: "mails" } });
+    await (isRejected ? expect(repairing).rejects.toThrow("because of a delay") : repairing);
+    expect(before).toHaveLength(fate === "retry" ? 2 : 1);
+    expect(seen).toEqual(isRejected ? [] : ["prompt"]);
+    worker.close();
+    await worker;
   }),
 );
 

@@ -89,8 +89,8 @@ export class QueueRepair {
   async count(scan: RepairScan, range: TopicRange): Promise<RepairCounts> {
     const { varve, signal } = this.#context;
     await this.#advance(scan, range);
-    if (scan.keys.size > 0) await rejectOvertaking(this.#context, range, scan, await this.#ends());
     const finished = new Map<number, OffsetSet>();
+    const cancelled = new Set<string>();
     for (const place of await this.#partitions()) {
       const { all } = scan.foundIn(place.partition);
       const unfinished = new OffsetSet();
@@ -101,7 +101,18 @@ export class QueueRepair {
         from = page?.nextOffset;
       }
       finished.set(place.partition, all.without(unfinished));
+      const latest = {
+        groupId: this.#name,
+        fromOffset: 0 as Offset,
+        limit: changedJobsMax,
+        states: [],
+        finished: true,
+      };
+      for (const { offset, ending } of (await varve.raw.jobs.summaries(place, latest, signal))?.finished ?? [])
+        if (ending === "cancelled") cancelled.add(`${place.partition} ${offset}`);
     }
+    if (scan.keys.size > 0)
+      await rejectOvertaking(this.#context, range, scan, await this.#ends(), { finished, cancelled });
     return scan.counts(finished);
   }
 
