@@ -9,7 +9,7 @@ import { freePort } from "./free-port.ts";
 import type { Peer } from "./peer-servers.ts";
 import { Subprocess } from "./subprocess.ts";
 
-export const artemisVersion = "2.58.0";
+export const artemisVersion = "2.40.0";
 const cache = join(import.meta.dirname, "../../node_modules/.cache/artemis");
 const home = join(cache, `apache-artemis-${artemisVersion}`);
 const startMsMax = 90_000;

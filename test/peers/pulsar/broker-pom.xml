@@ -10,7 +10,7 @@
       <dependency>
         <groupId>org.apache.pulsar</groupId>
         <artifactId>pulsar</artifactId>
-        <version>5.0.2</version>
+        <version>4.2.4</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -20,7 +20,7 @@
     <dependency>
       <groupId>org.apache.pulsar</groupId>
       <artifactId>pulsar-broker</artifactId>
-      <version>5.0.2</version>
+      <version>4.2.4</version>
     </dependency>
   </dependencies>
 </project>

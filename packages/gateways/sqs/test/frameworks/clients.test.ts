@@ -31,7 +31,7 @@ const differences: Readonly<Record<string, object>> = {
   },
   "bad messages get their errors": {
     ...each("ok", "badId", "control", "noEntries", "reserved"),
-    ...each("InvalidAttributeValue", "empty", "larger", "largest", "limit", "longBatch", "number", "wait"),
+    ...each("InvalidAttributeValue", "empty", "larger", "limit", "longBatch", "number", "wait"),
     character: "InvalidAction",
   },
 };
