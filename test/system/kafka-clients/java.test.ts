@@ -18,7 +18,7 @@ import { testTransactions } from "./scenarios/transactions.ts";
 const mainClasses: Record<string, string> = {
   "broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
   cluster: "org.apache.kafka.tools.ClusterTool",
-  configs: "kafka.admin.ConfigCommand",
+  configs: "org.apache.kafka.tools.ConfigCommand",
   "console-consumer": "org.apache.kafka.tools.consumer.ConsoleConsumer",
   "console-producer": "org.apache.kafka.tools.ConsoleProducer",
   "consumer-groups": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",

@@ -215,7 +215,7 @@ describe.skipIf(whyNoKafka() !== undefined)("Java", () => {
   function tool(commandLine: string): Promise<string> {
     const [command, ...args] = commandLine.split(" ");
     const file = pki.write("admin.properties", formatProperties(javaConfig(pki, { ...scram, ...admin })));
-    const name = command === "acls" ? "org.apache.kafka.tools.AclCommand" : "kafka.admin.ConfigCommand";
+    const name = command === "acls" ? "org.apache.kafka.tools.AclCommand" : "org.apache.kafka.tools.ConfigCommand";
     return driver.call("tool", {
       name,
       argv: ["--bootstrap-server", address, "--command-config", file, ...args],

@@ -3,6 +3,7 @@
 
 import { runAtOnce } from "@varve/model";
 import type { TcpEvents, TcpSocket } from "@varve/runtime";
+import { unsupportedVersionResponse } from "./handlers/cluster/api-versions.ts";
 import { errorNumber } from "./handlers/values.ts";
 import { ApiVersions, SaslHandshake } from "./schemas/index.ts";
 import { FrameBuffer } from "./wire/frame-buffer.ts";
@@ -10,7 +11,7 @@ import { encodeResponse, readRequest, readRequestHeader } from "./wire/frames.ts
 import { ProtocolError } from "./wire/protocol-error.ts";
 import { Reader } from "./wire/reader.ts";
 
-/** The most input that is read from a plaintext client of a TLS listener. Its two requests are far smaller. */
+/** The most input that is read from a plaintext client of a TLS listener. Its requests are far smaller. */
 const inputBytesMax = 2_048;
 const apiKeys = [ApiVersions, SaslHandshake].map(({ key, versions }) => ({
   apiKey: key,
@@ -51,6 +52,8 @@ function respond(frame: Uint8Array): readonly Uint8Array[] | undefined {
   try {
     const reader = new Reader(frame);
     const { apiKey, version, correlationId } = readRequestHeader(reader);
+    if (apiKey === ApiVersions.key && version > ApiVersions.versions.max)
+      return runAtOnce(encodeResponse(ApiVersions, 0, correlationId, unsupportedVersionResponse));
     const api = [ApiVersions, SaslHandshake].find(
       ({ key, versions }) => key === apiKey && version >= versions.min && version <= versions.max,
     );
