@@ -63,7 +63,7 @@ export const badBatches: readonly BadBatch[] = [
   ...[0, 1].map((magic) => withMagic(magic, "UNSUPPORTED_FOR_MESSAGE_FORMAT")),
   ...[3, 127, -1].map((magic) => withMagic(magic, "CORRUPT_MESSAGE")),
   ...[5, 6, 7].map((codec) => withAttributes(codec, "UNSUPPORTED_COMPRESSION_TYPE")),
-  ...[0x80, 0x4000, -0x8000].map((bits) => withAttributes(bits, "INVALID_RECORD")),
+  ...[0x80, 0x2000, -0x8000].map((bits) => withAttributes(bits, "INVALID_RECORD")),
   { ...withAttributes(0x08, "INVALID_TIMESTAMP"), what: "the LogAppendTime bit" },
   { ...withAttributes(0x10, "INVALID_RECORD"), what: "the transactional bit without a producer" },
   { ...withAttributes(0x20, "INVALID_RECORD"), what: "the control bit" },

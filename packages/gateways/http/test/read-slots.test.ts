@@ -70,7 +70,8 @@ test.each([
   const hang = (signal: AbortSignal) =>
     new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
   const reading = new ReadSlots().run(caller, hang);
-  vi.advanceTimersByTime(gatewayRequestMs);
+  // The clock rounds a long timer up to a whole millisecond.
+  vi.advanceTimersByTime(gatewayRequestMs + 1);
   await expect(reading).rejects.toMatchObject({
     status: 504,
     message: expect.stringContaining(cause),

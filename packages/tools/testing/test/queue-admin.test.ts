@@ -30,7 +30,8 @@ function deadLetter(value: string, origin: { group?: string; topic?: string; par
 
 async function recordsOf(varve: Varve, topic: string) {
   const records = [];
-  for await (const record of varve.consume(topic, { from: "earliest", until: "end" })) records.push(record);
+  for await (const record of varve.consume(topic, { from: "earliest", until: "end", includeRedriven: true }))
+    records.push(record);
   return records;
 }
 
