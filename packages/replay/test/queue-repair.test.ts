@@ -63,7 +63,7 @@ test.for([
   { fate: "waits", isFirst: true, isRejected: true },
   { fate: "waits", isFirst: false, isRejected: false },
   { fate: "retry", isFirst: true, isRejected: true },
-  { fate: "retry", isFirst: false, isRejected: true },
+  { fate: "retry", isFirst: false, isRejected: false },
   { fate: "cancel", isFirst: true, isRejected: false },
   { fate: "cancel", isFirst: false, isRejected: false },
 ])("a repair of a key with a job that is not due: %j", ({ fate, isFirst, isRejected }) =>
@@ -81,7 +81,7 @@ test.for([
     const repairing = stage.replay({ topic: "mails", to: { group: "mails" } });
     await (isRejected ? expect(repairing).rejects.toThrow("because of a delay") : repairing);
     expect(before).toHaveLength(fate === "retry" ? 2 : 1);
-    expect(seen).toEqual(isRejected ? [] : ["prompt"]);
+    expect(seen).toEqual(isRejected ? [] : before);
     worker.close();
     await worker;
   }),
@@ -105,7 +105,6 @@ test("an ordered queue gets the selected jobs and their keys' later ones, and no
     billing.take();
     const plan = await planReplay(stage.varve, { ...defaultSpec, ...repair }, { ports: stage.ports });
     expect(plan.repeats).toEqual({ selected: 2, later: 1 });
-    expect(plan.notes.join()).toContain("cancelled");
     expect(await stage.replay(repair)).toMatchObject({ written: 3, warnings: [] });
     expect(billing.take()).toEqual([1, 3, 4]);
     expect((await stage.replay(repair)).plan.status).toBe("finished");
@@ -227,13 +226,85 @@ test("a queue object repeats jobs with ids and deduplication, but no cancelled j
     const worker = queue.work({ send: (job) => void seen.push(job.data) });
     await drained(stage, "mails");
     const result = await stage.replay({ topic: "mails", to: { group: "mails" } });
-    expect(result).toMatchObject({ written: 2, filtered: 1 });
+    expect(result).toMatchObject({ written: 2, filtered: 0 });
     expect(seen.sort()).toEqual([1, 1, 2, 2]);
     worker.close();
     await worker;
   }));
 
+test("a job that never ran does not run in a repair, also after many other jobs and a broker's crash", () =>
+  onStage(
+    async (stage) => {
+      const queue = stage.varve.queue("mails", { jobs: { send: {} } });
+      await queue.add("send", "purged");
+      await queue.purge();
+      await queue.add("send", "purged by state", { delayMs: 1_000 });
+      await queue.purge({ states: ["delayed"] });
+      await (await queue.add("send", "cancelled")).cancel();
+      await queue.add("send", "expired", { expiresInMs: 100 });
+      await queue.add("send", "original", { id: "one" });
+      await queue.add("send", "repeated id", { id: "one" });
+      await queue.add("send", "replaced", { deduplication: { id: "same", mode: "replace" } });
+      await queue.add("send", "replacement", { deduplication: { id: "same", mode: "replace" } });
+      await queue.add("send", "duplicate", { deduplication: { id: "same" } });
+      await queue.addBulk(Array.from({ length: 1_100 }, () => ({ name: "send", data: "other" })));
+      await sleep(stage, 2_000);
+      const seen: unknown[] = [];
+      const worker = queue.work({ send: (job) => void seen.push(job.data) });
+      await drained(stage, "mails");
+      const before = seen.splice(0).sort();
+      expect(new Set(before)).toEqual(new Set(["original", "replacement", "other"]));
+      stage.cluster.kill((await stage.varve.admin.describeTopic("mails")).partitions[0]!.leader!);
+      await sleep(stage, 30_000);
+      const result = await stage.replay({ topic: "mails", to: { group: "mails" } });
+      expect(result.plan.repeats).toEqual({ selected: 1_102, later: 0 });
+      expect(seen.sort()).toEqual(before);
+      worker.close();
+      await worker;
+    },
+    { brokers: 3 },
+  ));
+
+test("a purged job of `work` brings back neither itself nor its key's later jobs", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", [order("a", 0, true)], one);
+    await finish(stage, ordered);
+    await stage.varve.send("orders", order("b", 1, true));
+    await stage.varve.admin.queues.purge("billing");
+    await stage.varve.send("orders", order("b", 2));
+    await using billing = start(stage, ordered);
+    await drained(stage);
+    billing.take();
+    expect((await stage.replay(repair)).plan.repeats).toEqual({ selected: 1, later: 0 });
+    expect(billing.take()).toEqual([0]);
+  }));
+
 describe("a queue's repair is rejected", () => {
+  test("for records from before the queue's start, and names the offset", () =>
+    onStage(async (stage) => {
+      await stage.create("orders", mixed, one);
+      await using billing = start(stage, { from: "latest" });
+      await sleep(stage, 2_000);
+      await stage.varve.send("orders", order("a", 6, true));
+      await drained(stage);
+      await expect(stage.replay(repair)).rejects.toThrow("cannot tell which jobs before offset 6 of partition 0");
+      await stage.replay({ ...repair, from: { offset: 6 } });
+      expect(billing.take()).toEqual([6, 6]);
+    }));
+
+  test("for records that an earlier filter may have excluded", () =>
+    onStage(async (stage) => {
+      await stage.create("orders", mixed, one);
+      await stage.varve.admin.queues.create("billing", {
+        topics: ["orders"],
+        filter: { header: "kind", equals: "none" },
+      });
+      await finish(stage);
+      await stage.varve.admin.queues.configure("billing", { unset: ["share.filter"] });
+      await sleep(stage, 5_000);
+      await expect(stage.replay(repair)).rejects.toThrow("cannot tell which jobs before offset 6");
+    }));
+
   test.each([
     ["with new keys", { to: { group: "billing", newKeys: true } }, "keep their idempotency keys"],
     ["with handledBy", { handledBy: "billing" }, "a queue has no history"],

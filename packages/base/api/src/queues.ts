@@ -112,6 +112,8 @@ export interface JobQuery extends QueuePartitionRef {
    * Whether to list the latest finished jobs instead of unfinished jobs, up to `limit`.
    */
   readonly finished?: boolean | undefined;
+  /** Whether to list the offsets whose jobs have ended without running instead. */
+  readonly skipped?: boolean | undefined;
 }
 
 export interface JobPage {
@@ -121,6 +123,8 @@ export interface JobPage {
   readonly nextOffset: Offset | undefined;
   /** The latest finished jobs, newest first, if the query asked for them. */
   readonly finished?: readonly FinishedJob[] | undefined;
+  /** The offsets that `JobQuery.skipped` asks for. The queue cannot tell whether a job below `knownFrom` has run. */
+  readonly skipped?: { readonly knownFrom: Offset; readonly offsets: readonly Offset[] } | undefined;
 }
 
 export interface JobChangeRequest extends QueuePartitionRef {

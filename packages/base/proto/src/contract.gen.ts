@@ -11399,9 +11399,14 @@ export interface ListJobsRequestInput {
    * Lists the latest finished jobs instead, from feature level 6. Only `limit` applies.
    */
   finished?: boolean | undefined;
+  /**
+   * Lists the offsets whose jobs have ended without running instead, from feature level 9.
+   */
+  skipped?: boolean | undefined;
   _readsAhead?: "readsAhead" | undefined;
   _skipsHeld?: "skipsHeld" | undefined;
   _finished?: "finished" | undefined;
+  _skipped?: "skipped" | undefined;
 }
 
 export interface ListJobsRequest {
@@ -11430,9 +11435,14 @@ export interface ListJobsRequest {
    * Lists the latest finished jobs instead, from feature level 6. Only `limit` applies.
    */
   finished?: boolean | undefined;
+  /**
+   * Lists the offsets whose jobs have ended without running instead, from feature level 9.
+   */
+  skipped?: boolean | undefined;
   _readsAhead?: "readsAhead" | undefined;
   _skipsHeld?: "skipsHeld" | undefined;
   _finished?: "finished" | undefined;
+  _skipped?: "skipped" | undefined;
 }
 
 export interface ListJobsResponseInput {
@@ -11448,7 +11458,9 @@ export interface ListJobsResponseInput {
    * Newest first.
    */
   finished?: readonly FinishedJobInput[] | undefined;
+  skipped?: SkippedJobsInput | null | undefined;
   _nextOffset?: "nextOffset" | undefined;
+  _skipped?: "skipped" | undefined;
 }
 
 export interface ListJobsResponse {
@@ -11464,7 +11476,9 @@ export interface ListJobsResponse {
    * Newest first.
    */
   finished: readonly FinishedJob[];
+  skipped?: SkippedJobs | null | undefined;
   _nextOffset?: "nextOffset" | undefined;
+  _skipped?: "skipped" | undefined;
 }
 
 export interface ListQueuesRequestInput {
@@ -11983,6 +11997,22 @@ export interface ResetQueueResponseInput {
 
 export interface ResetQueueResponse {
   startOffset: number;
+}
+
+export interface SkippedJobsInput {
+  /**
+   * The queue cannot tell whether a job below this offset has run.
+   */
+  knownFrom?: number | undefined;
+  offsets?: readonly number[] | undefined;
+}
+
+export interface SkippedJobs {
+  /**
+   * The queue cannot tell whether a job below this offset has run.
+   */
+  knownFrom: number;
+  offsets: readonly number[];
 }
 
 export interface StartQueueRequestInput {

@@ -53241,6 +53241,7 @@ ListJobsRequest.prototype.states = $util.emptyArray;
 ListJobsRequest.prototype.readsAhead = null;
 ListJobsRequest.prototype.skipsHeld = null;
 ListJobsRequest.prototype.finished = null;
+ListJobsRequest.prototype.skipped = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListJobsRequest.prototype, "_readsAhead", {
@@ -53255,6 +53256,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListJobsRequest.prototype, "_finished", {
 get: $util.oneOfGetter($oneOfFields = ["finished"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListJobsRequest.prototype, "_skipped", {
+get: $util.oneOfGetter($oneOfFields = ["skipped"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ListJobsRequest.encode = function encode(m, w, q) {
@@ -53284,6 +53290,8 @@ if (m.skipsHeld != null && Object.hasOwnProperty.call(m, "skipsHeld"))
 w.uint32(64).bool(m.skipsHeld);
 if (m.finished != null && Object.hasOwnProperty.call(m, "finished"))
 w.uint32(72).bool(m.finished);
+if (m.skipped != null && Object.hasOwnProperty.call(m, "skipped"))
+w.uint32(80).bool(m.skipped);
 return w;
 };
 ListJobsRequest.decode = function decode(r, l, e, n) {
@@ -53345,6 +53353,10 @@ break;
 }
 case 9: {
 m.finished = r.bool();
+break;
+}
+case 10: {
+m.skipped = r.bool();
 break;
 }
 default:
@@ -53428,6 +53440,11 @@ d.finished = m.finished;
 if (o.oneofs)
 d._finished = "finished";
 }
+if (m.skipped != null && Object.hasOwnProperty.call(m, "skipped")) {
+d.skipped = m.skipped;
+if (o.oneofs)
+d._skipped = "skipped";
+}
 return d;
 };
 return ListJobsRequest;
@@ -53444,10 +53461,16 @@ this[ks[i]] = p[ks[i]];
 ListJobsResponse.prototype.jobs = $util.emptyArray;
 ListJobsResponse.prototype.nextOffset = null;
 ListJobsResponse.prototype.finished = $util.emptyArray;
+ListJobsResponse.prototype.skipped = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListJobsResponse.prototype, "_nextOffset", {
 get: $util.oneOfGetter($oneOfFields = ["nextOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListJobsResponse.prototype, "_skipped", {
+get: $util.oneOfGetter($oneOfFields = ["skipped"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ListJobsResponse.encode = function encode(m, w, q) {
@@ -53467,6 +53490,8 @@ if (m.finished != null && m.finished.length) {
 for (var i = 0; i < m.finished.length; ++i)
 $root.varve.v1.FinishedJob.encode(m.finished[i], w.uint32(26).fork(), q + 1).ldelim();
 }
+if (m.skipped != null && Object.hasOwnProperty.call(m, "skipped"))
+$root.varve.v1.SkippedJobs.encode(m.skipped, w.uint32(34).fork(), q + 1).ldelim();
 return w;
 };
 ListJobsResponse.decode = function decode(r, l, e, n) {
@@ -53506,6 +53531,10 @@ case 3: {
 if (!(m.finished && m.finished.length))
 m.finished = [];
 m.finished.push($root.varve.v1.FinishedJob.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+m.skipped = $root.varve.v1.SkippedJobs.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
 default:
@@ -53554,9 +53583,138 @@ for (var j = 0; j < m.finished.length; ++j) {
 d.finished[j] = $root.varve.v1.FinishedJob.toObject(m.finished[j], o, q + 1);
 }
 }
+if (m.skipped != null && Object.hasOwnProperty.call(m, "skipped")) {
+d.skipped = $root.varve.v1.SkippedJobs.toObject(m.skipped, o, q + 1);
+if (o.oneofs)
+d._skipped = "skipped";
+}
 return d;
 };
 return ListJobsResponse;
+})();
+v1.SkippedJobs = (function() {
+function SkippedJobs(p) {
+this.offsets = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SkippedJobs.prototype.knownFrom = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+SkippedJobs.prototype.offsets = $util.emptyArray;
+SkippedJobs.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.knownFrom != null && Object.hasOwnProperty.call(m, "knownFrom"))
+w.uint32(8).int64(m.knownFrom);
+if (m.offsets != null && m.offsets.length) {
+w.uint32(18).fork();
+for (var i = 0; i < m.offsets.length; ++i)
+w.int64(m.offsets[i]);
+w.ldelim();
+}
+return w;
+};
+SkippedJobs.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c, m;
+if (l === undefined)
+c = r.len;
+else {
+c = r.pos + l;
+if (c > r.len)
+throw RangeError("index out of range");
+l = r.len;
+r.len = c;
+}
+m = new $root.varve.v1.SkippedJobs();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.knownFrom = r.int64();
+break;
+}
+case 2: {
+if (!(m.offsets && m.offsets.length))
+m.offsets = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+if (c2 > r.len)
+throw RangeError("index out of range");
+r.len = c2;
+while (r.pos < c2)
+m.offsets.push(r.int64());
+if (r.pos !== c2)
+throw RangeError("index out of range");
+r.len = c;
+} else
+m.offsets.push(r.int64());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+if (l !== undefined) {
+if (r.pos !== c)
+throw RangeError("index out of range");
+r.len = l;
+}
+return m;
+};
+SkippedJobs.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.offsets = [];
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.knownFrom = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.knownFrom = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.knownFrom != null && Object.hasOwnProperty.call(m, "knownFrom")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.knownFrom = typeof m.knownFrom === "number" ? BigInt(m.knownFrom) : $util.Long.fromBits(m.knownFrom.low >>> 0, m.knownFrom.high >>> 0, false).toBigInt();
+else if (typeof m.knownFrom === "number")
+d.knownFrom = o.longs === String ? String(m.knownFrom) : m.knownFrom;
+else
+d.knownFrom = o.longs === String ? $util.Long.prototype.toString.call(m.knownFrom) : o.longs === Number ? new $util.LongBits(m.knownFrom.low >>> 0, m.knownFrom.high >>> 0).toNumber() : m.knownFrom;
+}
+if (m.offsets && m.offsets.length) {
+d.offsets = [];
+for (var j = 0; j < m.offsets.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offsets[j] = typeof m.offsets[j] === "number" ? BigInt(m.offsets[j]) : $util.Long.fromBits(m.offsets[j].low >>> 0, m.offsets[j].high >>> 0, false).toBigInt();
+else if (typeof m.offsets[j] === "number")
+d.offsets[j] = o.longs === String ? String(m.offsets[j]) : m.offsets[j];
+else
+d.offsets[j] = o.longs === String ? $util.Long.prototype.toString.call(m.offsets[j]) : o.longs === Number ? new $util.LongBits(m.offsets[j].low >>> 0, m.offsets[j].high >>> 0).toNumber() : m.offsets[j];
+}
+}
+return d;
+};
+return SkippedJobs;
 })();
 v1.FinishedJob = (function() {
 function FinishedJob(p) {

@@ -1,6 +1,5 @@
 // A repair runs a key's jobs in the order of the log, but a delayed job has joined its key's order only when it was due.
 
-import type { OffsetSet } from "@varve/client/tooling";
 import { listFirst, queueHeaders } from "@varve/model";
 import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
@@ -8,18 +7,13 @@ import { type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
 import { hashOfKey, type RepairScan } from "./scan.ts";
 
-/**
- * Rejects a repair with a job that may overtake a delayed one of its key, which may lie anywhere before it. A job that
- * has finished before it is due cannot be reopened, so the repair would overtake that one too.
- */
+/** Rejects a repair with a job that may overtake a delayed one of its key, which may lie anywhere before it. */
 export async function rejectOvertaking(
   context: Context,
   range: TopicRange,
   scan: RepairScan,
   ends: readonly number[],
-  jobs: { readonly finished: ReadonlyMap<number, OffsetSet>; readonly cancelled: ReadonlySet<string> },
 ): Promise<void> {
-  const nowMs = context.varve.raw.ports.clock.wallMs();
   const partitions = ends.map((until, partition) => ({ partition, from: 0, until }));
   const log = await withoutExpired(context, { ...range, partitions }, true);
   const dueMsByKey = new Map<number, number>();
@@ -27,12 +21,11 @@ export async function rejectOvertaking(
   for await (const { partition, records } of readRange(context, log, { reusesBuffers: true })) {
     for (const record of records) {
       const hash = record.key === null ? -1 : hashOfKey(record.key);
-      if (!scan.keys.has(hash) || jobs.cancelled.has(`${partition} ${record.offset}`)) continue;
+      if (!scan.keys.has(hash) || scan.skipped.get(partition)?.has(record.offset)) continue;
       const dueMs = Number(record.header(queueHeaders.deliverAt)) || 0;
       const earlierMs = dueMsByKey.get(hash) ?? 0;
       const overtakes = Math.max(dueMs, record.timestamp) < earlierMs && scan.foundIn(partition).all.has(record.offset);
-      if (overtakes || (dueMs > nowMs && jobs.finished.get(partition)?.has(record.offset)))
-        keys.add(JSON.stringify(record.keyText()));
+      if (overtakes) keys.add(JSON.stringify(record.keyText()));
       dueMsByKey.set(hash, Math.max(dueMs, earlierMs));
     }
   }

@@ -15,6 +15,7 @@ import {
 } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Context } from "../context.ts";
+import { ReplayError } from "../error.ts";
 import type { TopicRange } from "../range.ts";
 import { rejectOvertaking } from "./delayed-jobs.ts";
 import type { RepairCounts, RepairScan } from "./scan.ts";
@@ -34,6 +35,7 @@ export class QueueRepair {
   readonly #context: Context;
   readonly #name: string;
   readonly #topic: string;
+  readonly #knownFrom = new Map<number, number>();
   readonly isOrdered: boolean;
 
   private constructor(context: Context, name: string, topic: string, isOrdered: boolean) {
@@ -87,32 +89,20 @@ export class QueueRepair {
 
   /** Finds the repair's records, and counts those that are finished. */
   async count(scan: RepairScan, range: TopicRange): Promise<RepairCounts> {
-    const { varve, signal } = this.#context;
     await this.#advance(scan, range);
     const finished = new Map<number, OffsetSet>();
-    const cancelled = new Set<string>();
     for (const place of await this.#partitions()) {
       const { all } = scan.foundIn(place.partition);
       const unfinished = new OffsetSet();
-      for (let from = all.ranges[0]?.[0]; from !== undefined && from < all.end;) {
-        const query = { groupId: this.#name, fromOffset: from as Offset, limit: changedJobsMax, states: [] };
-        const page = await varve.raw.jobs.summaries(place, query, signal);
-        for (const { offset } of page?.jobs ?? []) unfinished.add(offset, offset + 1);
-        from = page?.nextOffset;
-      }
+      for await (const { jobs } of this.#pages(place, all.ranges[0]?.[0] ?? 0, all.end))
+        for (const { offset } of jobs) unfinished.add(offset, offset + 1);
       finished.set(place.partition, all.without(unfinished));
-      const latest = {
-        groupId: this.#name,
-        fromOffset: 0 as Offset,
-        limit: changedJobsMax,
-        states: [],
-        finished: true,
-      };
-      for (const { offset, ending } of (await varve.raw.jobs.summaries(place, latest, signal))?.finished ?? [])
-        if (ending === "cancelled") cancelled.add(`${place.partition} ${offset}`);
+      const knownFrom = this.#knownFrom.get(place.partition) ?? 0;
+      if ((finished.get(place.partition)!.ranges[0]?.[0] ?? knownFrom) >= knownFrom) continue;
+      const problem = `queue ${this.#name} cannot tell which jobs before offset ${knownFrom} of partition ${place.partition} have run`;
+      throw new ReplayError("invalid", `${problem}; begin the range there or later, and add earlier jobs again`);
     }
-    if (scan.keys.size > 0)
-      await rejectOvertaking(this.#context, range, scan, await this.#ends(), { finished, cancelled });
+    if (scan.keys.size > 0) await rejectOvertaking(this.#context, range, scan, await this.#ends());
     return scan.counts(finished);
   }
 
@@ -162,8 +152,26 @@ export class QueueRepair {
 
   /** Scans the range, and for an ordered queue the rest of the topic. @returns the growths that concern the order. */
   async #advance(scan: RepairScan, range: TopicRange): Promise<readonly Growth[]> {
+    for (const place of scan.skipped.size === 0 ? await this.#partitions() : []) {
+      const offsets = new OffsetSet();
+      for await (const { skipped } of this.#pages(place, 0, Number.POSITIVE_INFINITY, true)) {
+        for (const offset of skipped!.offsets) offsets.add(offset, offset + 1);
+        this.#knownFrom.set(place.partition, skipped!.knownFrom);
+      }
+      scan.skipped.set(place.partition, offsets);
+    }
     if (this.isOrdered) return scan.advance(new Map((await this.#ends()).entries()));
     return scan.advance(new Map(range.partitions.map((one) => [one.partition, one.until]))).then(() => []);
+  }
+
+  async *#pages(place: QueuePartition, start: number, end: number, skipped = false) {
+    const { varve, signal } = this.#context;
+    for (let from = start; from < end;) {
+      const query = { groupId: this.#name, fromOffset: from as Offset, limit: changedJobsMax, states: [], skipped };
+      const page = await varve.raw.jobs.summaries(place, query, signal);
+      if (page !== undefined) yield page;
+      from = page?.nextOffset ?? end;
+    }
   }
 
   async #ends(): Promise<number[]> {

@@ -40,6 +40,8 @@ class Found {
 export class RepairScan {
   /** The hashes of the keys that have a selected record. */
   readonly keys: Set<number> = new Set();
+  /** By partition, the records that a queue has ended without running them. The scan passes over these. */
+  readonly skipped: Map<number, OffsetSet> = new Map();
   readonly #context: ScanContext;
   readonly #range: TopicRange;
   readonly #isSelected: IsSelected;
@@ -78,9 +80,11 @@ export class RepairScan {
     for await (const { partition, records, nextOffset } of slices) {
       const found = this.#found.get(partition)!;
       const { from = 0, until = 0 } = selections.get(partition) ?? {};
+      const skipped = this.skipped.get(partition);
       const readMs = varve.raw.ports.clock.monotonicMs();
       for (const record of records) {
         if (record.offset >= nextOffset) break;
+        if (skipped?.has(record.offset)) continue;
         const isSelected = record.offset >= from && record.offset < until && this.#isSelected(record, readMs);
         this.#note(found, record, isSelected instanceof Promise ? await isSelected : isSelected);
       }

@@ -11,7 +11,6 @@ import type { Target } from "./target.ts";
 const queueNotes = [
   "Deploy the fix first. The jobs run ahead of all others, and without their flows.",
   "They keep their idempotency keys, so a handler that deduplicates skips them, unless you delete their keys from its store.",
-  "A job that was cancelled, purged, replaced or expired may run too: a queue knows the ending of only its latest share.history.jobs jobs.",
 ];
 
 export function groupTarget(context: Context, { group, newKeys }: GroupTarget, spec: ReplaySpec): Target {

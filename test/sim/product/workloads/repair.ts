@@ -12,6 +12,9 @@ import { closeAtShutdown, createTopics, groupOptions, queuePolicy, removeAll } f
 
 const keyCount = 9;
 const incidentsMax = 4;
+/** The key of the jobs that are cancelled before they are due. A repair selects them, and must not run them. */
+const cancelledKey = "eu-cancelled";
+const yearMs = 365 * 24 * 3_600_000;
 
 export const repair: Workload = {
   name: "repair",
@@ -40,6 +43,7 @@ function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"
   /** The application's database. */
   const rows = new Map<string, string>();
   const mishandled = new Set<string>();
+  const revived: string[] = [];
   const startedMs = nowMs();
   let incident: Incident | undefined;
   let incidentsLeft = incidentsMax;
@@ -47,6 +51,7 @@ function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"
 
   async function handle({ ports }: Client, record: ConsumerRecord): Promise<void> {
     const [key, value] = [record.keyText()!, record.text()];
+    if (key === cancelledKey) return void revived.push(String(record.offset));
     rows.set(key, value);
     ledger.delivered(value);
     if (nowMs() < badUntilMs && key.startsWith("eu") && record.offset % 2 === 0) mishandled.add(value);
@@ -79,6 +84,9 @@ function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"
     const fromMs = kind === "queue" ? undefined : Math.max(...offsets.map(({ commitTimeMs }) => commitTimeMs));
     incident = { fromMs, files: new MemoryFiles() };
     badUntilMs = nowMs() + random.integer(500, 4_000);
+    if (kind !== "queue") return;
+    const { partition, offset } = await varve.send(name, { key: cancelledKey, value: "" }, { delayMs: yearMs });
+    await varve.job(name, { topic: name, partition, offset }).cancel({ signal });
   }
 
   /** Runs the repair, whose process may be killed at any write of its checkpoint. */
@@ -134,7 +142,8 @@ function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"
       if (incident !== undefined) throw new Error("the repair has not ended");
     },
     async check({ varve }) {
-      const records = await Array.fromAsync(varve.consume(name, { from: "earliest", until: "end" }));
+      const all = await Array.fromAsync(varve.consume(name, { from: "earliest", until: "end" }));
+      const records = all.filter((record) => record.keyText() !== cancelledKey);
       const values = records.map((record) => record.text());
       const newest = new Map(records.map((record) => [record.keyText()!, record.text()]));
       // A row may hold a record that the log has lost since.
@@ -147,6 +156,7 @@ function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"
           "mishandled records were not repaired",
           values.filter((value) => mishandled.has(value)),
         ),
+        ...problem("a repair ran cancelled jobs", revived),
         ...problem("keys end on an old value", stale),
       ];
     },

@@ -39,12 +39,17 @@ const purgedJobsMax = 500_000;
  */
 export async function listJobs(
   queue: LoadedQueue,
-  { fromOffset, limit, states, readsAhead, skipsHeld, finished }: JobQuery,
+  { fromOffset, limit, states, readsAhead, skipsHeld, finished, skipped }: JobQuery,
   clock: Clock,
 ): Promise<JobPage> {
   const { jobs, source, place } = queue;
   const wanted = Math.max(0, Math.min(limit, peekJobsMax));
   if (finished) return { jobs: [], nextOffset: undefined, finished: jobs.finished(wanted) };
+  if (skipped) {
+    const offsets = jobs.skipped.list(fromOffset, jobs.head.readOffset, wanted + 1) as Offset[];
+    const knownFrom = Math.min(jobs.skipped.knownFrom, jobs.head.readOffset) as Offset;
+    return { jobs: [], nextOffset: offsets[wanted], skipped: { knownFrom, offsets: offsets.slice(0, wanted) } };
+  }
   const isListed = ({ state, offset }: JobSummary) =>
     (states.length === 0 || states.includes(state)) && !(skipsHeld && jobs.owners.isHeld(offset));
   const listsUnread = states.length === 0 || states.some((state) => state !== "locked" && state !== "blocked");
@@ -132,6 +137,7 @@ export async function purgeJobs(queue: LoadedQueue, request: PurgeRequest, clock
     if (next < Math.min(readOffset, beforeOffset)) continue;
     if (readOffset >= beforeOffset || unreadStates === 0) return { purged, beforeOffset, more: false };
     if (unreadStates === 2 && beforeOffset - readOffset > purgeReadJobsMax) {
+      jobs.skipped.set(readOffset, beforeOffset, true);
       jobs.append([], beforeOffset, leaderEpoch);
       jobs.edits.countPurged(beforeOffset - readOffset);
       return { purged: purged + beforeOffset - readOffset, beforeOffset, more: false };

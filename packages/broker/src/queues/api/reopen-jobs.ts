@@ -2,7 +2,7 @@
 
 import type { JobChangeRequest, JobChangeResult } from "@varve/api";
 import { type NewJob, queueFills } from "@varve/coordinators";
-import { changedJobsMax } from "@varve/model";
+import { ClusterError, changedJobsMax } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import type { LoadedQueue } from "../loaded/loaded-queue.ts";
 import type { RecordRun } from "../records/record-run.ts";
@@ -25,7 +25,7 @@ export async function reopenJobs(
     if (named.has(offset) && keyHash !== 0) keys.add(keyHash);
     return named.has(offset) || (offset >= scannedEnd && keys.has(keyHash));
   };
-  const found: NewJob[] = [];
+  let found: NewJob[] = [];
   const neededFrom = (start: number) => offsets.find((offset) => offset >= start) ?? Math.max(start, scannedEnd);
   let next = neededFrom(0);
   for (let reads = 0; next < jobs.head.readOffset && reads < readsMax && found.length <= 2 * changedJobsMax; reads++) {
@@ -35,15 +35,12 @@ export async function reopenJobs(
     next = neededFrom(read.nextOffset);
   }
   queue.advance();
-  const unrun = jobs
-    .finished(Number.POSITIVE_INFINITY)
-    .filter(({ ending }) => ["cancelled", "expired"].includes(ending));
-  const skipped = new Set<number>(unrun.map(({ offset }) => offset));
+  found = found.filter(({ offset }) => offset >= queue.place.partition.history.logStart && !jobs.edits.isOpen(offset));
+  if (found.some(({ offset }) => offset < jobs.skipped.knownFrom))
+    throw new ClusterError("INVALID_RECORD_STATE", "the queue has forgotten which of these jobs have run; plan again");
   const reopened = new Set<number>();
   for (const job of found) {
-    // A job that has ended before its delivery time was most likely cancelled or replaced.
-    if (jobs.edits.isOpen(job.offset) || skipped.has(job.offset) || job.isDelayed) continue;
-    if (job.offset < queue.place.partition.history.logStart) continue;
+    if (jobs.skipped.has(job.offset)) continue;
     jobs.edits.reopen(job, firsts.has(job.offset));
     reopened.add(job.offset);
   }

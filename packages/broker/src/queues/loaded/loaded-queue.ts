@@ -3,7 +3,7 @@
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { type Instant, JobQueue, queueFills, type Selection, Spiller } from "@varve/coordinators";
-import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
+import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
 import { QueueCapacity } from "../capacity/queue-capacity.ts";
 import { DeadLetters } from "../dead-letters/dead-letters.ts";
@@ -193,6 +193,7 @@ export class LoadedQueue {
       this.handover.release().catch(failureOf);
     });
     this.#writer.loaded();
+    this.#followSkipped();
     this.capacity.spiller.isLoading = false;
     this.markUsed();
   }
@@ -385,6 +386,7 @@ export class LoadedQueue {
     const { isStarted, counts, head } = this.jobs;
     if (isStarted && to === "latest") this.jobs.edits.countPurged(counts.jobs + Math.max(0, offset - head.readOffset));
     this.jobs.reset(offset, leadership.leaderEpoch);
+    this.#followSkipped();
     this.source.backlogScanner.restart();
     this.unread.restart();
     this.tracker.reset();
@@ -413,7 +415,14 @@ export class LoadedQueue {
     if (config.get("share.filter") !== before.get("share.filter")) this.unread.restart();
     this.throttle.endWait(this.#context.broker.clock.monotonicMs());
     this.jobs.configure(parseQueueConfig(config));
+    this.#followSkipped();
     this.changed();
+  }
+
+  #followSkipped(): void {
+    const { skipped, head, settings } = this.jobs;
+    if (this.#context.broker.metadata.image.featureLevel >= featureLevels.repairs)
+      skipped.follow(head.readOffset, settings["share.filter"]);
   }
 
   /**
@@ -452,6 +461,7 @@ export class LoadedQueue {
     const { monotonicMs } = this.advance();
     const { locked, dead } = this.jobs.counts;
     this.filters.dropIdle(monotonicMs);
+    this.#followSkipped();
     if (this.throttle.hasUnused) this.#handBackPermits().catch(failureOf);
     // The timer may date from an earlier job, and this one's ack will probably cause the write.
     const isDue =

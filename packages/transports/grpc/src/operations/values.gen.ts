@@ -157,7 +157,7 @@ export interface QueueService {
   readonly acknowledge: Rpc<ValueCodec<AcknowledgeRequestInput, AcknowledgeRequest, "acknowledgements">, ValueCodec<AcknowledgeResponseInput, AcknowledgeResponse, "results">>;
   readonly awaitRevocation: Rpc<ValueCodec<AwaitRevocationRequestInput, AwaitRevocationRequest, never>, ValueCodec<AwaitRevocationResponseInput, AwaitRevocationResponse, never>>;
   readonly peekQueue: Rpc<ValueCodec<PeekQueueRequestInput, PeekQueueRequest, never>, ValueCodec<PeekQueueResponseInput, PeekQueueResponse, "jobs">>;
-  readonly listJobs: Rpc<ValueCodec<ListJobsRequestInput, ListJobsRequest, "states">, ValueCodec<ListJobsResponseInput, ListJobsResponse, "jobs" | "finished">>;
+  readonly listJobs: Rpc<ValueCodec<ListJobsRequestInput, ListJobsRequest, "states">, ValueCodec<ListJobsResponseInput, ListJobsResponse, "jobs" | "finished" | "offsets">>;
   readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets" | "firstOffsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
   readonly purgeJobs: Rpc<ValueCodec<PurgeJobsRequestInput, PurgeJobsRequest, "states">, ValueCodec<PurgeJobsResponseInput, PurgeJobsResponse, never>>;
   readonly startQueue: Rpc<ValueCodec<StartQueueRequestInput, StartQueueRequest, never>, ValueCodec<StartQueueResponseInput, StartQueueResponse, never>>;
@@ -5923,17 +5923,20 @@ export type ListJobsResponse = {
   readonly jobs: readonly JobSummary[];
   readonly nextOffset: Offset | undefined;
   readonly finished?: readonly FinishedJob[];
+  readonly skipped?: SkippedJobs;
 };
 export type ListJobsResponseInput = {
   readonly jobs?: readonly JobSummaryInput[] | undefined;
   readonly nextOffset?: number | undefined;
   readonly finished?: readonly FinishedJobInput[] | undefined;
+  readonly skipped?: SkippedJobsInput | undefined;
 };
 export function toListJobsResponse(message: contract.ListJobsResponse, bounds: Bounds): ListJobsResponse {
 return {
   jobs: withinBound(message.jobs, "jobs", bounds.jobs).map((item) => toJobSummary(item, bounds)),
   nextOffset: message.nextOffset != null ? toOffset(message.nextOffset, "next_offset") : undefined,
   ...(message.finished.length > 0 && { finished: withinBound(message.finished, "finished", bounds.finished).map((item) => toFinishedJob(item, bounds)) }),
+  ...(message.skipped != null && { skipped: toSkippedJobs(message.skipped, bounds) }),
 };
 }
 export function fromListJobsResponse(value: ListJobsResponseInput): contract.ListJobsResponseInput {
@@ -5941,6 +5944,7 @@ return {
   jobs: value.jobs === undefined ? undefined : value.jobs.map((item) => fromJobSummary(item)),
   nextOffset: value.nextOffset,
   finished: value.finished === undefined ? undefined : value.finished.map((item) => fromFinishedJob(item)),
+  skipped: value.skipped === undefined ? undefined : fromSkippedJobs(value.skipped),
 };
 }
 
@@ -5977,6 +5981,27 @@ return {
 };
 }
 
+export type SkippedJobs = {
+  readonly knownFrom: Offset;
+  readonly offsets: readonly Offset[];
+};
+export type SkippedJobsInput = {
+  readonly knownFrom?: number | undefined;
+  readonly offsets?: readonly number[] | undefined;
+};
+export function toSkippedJobs(message: contract.SkippedJobs, bounds: Bounds): SkippedJobs {
+return {
+  knownFrom: toOffset(message.knownFrom, "known_from"),
+  offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toOffset(item, "offsets")),
+};
+}
+export function fromSkippedJobs(value: SkippedJobsInput): contract.SkippedJobsInput {
+return {
+  knownFrom: value.knownFrom,
+  offsets: value.offsets,
+};
+}
+
 export type ListJobsRequest = {
   readonly groupId: string;
   readonly id: PartitionId;
@@ -5986,6 +6011,7 @@ export type ListJobsRequest = {
   readonly readsAhead: boolean | undefined;
   readonly skipsHeld: boolean | undefined;
   readonly finished?: boolean;
+  readonly skipped?: boolean;
 };
 export type ListJobsRequestInput = {
   readonly groupId?: string | undefined;
@@ -5996,6 +6022,7 @@ export type ListJobsRequestInput = {
   readonly readsAhead?: boolean | undefined;
   readonly skipsHeld?: boolean | undefined;
   readonly finished?: boolean | undefined;
+  readonly skipped?: boolean | undefined;
 };
 export function toListJobsRequest(message: contract.ListJobsRequest, bounds: Bounds): ListJobsRequest {
 return {
@@ -6007,6 +6034,7 @@ return {
   readsAhead: message.readsAhead != null ? message.readsAhead : undefined,
   skipsHeld: message.skipsHeld != null ? message.skipsHeld : undefined,
   ...(message.finished != null && { finished: message.finished }),
+  ...(message.skipped != null && { skipped: message.skipped }),
 };
 }
 export function fromListJobsRequest(value: ListJobsRequestInput): contract.ListJobsRequestInput {
@@ -6019,6 +6047,7 @@ return {
   readsAhead: value.readsAhead,
   skipsHeld: value.skipsHeld,
   finished: value.finished,
+  skipped: value.skipped,
 };
 }
 

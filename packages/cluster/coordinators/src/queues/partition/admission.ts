@@ -116,6 +116,7 @@ export class Admission {
     const { offset, isTracked = false, rules } = added;
     if (rules?.flow?.children.length) this.#skippedParents.set(offset, ending);
     this.#report(added, "dropped");
+    if (added.ending !== "filtered") this.#options.store.skipped.set(offset, offset + 1, true);
     this.#options.endings.skip(offset, ending, isTracked);
   }
 

@@ -2,7 +2,7 @@
 
 import type { JobEnding, JobEntry } from "@varve/api";
 import type { Flows } from "./flows.ts";
-import type { Job } from "./job-rows.ts";
+import { isReopened, type Job } from "./job-rows.ts";
 import type { JobStore } from "./job-store.ts";
 
 /**
@@ -66,8 +66,12 @@ export class JobEndings {
    * Removes `count` consecutive jobs, starting with the given job, and tells the observer. The caller
    * updates the counters.
    */
-  finish({ offset, isTracked, deliveryCount }: Job, ending: JobEnding, count = 1): void {
-    const { index, finished, nowMs } = this.#store;
+  finish(job: Job, ending: JobEnding, count = 1): void {
+    const { offset, isTracked, deliveryCount } = job;
+    const { index, finished, skipped, nowMs } = this.#store;
+    const hasRun = ending === "accepted" || (deliveryCount > 0 && (ending === "deadLettered" || ending === "dropped"));
+    // A reopened job has run before, and a removed one has no record to repair.
+    if (ending !== "removed") skipped.set(offset, offset + count, !hasRun && !isReopened(job));
     const last = isTracked ? { deliveryCount, cause: index.dead.get(offset)?.cause ?? "" } : undefined;
     // The jobs of a flow are tracked, and so never in a run.
     const rules = index.rules.get(offset);

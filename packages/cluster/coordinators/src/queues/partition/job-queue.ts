@@ -37,9 +37,11 @@ import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { ReservedJobs } from "./reserved-jobs.ts";
 import type { Selection } from "./selection.ts";
+import type { SkippedJobs } from "./skipped-jobs.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
 const anyJob: Selection = {};
+const resetJobsMax = 100_000;
 
 /**
  * One group's state in one partition: the read position and every unfinished job below it. `JobIndex`
@@ -59,6 +61,7 @@ export class JobQueue {
   readonly #admission: Admission;
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore((backlog, isOptional) => this.packing.refill(backlog, isOptional));
+  readonly skipped: SkippedJobs = this.#store.skipped;
   readonly times: Timekeeper = new Timekeeper(this.#store);
   readonly owners: LockOwners = new LockOwners(this.#store);
   readonly #acks = new Acknowledgements({
@@ -305,6 +308,11 @@ export class JobQueue {
 
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
+    // Going through more jobs would block the event loop.
+    if (this.counts.jobs > resetJobsMax) this.skipped.forgetBelow(offset);
+    else
+      for (const job of jobsIn(this.#store, 0, offset)) this.skipped.set(job.offset, job.offset + 1, !isReopened(job));
+    this.skipped.set(this.head.readOffset, offset, true);
     this.#admission.reserved = undefined;
     this.#isDropping = false;
     this.#acks.clear();
@@ -457,6 +465,7 @@ export class JobQueue {
     const { dropped, next } = this.edits.drop(0, logStart);
     const unread = Math.max(0, next - readOffset);
     this.#isDropping = next < logStart;
+    this.skipped.forgetBelow(logStart);
     this.#store.head = {
       floor: next,
       readOffset: readOffset + unread,

@@ -100,8 +100,8 @@ export function spillableBytesOf(store: JobStore): number {
 }
 
 /** The memory of the parts that are never spilled, since each has a limit of its own. */
-function fixedBytesOf({ keyWindow, finished }: JobStore): number {
-  return heapBytesOf.queue + heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
+function fixedBytesOf({ keyWindow, finished, skipped }: JobStore): number {
+  return heapBytesOf.queue + heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size) + skipped.bytes;
 }
 
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {

@@ -16,6 +16,7 @@ import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./
 import { isPackable, type PackedBlock, type PackedJob } from "./packed-block.ts";
 import { PackedJobs } from "./packed-jobs.ts";
 import { SpilledBusyKeys } from "./reserved-jobs.ts";
+import { SkippedJobs } from "./skipped-jobs.ts";
 import { VoidBlocks } from "./void-blocks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
@@ -34,6 +35,7 @@ export class JobStore {
   readonly finished: JobHistory = new JobHistory();
   /** The recent deliveries that count against the rate limit per key. They survive a reset of the queue. */
   readonly keyWindow: KeyWindow = new KeyWindow();
+  readonly skipped: SkippedJobs = new SkippedJobs();
   /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
   index: JobIndex;
   /** The delayed and blocked jobs that are kept in a compact form, outside `index`. */
@@ -101,6 +103,7 @@ export class JobStore {
 
   get hasChanges(): boolean {
     if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges || !this.voidBlocks.isEmpty) return true;
+    if (this.skipped.hasChanges) return true;
     return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.bookkeeping !== this.#storedBookkeeping;
   }
 
@@ -151,6 +154,7 @@ export class JobStore {
       this.keyWindow.restore(block);
       return 0;
     }
+    if (this.skipped.restore(block)) return 0;
     const { packed, jobs } = decodeBlock(block);
     const packable: PackedJob[] = [];
     let voided = packed === undefined ? 0 : this.#restorePacked(block, packed);
@@ -247,6 +251,8 @@ export class JobStore {
       this.spilledBusyKeys?.close();
       this.spilledBusyKeys = undefined;
     }
+    // A crash must not leave a job finished without its bit.
+    if (this.skipped.hasChanges) this.skipped.takeChanges(blocks);
     if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.bookkeeping));
     this.keyWindow.log.takeChanges(blocks);
     for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
