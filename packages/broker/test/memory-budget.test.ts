@@ -116,13 +116,22 @@ test("another owner's flood does not stop the subscriptions that come from a fai
   expect(closedToNew()).toEqual(["groups"]);
 });
 
-test("only owners that matter are shed", () => {
+test("the largest source sheds first, and a smaller one only what is still missing", () => {
   const { budget } = rig();
-  const shed: string[] = [];
-  budget.add("queues", { use: () => ({ heapBytes: 900 }), shed: () => shed.push("queues") });
-  budget.add("producers", { use: () => ({ heapBytes: 10 }), shed: () => shed.push("producers") });
+  const asked: Record<string, number> = {};
+  const add = (owner: MemoryOwner, heapBytes: number, sheddableBytes: number) =>
+    budget.add(owner, {
+      use: () => ({ heapBytes }),
+      shed(bytes) {
+        asked[owner] = Math.round(bytes);
+        return Math.min(bytes, sheddableBytes);
+      },
+    });
+  add("producers", 10, 10);
+  add("results", 290, 290);
+  add("queues", 700, 100);
   budget.shed();
-  expect(shed).toEqual(["queues"]);
+  expect(asked).toEqual({ queues: 150, results: 50 });
 });
 
 test("buffers count against the container, and not against the heap", () => {

@@ -8,6 +8,7 @@ export const memoryOwners = [
   "transactions",
   "producers",
   "queues",
+  "results",
   "catalog",
   "metadata",
   "segments",
@@ -58,8 +59,13 @@ export interface MemorySource {
    * may change.
    */
   holders?(): Iterable<Holder>;
-  /** Drops state that can be loaded again. Called once a second while the budget is nearly full. */
-  shed?(): void;
+  /**
+   * Frees about `bytes`, by dropping state that can be loaded again or by spilling it to disk. While memory is
+   * short, the budget calls its sources, largest first, several times a second and never from within a gate's
+   * check. Long work continues in later turns. Each call replaces the last one's request, and does not add to it.
+   * @returns the bytes that the source has freed or is about to free, or 0 if it has nothing left or cannot spill.
+   */
+  shed?(bytes: number): number;
 }
 
 /**
@@ -140,6 +146,28 @@ export interface MemoryCapacity {
  * its process then lack.
  */
 export type MeasureCapacity = (use: Required<MemoryUse>) => MemoryCapacity;
+
+/**
+ * Asks the largest of `items` to free `bytes`, and each smaller one for what is still missing.
+ * @returns the sum of what they free. See {@link MemorySource.shed}.
+ */
+export function shedLargestFirst<Item>(
+  items: Iterable<Item>,
+  bytes: number,
+  useOf: (item: Item) => MemoryUse,
+  shed: (item: Item, bytes: number) => number,
+): number {
+  const sized = Array.from(items, (item) => {
+    const { heapBytes, bufferBytes = 0 } = useOf(item);
+    return { item, size: heapBytes + bufferBytes };
+  });
+  let freedBytes = 0;
+  for (const { item } of sized.sort((one, other) => other.size - one.size)) {
+    if (freedBytes >= bytes) break;
+    freedBytes += shed(item, bytes - freedBytes);
+  }
+  return freedBytes;
+}
 
 export function totalUse<Item>(items: Iterable<Item>, useOf: (item: Item) => MemoryUse): Required<MemoryUse> {
   const sum = { heapBytes: 0, bufferBytes: 0 };

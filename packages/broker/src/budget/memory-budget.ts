@@ -21,6 +21,7 @@ import {
   memoryOwners,
   RequestMemory,
   type StateMemory,
+  shedLargestFirst,
   totalUse,
 } from "@varve/runtime";
 import {
@@ -43,7 +44,6 @@ import {
   exhaustedRatio,
   forbids,
   forecastText,
-  harmlessShare,
   remedyText,
   sheddingRatio,
 } from "./pressure.ts";
@@ -217,10 +217,16 @@ export class MemoryBudget implements StateMemory {
     for (const { owner, source } of this.#sources) if (owner === only) yield* source.holders?.() ?? [];
   }
 
+  /** Has the sources free what the fullest forecast holds beyond `sheddingRatio`, and a twentieth of its budget. */
   shed(): void {
-    const { bound, budgetBytes } = this.current.own;
-    for (const { source } of this.#sources)
-      if (bytesOf(bound, source.use()) >= harmlessShare * budgetBytes) source.shed?.();
+    const { usedBytes, budgetBytes } = this.current.forecasts[0]!;
+    if (usedBytes < sheddingRatio * budgetBytes) return;
+    shedLargestFirst(
+      this.#sources,
+      usedBytes - (sheddingRatio - 0.05) * budgetBytes,
+      ({ source }) => source.use(),
+      ({ source }, bytes) => source.shed?.(bytes) ?? 0,
+    );
   }
 
   #growthOf(owner: MemoryOwner, { led }: MemoryReport, isClosed: boolean): MemoryUse {

@@ -23,7 +23,7 @@ import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { bytesOf, fillRatio, type NodeRole, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import { closedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText } from "./pressure.ts";
+import { closedRatio, forecastText, largestOwner, remedyText, sizeText } from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
 import { FigureTracker, readAbsentNodes, roleOf } from "./stored-figures.ts";
 
@@ -159,7 +159,7 @@ export class MemoryMonitor {
         const message = ratio < 1 ? "the memory budget is nearly full" : "the memory budget is full";
         warnings.warn(message, { use: forecastText(own, role), remedy: remedyText(own, role) }, message);
       }
-      if (ratio >= sheddingRatio) this.budget.shed();
+      this.budget.shed();
       this.#report(assessment);
       this.#storeFigures(assessment.report);
     }

@@ -39,6 +39,7 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
   transactions: "reuse transactional ids, or lower transactional.id.expiration.ms",
   producers: "reuse producers, or lower producer.id.expiration.ms",
   queues: "finish or purge waiting jobs, or delete unused queues with `varve queue rm`",
+  results: "keep job results for less time, with a lower share.result.retention.ms",
   catalog: "delete unused schedules, schemas, retained messages, sessions or declarations",
   metadata: "delete unused topics with `varve topic rm`, or unused users and ACLs",
   segments: "delete old records with a lower retention.ms, and give their topics a larger segment.bytes and segment.ms",

@@ -46,7 +46,11 @@ export function reportProducerState({ nodeId, clock, logs, partitions, memory, l
   memory.add("producers", {
     use: () => usage,
     holders: () => holders("size", (usage.heapBytes + usage.bufferBytes) / Math.max(1, usage.entries)),
-    shed: () => usage.shed(clock.monotonicMs()),
+    shed() {
+      const bytes = usage.heapBytes + usage.bufferBytes;
+      usage.shed(clock.monotonicMs());
+      return bytes - usage.heapBytes - usage.bufferBytes;
+    },
   });
   limits.watch("producers", () => uses("size", usage.entries, usage.entriesMax, producersMax));
   limits.watch("open-transactions", () =>

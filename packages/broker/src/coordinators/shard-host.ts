@@ -13,6 +13,7 @@ import {
   type MemoryOwner,
   type MemoryUse,
   type StateLimitName,
+  shedLargestFirst,
   sleep,
   type Timer,
   totalUse,
@@ -199,6 +200,7 @@ export class ShardHost<Shard extends HostedShard> {
     owner: MemoryOwner,
     use: (shard: Shard) => MemoryUse,
     holders: (shard: Shard) => Iterable<Holder>,
+    shed: (shard: Shard, bytes: number) => number = () => 0,
   ): void {
     const slots = this.#slots;
     this.#context.memory.add(owner, {
@@ -209,6 +211,7 @@ export class ShardHost<Shard extends HostedShard> {
       *holders() {
         for (const slot of slots.values()) if (slot.kind === "loaded") yield* holders(slot.shard);
       },
+      shed: (bytes) => shedLargestFirst(this.shards(), bytes, use, shed),
     });
   }
 

@@ -148,7 +148,7 @@ test("readers yield their memory under pressure, and regain it gradually", async
   const { budget, adopt, pass, bytes } = setUp(fleet);
   await adopt();
   const before = bytes();
-  for (let second = 0; second < 3; second += 1) budget.source.shed!();
+  expect(budget.source.shed!(0.6 * before)).toBeGreaterThan(before / 2);
   await pass(30_000);
   expect(bytes()).toBeLessThan(before / 2);
   for (let count = 0; count < 20; count += 1) await pass(30_000);
@@ -179,7 +179,7 @@ test("a session that exceeds the memory for readers has a turn by itself, also u
   const { budget, followed, adopt, pass } = setUp([1, 4_000, 1]);
   await adopt();
   await pass(2_000);
-  budget.source.shed!();
+  expect(budget.source.shed!(mebibyte)).toBe(0);
   expect([...followed]).toEqual(["1"]);
   await pass(2_000);
   expect([...followed]).toEqual(["2", "0"]);

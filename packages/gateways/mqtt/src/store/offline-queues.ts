@@ -73,7 +73,7 @@ export class OfflineQueues {
     memory.add("catalog", {
       use: () => ({ heapBytes: space.bytes }),
       holders: () => (space.bytes > 0 ? [{ name: "the readers for absent MQTT sessions", amount: space.bytes }] : []),
-      shed: () => this.#shed(),
+      shed: (bytes) => this.#shed(bytes),
     });
     limits.watch("mqtt-reader-bytes", () => [this.#limitUse()]);
   }
@@ -210,11 +210,13 @@ export class OfflineQueues {
    * Stops the longest-running log readers of offline sessions. Those sessions continue later from their stored
    * cursors.
    */
-  #shed(): void {
-    this.#space.shrink();
+  #shed(bytes: number): number {
+    const excessBytes = this.#space.shrink(bytes);
+    if (excessBytes === 0 || this.#queues.size <= 1) return 0;
     const fits = () => !this.#space.isFull || this.#queues.size <= 1;
     const end = (key: string) => fits() || this.#endTurn(key, undefined);
     void forEachInSlices(this.#gateway.ports.clock, this.#queues.keys(), end, fits);
+    return excessBytes;
   }
 
   /**

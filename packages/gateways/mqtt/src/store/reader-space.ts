@@ -15,11 +15,6 @@ const followedBytesMin = 1_048_576;
  * messages that they find.
  */
 const startingShare = 0.75;
-/**
- * The fraction of their memory that the log readers of offline sessions may keep after each second of memory
- * pressure.
- */
-const keptShare = 0.75;
 /** How long the log readers of offline sessions take to regain their whole memory limit after memory pressure. */
 const regainMs = 600_000;
 
@@ -102,9 +97,11 @@ export class ReaderSpace {
     return !this.isFull;
   }
 
-  shrink(): void {
-    this.#bytesMax = Math.max(followedBytesMin / startingShare, keptShare * Math.min(this.#bytesMax, this.bytes));
+  /** Lowers the readers' limit by up to `bytes` below what they take. @returns the bytes that must now be freed. */
+  shrink(bytes: number): number {
+    this.#bytesMax = Math.max(followedBytesMin / startingShare, Math.min(this.#bytesMax, this.bytes - bytes));
     this.#resizedAtMs = this.#clock.monotonicMs();
+    return Math.max(0, this.bytes - this.#bytesMax);
   }
 
   regain(): void {
