@@ -59,6 +59,7 @@ export class IsrUpdater {
   #fenced: readonly NodeId[] = [];
   #silent: readonly NodeId[] = [];
   #demoted: readonly NodeId[] = [];
+  #slow: readonly NodeId[] = [];
   /** The timer of the periodic check for lagging followers. It stays set while the check runs. */
   #lagTimer: Timer | undefined;
   #isSending = false;
@@ -112,9 +113,10 @@ export class IsrUpdater {
    * Sets the demoted brokers, which are to leave the ISRs. A change evaluates all ISRs again, since a readmitted
    * broker may send no further progress.
    */
-  setDemoted(demoted: readonly NodeId[]): void {
-    const isChanged = demoted.join() !== this.#demoted.join();
+  setDemoted(demoted: readonly NodeId[], slow: readonly NodeId[] = []): void {
+    const isChanged = `${demoted} ${slow}` !== `${this.#demoted} ${this.#slow}`;
     this.#demoted = demoted;
+    this.#slow = slow;
     if (isChanged) this.#evaluateAll();
   }
 
@@ -176,7 +178,8 @@ export class IsrUpdater {
       const led = this.#watched.get(partition.id) === partition ? partition.led(undefined) : undefined;
       if (led?.kind !== "leader") return;
       const { leadership } = led;
-      const request = leadership.proposeIsr(this.#fenced, this.#silent, this.#demoted);
+      const request = leadership.proposeIsr(this.#fenced, this.#silent, this.#demoted, this.#slow);
+      leadership.awaitJoining(this.#options.clock, [...this.#fenced, ...this.#silent], this.#demoted, this.#slow);
       if (request === undefined) return;
       const inSyncReplicas = request.members.flatMap((nodeId) => {
         const incarnation = leadership.incarnationOf(nodeId) ?? this.#options.incarnationOf(nodeId);

@@ -11,7 +11,7 @@ import type {
   PeerStream,
   PeerStreamEvents,
 } from "@varve/api";
-import { type MetadataImage, type PartitionImage, unseatedBrokers } from "@varve/metadata";
+import { type MetadataImage, type PartitionImage, slowBrokers, unseatedBrokers } from "@varve/metadata";
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import { type CopyThrottle, LeaderStream, type Partition, PartitionMap } from "@varve/partition";
 import type { Allowance, Clock, Logger, Metrics } from "@varve/runtime";
@@ -116,7 +116,7 @@ export class Replication {
       this.#served.delete(nodeId);
       stream.close(mismatch);
     }
-    this.#isrUpdater.setDemoted(unseatedBrokers(image));
+    this.#isrUpdater.setDemoted(unseatedBrokers(image), slowBrokers(image));
     this.#isrUpdater.setFenced([...image.brokers.values()].filter(({ isFenced }) => isFenced).map(({ id }) => id));
   }
 

@@ -6,7 +6,7 @@ export * from "./copy-notes.ts";
 export * from "./deleted-topics.ts";
 export type { MetadataDelta, TopicDelta } from "./delta.ts";
 export { deltaBetween } from "./delta.ts";
-export { unseatedBrokers, withoutDemoted } from "./demoted-seats.ts";
+export { slowBrokers, unseatedBrokers, withoutDemoted } from "./demoted-seats.ts";
 export type { BrokerImage, MetadataImage, PartitionImage, SettingTexts, TopicImage } from "./image.ts";
 export {
   awaitsVerification,

@@ -6,12 +6,14 @@ import { effectiveMinInSync, withoutDemoted } from "@varve/metadata";
 import type { Failure, NodeId, Offset, PendingEnd, TopicConfig } from "@varve/model";
 import { InvariantError, invariant, offsetZero, partitionKey } from "@varve/model";
 import { baseOffsetOf } from "@varve/record";
+import type { Clock } from "@varve/runtime";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
 import { DeletionWaiters } from "./deletion-waiters.ts";
 import { type FollowerEnds, type FollowerReport, isStuck } from "./follower-report.ts";
 import { leastSecuredEnd, securedEnd } from "./high-watermark.ts";
 import { desiredIsr, mayJoin, withoutSilent } from "./isr-rule.ts";
 import { type IsrProposal, type IsrResponse, IsrState } from "./isr-state.ts";
+import { JoiningFollowers } from "./joining-followers.ts";
 import { summarizeCleaning } from "./replica-cleaning.ts";
 
 export interface LeaderState {
@@ -59,6 +61,8 @@ export class Leadership {
   readonly #reports = new Map<NodeId, FollowerReport>();
   /** The latest reported offsets of each follower that may be in the ISR, including those of pending ISR changes. */
   #isrReports: (FollowerReport | undefined)[] = [];
+  /** Defined while a follower outside the ISR replicates. */
+  #joining: JoiningFollowers | undefined;
   #listeners: readonly LeadershipListener[] = [];
   /** Where the log ended at the last checks for lagging followers, oldest first. */
   readonly #pastEnds: Offset[] = [];
@@ -246,7 +250,7 @@ export class Leadership {
   /**
    * Replaces a follower's recorded offsets. The caller must drop reports from older streams or
    * epochs.
-   * @returns whether the follower could join the ISR.
+   * @returns whether the follower could join the ISR, or `awaitJoining` has to see its progress.
    */
   updateFollowerState(
     follower: NodeId,
@@ -271,7 +275,8 @@ export class Leadership {
     this.#settleDeletions();
     if (cleanedOffset > 0 || this.#cleaning !== undefined) this.#updateCleaning();
     if (this.#isr.maximal.includes(follower) || !this.#state.replicas.includes(follower)) return false;
-    return this.#isCandidate(report) && mayJoin(this, securedEnd(report, this.#config.durability));
+    const end = securedEnd(report, this.#config.durability);
+    return this.#isCandidate(report) && (mayJoin(this, end) || this.#joining?.needsUpdate(follower, end) !== false);
   }
 
   /**
@@ -281,6 +286,7 @@ export class Leadership {
   followerDisconnected(follower: NodeId): void {
     const report = this.#reports.get(follower);
     if (report !== undefined) report.isReplicating = false;
+    this.#joining?.forget(follower);
     this.#updateCleaning();
   }
 
@@ -314,11 +320,13 @@ export class Leadership {
    * that cannot append.
    * @param demoted brokers that the controller has demoted as degraded (`unseatedBrokers`). They join and stay
    * only where they are needed.
+   * @param slow those of them that `slowBrokers` lists.
    */
   proposeIsr(
     fenced: readonly NodeId[] = [],
     silent: readonly NodeId[] = [],
     demoted: readonly NodeId[] = [],
+    slow: readonly NodeId[] = [],
   ): IsrProposal | undefined {
     if (this.#resigned !== undefined) return undefined;
     const { committed } = this.#isr;
@@ -338,16 +346,32 @@ export class Leadership {
     });
     const blocking = members.filter((node) => silent.includes(node) || isStuck(this.#reports.get(node)));
     const responsive = withoutSilent(members, blocking, this.#minInSync);
-    const assignment = { targetReplicas: [], ...this.#state };
-    // Only the controller can take the leader itself out of the ISR.
-    const seated = withoutDemoted(responsive, demoted, this.#config["min.insync.replicas"], assignment);
-    const request = this.#isr.propose(responsive.filter((node) => node === assignment.leader || seated.includes(node)));
+    const request = this.#isr.propose(this.#seated(responsive, demoted, slow));
     invariant(
       request?.members.every((node) => this.#isr.maximal.includes(node)) ?? true,
       "a proposed member is missing from the maximal ISR",
     );
     if (request !== undefined) this.#refreshIsrReports();
     return request;
+  }
+
+  /**
+   * Lets commits wait for the followers that would join if they were not a little behind; see {@link JoiningFollowers}.
+   * Call after `proposeIsr`, with its fenced and silent brokers as `away`.
+   */
+  awaitJoining(clock: Clock, away: readonly NodeId[], demoted: readonly NodeId[], slow: readonly NodeId[]): void {
+    const { maximal } = this.#isr;
+    const outside = this.replicas.filter(
+      (node) => !maximal.includes(node) && this.#reports.has(node) && this.#isCandidate(this.#reports.get(node)!),
+    );
+    if (this.#resigned !== undefined || (outside.length === 0 && this.#joining === undefined)) return;
+    const present = [...maximal, ...outside].filter((node) => !away.includes(node));
+    const seated = this.#seated(present, demoted, slow);
+    const endOf = (node: NodeId) =>
+      seated.includes(node) ? securedEnd(this.#reports.get(node)!, this.#config.durability) : undefined;
+    this.#joining ??= new JoiningFollowers(clock, () => this.#advanceHighWatermark());
+    this.#joining.update(new Map(outside.map((node) => [node, endOf(node)])), this.#log.logEnd);
+    if (outside.length === 0) this.#joining = undefined;
   }
 
   handleIsrResponse(request: IsrProposal, response: IsrResponse): void {
@@ -379,6 +403,7 @@ export class Leadership {
   resign(failure: Failure): void {
     if (this.#resigned !== undefined) return;
     this.#resigned = failure;
+    this.#joining?.update(new Map(), this.#log.logEnd);
     this.#log.onDurable(undefined);
     this.#waiters.fail(failure);
     this.#deletions.fail(failure);
@@ -387,6 +412,13 @@ export class Leadership {
 
   get #minInSync(): number {
     return effectiveMinInSync(this.#config["min.insync.replicas"], this.#state);
+  }
+
+  #seated(members: readonly NodeId[], demoted: readonly NodeId[], slow: readonly NodeId[]): readonly NodeId[] {
+    const assignment = { targetReplicas: [], ...this.#state };
+    const seated = withoutDemoted(members, demoted, this.#config["min.insync.replicas"], assignment, slow);
+    // Only the controller can take the leader itself out of the ISR.
+    return members.filter((node) => node === assignment.leader || seated.includes(node));
   }
 
   /** Recomputes derived state after a change to the ISR, replicas or config. */
@@ -438,8 +470,11 @@ export class Leadership {
     invariant(this.#isrReports.length >= this.#isr.maximal.length - 1, "a commit ignores a member of the maximal ISR");
     const secured = leastSecuredEnd(this.#log, this.#isrReports, this.#config.durability);
     // During a change to `replicated`, a process crash still loses what the log has not fsynced.
-    const next =
+    let next =
       secured !== undefined && this.#log.isJournaled ? (Math.min(secured, this.#log.durableEnd) as Offset) : secured;
+    if (next !== undefined && this.#joining !== undefined)
+      for (const node of this.#joining.awaited.keys())
+        next = Math.min(next, securedEnd(this.#reports.get(node)!, this.#config.durability)) as Offset;
     if (next === undefined || next <= this.#highWatermark) return;
     this.#highWatermark = next;
     if (this.#config.durability === "fsync" && next > this.#fsyncRequiredEnd) this.#fsyncRequiredEnd = next;

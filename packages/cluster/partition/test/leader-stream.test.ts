@@ -406,11 +406,14 @@ describe("what a follower reports", () => {
     const { partition, joining, position, progress, say } = written();
     partition.lead({ ...state, leaderEpoch: 6, partitionEpoch: 1, inSyncReplicas: [1] });
     say(0, position(0, 1, 5, 2, 6));
-    expect(joining).toEqual([]);
+    const { leadership } = partition.led(undefined);
+    expect(leadership.proposeIsr()).toBeUndefined();
     say(0, progress(0, 1, 2, 6));
-    expect(joining).toEqual([]);
+    expect(leadership.proposeIsr()).toBeUndefined();
+    joining.length = 0;
     say(0, position(0, 2, 5, 3, 6));
     expect(joining).toEqual([partition]);
+    expect(leadership.proposeIsr()?.members).toEqual([1, 2]);
   });
 });
 

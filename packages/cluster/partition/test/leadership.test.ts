@@ -266,7 +266,7 @@ describe("with followers", () => {
   test("a new incarnation's report replaces the old one's", () => {
     const { leadership, hear } = led({}, { ...three, inSyncReplicas: [1] }, new LogInMemory().fill(4));
     expect(hear(2, 1, 1, "first")).toBe(true);
-    expect(hear(2, 0, 0, "second")).toBe(false);
+    hear(2, 0, 0, "second");
     expect(leadership.incarnationOf(2)).toBe("second");
     expect(leadership.proposeIsr()).toBeUndefined();
   });
@@ -306,4 +306,49 @@ test("the high watermark is the lowest secured end, and unknown until all member
   expect(leastSecuredEnd(ends(7, 9), [ends(3, 8), ends(9, 9)], "fsync")).toBe(3);
   expect(leastSecuredEnd(ends(7, 9), [ends(3, 8), ends(9, 9)], "replicated")).toBe(8);
   expect(leastSecuredEnd(ends(7, 9), [ends(9, 9), undefined], "fsync")).toBeUndefined();
+});
+
+describe("a follower outside the ISR that stays behind", () => {
+  /** Follower 3 reaches each log end after one of `lagsMs`, by when follower 2 has the next record too. */
+  function behind(lagsMs: readonly number[], demoted: number[] = []) {
+    const { log, leadership, hear } = led({}, { ...three, inSyncReplicas: [1, 2] });
+    const timers: (() => void)[] = [];
+    let nowMs = 0;
+    const clock = { monotonicMs: () => nowMs, setTimer: (_, fire) => timers.push(fire) && { cancel() {} } };
+    const write = () => {
+      leadership.append(batch, 0);
+      log.syncTo(log.logEnd);
+      hear(2, log.logEnd);
+    };
+    for (const lagMs of [0, ...lagsMs]) {
+      write();
+      nowMs += lagMs;
+      if (hear(3, log.logEnd - 1)) leadership.awaitJoining(clock, [], demoted, []);
+    }
+    write();
+    return { leadership, hear, timers, uncommitted: () => log.logEnd - leadership.highWatermark };
+  }
+
+  test("holds the high watermark until it has got there, and joins", () => {
+    const { leadership, hear, uncommitted } = behind([100, 100]);
+    expect(uncommitted()).toBe(1);
+    expect(leadership.proposeIsr()).toBeUndefined();
+    hear(3, leadership.highWatermark);
+    expect(leadership.proposeIsr()?.members).toEqual([1, 2, 3]);
+  });
+
+  test.for(["hangs", "disconnects"])("releases the high watermark if it %s", (fault) => {
+    const { leadership, timers, uncommitted } = behind([100, 100]);
+    if (fault === "hangs") timers[0]!();
+    else leadership.followerDisconnected(3);
+    expect(uncommitted()).toBe(0);
+  });
+
+  test.for([
+    { why: "gains", lagsMs: [300, 200, 100] },
+    { why: "is far behind", lagsMs: [4_000, 4_000] },
+    { why: "is demoted", lagsMs: [100, 100], demoted: [3] },
+  ])("holds nothing if it $why", ({ lagsMs, demoted }) => {
+    expect(behind(lagsMs, demoted).uncommitted()).toBe(0);
+  });
 });

@@ -7,6 +7,7 @@ import {
   isMoveInSync,
   type MetadataImage,
   type PartitionState,
+  slowBrokers,
   type TopicImage,
   unseatedBrokers,
   withoutDemoted,
@@ -24,6 +25,8 @@ export interface PartitionRules {
   readonly brokerState: (node: NodeId) => BrokerState;
   /** The demoted (degraded) brokers that must leave the ISRs, the most harmful first; see `unseatedBrokers`. */
   readonly demoted?: readonly NodeId[];
+  /** The demoted brokers that stay as a second copy; see `slowBrokers`. */
+  readonly slow?: readonly NodeId[];
   /** Whether a broker is demoted because it stopped responding, and has no other reason not to lead. */
   readonly isOnlySilent?: (node: NodeId) => boolean;
   /** The topic's `min.insync.replicas` as configured, not capped at the replication factor. */
@@ -78,6 +81,7 @@ export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "con
   return {
     brokerState: brokerStateIn(image),
     demoted: unseatedBrokers(image),
+    slow: slowBrokers(image),
     isOnlySilent(node) {
       const broker = image.brokers.get(node);
       return broker?.demotion?.cause === "silent" && !broker.isDraining;
@@ -113,12 +117,9 @@ export function changedPartition(
     const remaining = targetReplicas.filter((node) => inSync.includes(node));
     [replicas, targetReplicas, addingReplicas, inSync] = [targetReplicas, [], [], remaining];
   }
+  const assignment = { replicas, targetReplicas, addingReplicas };
   if (rules.demoted?.length)
-    inSync = withoutDemoted(inSync, rules.demoted, rules.minInSyncReplicas, {
-      replicas,
-      targetReplicas,
-      addingReplicas,
-    });
+    inSync = withoutDemoted(inSync, rules.demoted, rules.minInSyncReplicas, assignment, rules.slow);
   const throttleBytesPerSecond =
     addingReplicas.length === 0 ? undefined : (change.assignment ?? before).throttleBytesPerSecond;
   const leader = leaderOf(inSync, replicas, before.leader, change.election, rules);

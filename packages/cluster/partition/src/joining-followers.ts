@@ -1,0 +1,70 @@
+// Decides for which followers outside the ISR the high watermark waits.
+
+import type { NodeId, Offset } from "@varve/model";
+import type { Clock, Timer } from "@varve/runtime";
+
+/** The longest lag with which a follower may hold up commits in order to join. */
+const joinLagMsMax = 3_000;
+/** How long commits wait for a joining follower, beyond twice its lag. */
+const joinSlackMs = 250;
+
+/** Times how long a follower takes to reach `end`, where the leader's log ended at `sinceMs`. */
+interface LagProbe {
+  readonly end: number;
+  readonly sinceMs: number;
+  /** The result of the previous probe. */
+  readonly lagMs: number;
+}
+
+const endless: LagProbe = { end: Number.POSITIVE_INFINITY, sinceMs: Number.NEGATIVE_INFINITY, lagMs: 0 };
+
+/**
+ * A follower joins the ISR at the high watermark, which moves on without it. One that is always an fsync behind
+ * would never get there. So, as in Kafka, the high watermark waits for a follower that stays a bounded time behind.
+ */
+export class JoiningFollowers {
+  /** The followers that the high watermark waits for, each with the timer that ends the wait. */
+  readonly awaited: Map<NodeId, Timer> = new Map();
+  readonly #probes = new Map<NodeId, LagProbe>();
+  readonly #clock: Clock;
+  readonly #released: () => void;
+
+  /** @param released called when a wait has ended. */
+  constructor(clock: Clock, released: () => void) {
+    this.#clock = clock;
+    this.#released = released;
+  }
+
+  /** Whether a follower's report of this end offset calls for an `update`. */
+  needsUpdate(follower: NodeId, end: Offset): boolean {
+    return !this.awaited.has(follower) && end >= (this.#probes.get(follower)?.end ?? 0);
+  }
+
+  /** @param ends each follower that replicates outside the ISR, with its end offset if it lacks only records to join. */
+  update(ends: ReadonlyMap<NodeId, Offset | undefined>, logEnd: Offset): void {
+    for (const [follower, probe] of this.#probes)
+      if (ends.get(follower) === undefined || probe === endless) this.forget(follower);
+    const nowMs = this.#clock.monotonicMs();
+    for (const [follower, end] of ends) {
+      if (end === undefined) this.#probes.set(follower, endless);
+      else if (this.needsUpdate(follower, end)) {
+        const probe = this.#probes.get(follower) ?? endless;
+        const lagMs = nowMs - probe.sinceMs;
+        this.#probes.set(follower, { end: logEnd, sinceMs: nowMs, lagMs });
+        // A follower that is still gaining may arrive without holding up any commit.
+        if (lagMs > joinLagMsMax || lagMs < probe.lagMs) continue;
+        this.awaited.set(
+          follower,
+          this.#clock.setTimer(2 * lagMs + joinSlackMs, () => this.forget(follower)),
+        );
+      }
+    }
+  }
+
+  /** Ends the wait for a follower, and the measurement of its lag. */
+  forget(follower: NodeId): void {
+    this.#probes.delete(follower);
+    this.awaited.get(follower)?.cancel();
+    if (this.awaited.delete(follower)) this.#released();
+  }
+}
