@@ -53,6 +53,7 @@ import { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import { Controllers } from "./metadata/controllers.ts";
 import { QuorumWatch } from "./metadata/quorum-watch.ts";
 import { type BrokerMirrors, hostMirrors } from "./mirror/mirror-host.ts";
+import { CommitWaits } from "./observations/commit-waits.ts";
 import { observeNode } from "./observations/observe-node.ts";
 import { PeerMonitor } from "./observations/peer-monitor.ts";
 import { ResourceMonitor } from "./observations/resource-monitor.ts";
@@ -109,6 +110,7 @@ export function createBroker(
     creating: () => topics.creating(),
     stateOf: (id) => stateOf(topics.image, id),
   });
+  const commitWaits = new CommitWaits(clock, (id) => metadata.image.brokers.get(id)?.demotion !== undefined);
   const peerMonitor: PeerMonitor = new PeerMonitor({
     nodeId,
     clock,
@@ -119,10 +121,16 @@ export function createBroker(
     sessionTimeoutMs: options.settings["broker.session.timeout.ms"],
     image: () => metadata.image,
     waits: () => replication.followerWaits(),
+    commitWaits,
     onSilentFollowers: (followers) => replication.setSilent(followers),
     onReport: () => membership.reportNow(),
   });
-  const resourceMonitor = new ResourceMonitor({ clock, commits: () => logs.commitTotals, usage: options.processUsage });
+  const resourceMonitor = new ResourceMonitor({
+    clock,
+    commits: () => logs.commitTotals,
+    usage: options.processUsage,
+    commitWaits,
+  });
   const monitors = [stallMonitor, peerMonitor, resourceMonitor];
   const observers = { logs, stallMonitor, resourceMonitor, peerMonitor, clockErrorMs: options.clockErrorMs };
   const { hasQuorumLeader: isLed } = cluster;
@@ -170,6 +178,7 @@ export function createBroker(
     alterInSync: (changes, signal) => link.alterInSync(nodeId, membership.epoch, changes, signal),
     lagTimeMaxMs,
     heard: (leader) => peerMonitor.heard(leader),
+    appended: (leadership, end) => commitWaits.appended(leadership, end),
     memory: memory.budget.allowance(replicationBytesMax),
     settings: options.settings,
   });

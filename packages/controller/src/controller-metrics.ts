@@ -36,12 +36,7 @@ export function controllerMetrics(
   const seriesOf = (id: number, cause: string) => ({ labels: { broker: String(id), cause }, value: 1 });
   metrics.gauge(
     { name: "varve_cluster_broker_degraded", help: "1 for each degraded broker, on the active controller.", labels },
-    () =>
-      judge
-        .describe()
-        .suspects.flatMap(({ brokerId, cause, obstacle }) =>
-          obstacle === "inconclusive" ? [] : seriesOf(brokerId, cause),
-        ),
+    () => judge.degraded().map(({ brokerId, cause }) => seriesOf(brokerId, cause)),
   );
   metrics.gauge(
     { name: "varve_cluster_broker_demoted", help: "1 for each demoted broker, on the active controller.", labels },

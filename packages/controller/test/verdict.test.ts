@@ -17,8 +17,17 @@ const healthy: NodeObservations = {
   cpuPercent: 10,
   diskBytesPerSecond: 1e6,
   failingLinks: [],
-  followers: [],
+  commitWaits: [],
 };
+/** A leader's report that commits wait this long for each of the brokers, by id. */
+const waitsFor = (waitsMs: Record<number, number>, baseMs = 5) => ({
+  commitWaits: Object.entries(waitsMs).map(([id, ms]) => ({
+    brokerId: Number(id),
+    ...steady(ms),
+    baseMs,
+    seconds: 20,
+  })),
+});
 const cannotReach = (failingMs: number, ...ids: number[]) => ({
   failingLinks: ids.map((brokerId) => ({ brokerId, failingMs, timeoutMs: 3_000 })),
 });
@@ -39,18 +48,36 @@ describe("a verdict", () => {
   test.each<[string, Changes, Partial<Suspect>]>([
     [
       "a slow disk",
-      { 2: { commit: steady(200) } },
-      { cause: "disk", evidence: "its fsyncs take 200 ms, against 3 ms on its peers" },
+      { 1: waitsFor({ 2: 197 }), 2: { commit: steady(200) } },
+      {
+        cause: "disk",
+        evidence:
+          "commits wait 197 ms for it, and take 5 ms without it; its fsyncs take 200 ms, against 3 ms on its fastest peer",
+      },
     ],
     [
-      "a starved CPU, not the commits that it delays",
-      { 2: { loopDelay: steady(30), commit: steady(200) } },
+      "a leader that waits for its own disk",
+      { 2: { ...waitsFor({ 2: 197 }), commit: steady(200) } },
+      { cause: "disk" },
+    ],
+    [
+      "a starved CPU, not the fsyncs that it delays",
+      { 1: waitsFor({ 2: 70 }), 2: { loopDelay: steady(65), commit: steady(75) } },
       { cause: "cpu" },
     ],
     [
-      "a demoted disk that is only just within the limit",
-      { 2: { commit: steady(45), demotedFor: "disk" } },
+      "a slow disk while all nodes are short of CPU",
+      {
+        1: { ...waitsFor({ 2: 200 }, 60), loopDelay: steady(50) },
+        2: { loopDelay: steady(60), commit: steady(260) },
+        3: { loopDelay: steady(50) },
+      },
       { cause: "disk" },
+    ],
+    [
+      "the end of a failing link that a third node waits for",
+      { 1: waitsFor({ 2: 100 }), 2: cannotReach(6_000, 3) },
+      { cause: "link", evidence: "probes from it to node 3 have failed for 6 s" },
     ],
     ["a wrong clock", { 2: { clockErrorMs: -7_200_000 } }, { evidence: "its clock is 2 hours behind the majority's" }],
     [
@@ -69,43 +96,60 @@ describe("a verdict", () => {
       { 2: { ...cannotReach(5_000, 3), demotedFor: "link" } },
       { cause: "link" },
     ],
-    [
-      "a distant follower, for the operator to judge",
-      {
-        1: {
-          followers: [
-            { brokerId: 2, ...steady(700) },
-            { brokerId: 3, ...steady(0) },
-          ],
-        },
-      },
-      { obstacle: "inconclusive" },
-    ],
   ])("names %s", (_, changes, suspect) => {
-    expect(verdictOn(changes).suspects).toMatchObject([{ brokerId: 2, ...suspect }]);
+    const { suspects } = verdictOn(changes);
+    expect(suspects).toMatchObject([{ brokerId: 2, ...suspect }]);
+    expect(suspects[0]!.obstacle).toBeUndefined();
   });
 
-  const slowing = { commit: { sustainedMs: 3, peakMs: 200 } };
+  test.each<[string, Changes, Suspect["cause"]]>([
+    ["a wait that is not worth a replica", { 1: waitsFor({ 2: 40 }), 2: { commit: steady(45) } }, "disk"],
+    ["a distant follower", { 1: waitsFor({ 2: 400, 3: 0 }) }, "link"],
+    [
+      "a distant node, and not of the followers that it finds slow",
+      { 1: waitsFor({ 2: 400, 3: 0 }), 2: waitsFor({ 1: 400, 3: 400 }), 3: waitsFor({ 1: 0, 2: 400 }) },
+      "link",
+    ],
+    ["a slow disk that no leader can compare", { 2: { commit: steady(200) } }, "disk"],
+    [
+      "a slow disk that does more work",
+      { 1: waitsFor({ 2: 197 }), 2: { commit: steady(200), diskBytesPerSecond: 20e6 } },
+      "disk",
+    ],
+    [
+      "a late event loop that does more work",
+      { 1: waitsFor({ 2: 70 }), 2: { loopDelay: steady(65), cpuPercent: 40 } },
+      "cpu",
+    ],
+  ])("only warns of %s", (_, changes, cause) => {
+    expect(verdictOn(changes).suspects).toMatchObject([{ brokerId: 2, cause, obstacle: "inconclusive" }]);
+  });
+
+  test("keeps a node demoted at a wait that would not demote it", () => {
+    const obstacleFor = (demotedFor: "disk" | undefined) =>
+      verdictOn({ 1: waitsFor({ 2: 150 }, 60), 2: { commit: steady(45), demotedFor } }).suspects[0]!.obstacle;
+    expect(obstacleFor(undefined)).toBe("inconclusive");
+    expect(obstacleFor("disk")).toBeUndefined();
+  });
+
+  const slowDisk = { commit: steady(200) };
   test.each<[string, Changes]>([
-    ["a disk is slower than its peers, but still fast", { 2: { commit: steady(45) } }],
-    ["the other disks are slowing too", { 1: slowing, 2: { commit: steady(200) }, 3: slowing }],
-    ["two of three disks are slow", { 2: { commit: steady(200) }, 3: { commit: steady(200) } }],
-    ["the slow disk does more work", { 2: { commit: steady(200), diskBytesPerSecond: 20e6 } }],
-    ["the late event loop does more work", { 2: { loopDelay: steady(30), commit: steady(90), cpuPercent: 40 } }],
-    ["the other disks are idle", { 1: { commit: undefined }, 2: { commit: steady(200) }, 3: { commit: undefined } }],
+    ["a wait is short", { 1: waitsFor({ 2: 20 }, 1), 2: { commit: steady(22) } }],
+    ["commits are slow without the node too", { 1: waitsFor({ 2: 200 }, 150) }],
+    ["all disks are slow", { 1: slowDisk, 2: slowDisk, 3: slowDisk }],
+    ["each leader waits for its follower", { 1: waitsFor({ 2: 80 }), 2: waitsFor({ 3: 80 }), 3: waitsFor({ 1: 80 }) }],
+    ["the other disks are idle", { 1: { commit: undefined }, 2: slowDisk, 3: { commit: undefined } }],
     ["a single link has only just timed out", { 2: cannotReach(4_000, 3) }],
-  ])("finds nothing conclusive if %s", (_, changes) => {
-    expect(verdictOn(changes).suspects.filter(({ obstacle }) => obstacle !== "inconclusive")).toEqual([]);
+  ])("names no node if %s", (_, changes) => {
+    expect(verdictOn(changes).suspects).toEqual([]);
   });
 
-  test.each([
-    ["a peer cannot be dialled", cannotReach(10_000, 1), [{ brokerId: 1, cause: "link" }]],
-    ["its links work again", {}, []],
-  ])("does not blame the only upgraded node for its peers' pauses, if %s", (_, links, suspects) => {
+  test("judges the nodes that report nothing by their leaders' reports", () => {
     const older = { observations: undefined, silentPeers: [], isSilentToController: false, demotedFor: undefined };
-    const linkOutages = [2, 2, 1].map((brokerId) => ({ brokerId }));
-    const upgraded = { ...older, id: 3, observations: { ...healthy, ...links }, linkOutages };
-    expect(judgeBrokers([{ ...older, id: 1 }, { ...older, id: 2 }, upgraded], 3).suspects).toMatchObject(suspects);
+    const upgraded = { ...older, id: 3, observations: { ...healthy, ...cannotReach(10_000, 1) } };
+    expect(judgeBrokers([{ ...older, id: 1 }, { ...older, id: 2 }, upgraded], 3).suspects).toMatchObject([
+      { brokerId: 1, cause: "link" },
+    ]);
   });
 
   test("leaves two slow disks of three to the operator", () => {

@@ -8,8 +8,8 @@ import type { SupervisedServer } from "../supervised-server.ts";
 export type GrayFailure =
   /** Each fsync takes longer, also those of the controller's store. Default: 200 ms. */
   | { readonly kind: "slow-fsync"; readonly delayMs?: number }
-  /** Fsyncs hang for 8 s in every 11 s. */
-  | { readonly kind: "stalling-disk" }
+  /** Fsyncs hang for a part of each period. Default: for 8 s in every 11 s. */
+  | { readonly kind: "stalling-disk"; readonly hangMs?: number; readonly periodMs?: number }
   /** Fsyncs hang. */
   | { readonly kind: "stalled-disk" }
   | { readonly kind: "hung-reads" }
@@ -70,7 +70,7 @@ export function degrade({ world, servers }: Cluster, victim: SupervisedServer, f
         degradation.syncDelayMs = 0;
       };
     case "stalling-disk":
-      return intermittently(world, 8_000, 11_000, () => block("sync"));
+      return intermittently(world, failure.hangMs ?? 8_000, failure.periodMs ?? 11_000, () => block("sync"));
     case "stalled-disk":
       return block("sync");
     case "hung-reads":

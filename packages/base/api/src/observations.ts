@@ -3,13 +3,13 @@
 import type { DemotionCause, NodeId } from "@varve/model";
 
 /**
- * A latency over the last ten seconds in which it was measured. One node's `sustainedMs` is compared with the
- * others' `peakMs`, so that a slowdown of all nodes does not single out the first to report.
+ * A latency, from its longest sample in each of the last 20 seconds that have any. The worst four seconds in a row
+ * are left out, so that a single hiccup counts for nothing.
  */
 export interface RecentLatency {
-  /** The latency that was reached in at least seven of the ten seconds. */
+  /** The mean of those seconds. */
   readonly sustainedMs: number;
-  /** The latency that was reached in at least three of the ten seconds. */
+  /** The latency that at least four of those seconds reached. */
   readonly peakMs: number;
 }
 
@@ -22,9 +22,16 @@ export interface FailingLink {
   readonly timeoutMs: number;
 }
 
-/** How long a follower takes to confirm the reporting leader's records. */
-export interface FollowerLatency extends RecentLatency {
+/**
+ * A leader's *commit wait* for one replica: how much later the replica stores an append than the rest of the ISR.
+ * For a demoted replica outside the ISR, it is the wait that the replica would cause.
+ */
+export interface ReplicaWait extends RecentLatency {
   readonly brokerId: NodeId;
+  /** How long the rest of the ISR takes. */
+  readonly baseMs: number;
+  /** The number of seconds with samples. */
+  readonly seconds: number;
 }
 
 /** The part of a heartbeat by which the controller compares the brokers. */
@@ -45,8 +52,8 @@ export interface NodeObservations {
   /** The recent reads and writes of the disk. */
   readonly diskBytesPerSecond: number;
   readonly failingLinks: readonly FailingLink[];
-  /** How long each follower takes to confirm this broker's records. Empty while every follower is quick. */
-  readonly followers: readonly FollowerLatency[];
+  /** The commit wait for each replica of the partitions that this broker leads, itself included. */
+  readonly commitWaits: readonly ReplicaWait[];
   /** The node's wall clock minus the majority's. Absent while it is within tolerance, or unknown. */
   readonly clockErrorMs?: number | undefined;
 }

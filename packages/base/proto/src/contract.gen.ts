@@ -3817,24 +3817,6 @@ export interface FollowerEntry {
 }
 
 /**
- * How long a follower takes to confirm records, as in RecentLatency.
- */
-export interface FollowerLatencyInput {
-  brokerId?: number | undefined;
-  sustainedMs?: number | undefined;
-  peakMs?: number | undefined;
-}
-
-/**
- * How long a follower takes to confirm records, as in RecentLatency.
- */
-export interface FollowerLatency {
-  brokerId: number;
-  sustainedMs: number;
-  peakMs: number;
-}
-
-/**
  * Fields 1 and 2 are those of `CallerMessage`.
  */
 export interface FollowerMessageInput {
@@ -4537,23 +4519,23 @@ export interface NodeObservationsInput {
    */
   stall?: string | undefined;
   /**
-   * How late timers fire.
-   */
-  loopDelay?: RecentLatencyInput | null | undefined;
-  /**
    * In percent of one core.
    */
   cpuPercent?: number | undefined;
   diskBytesPerSecond?: number | undefined;
   failingLinks?: readonly FailingLinkInput[] | undefined;
   /**
-   * Empty while every follower is quick.
-   */
-  followers?: readonly FollowerLatencyInput[] | undefined;
-  /**
    * The node's wall clock minus the majority's. Absent while it is within tolerance, or unknown.
    */
   clockErrorMs?: number | undefined;
+  /**
+   * How late timers fire.
+   */
+  loopDelay?: RecentLatencyInput | null | undefined;
+  /**
+   * For each replica of the partitions that the broker leads.
+   */
+  commitWaits?: readonly ReplicaWaitInput[] | undefined;
   _stall?: "stall" | undefined;
   _clockErrorMs?: "clockErrorMs" | undefined;
 }
@@ -4575,23 +4557,23 @@ export interface NodeObservations {
    */
   stall?: string | undefined;
   /**
-   * How late timers fire.
-   */
-  loopDelay: RecentLatency | null;
-  /**
    * In percent of one core.
    */
   cpuPercent: number;
   diskBytesPerSecond: number;
   failingLinks: readonly FailingLink[];
   /**
-   * Empty while every follower is quick.
-   */
-  followers: readonly FollowerLatency[];
-  /**
    * The node's wall clock minus the majority's. Absent while it is within tolerance, or unknown.
    */
   clockErrorMs?: number | undefined;
+  /**
+   * How late timers fire.
+   */
+  loopDelay: RecentLatency | null;
+  /**
+   * For each replica of the partitions that the broker leads.
+   */
+  commitWaits: readonly ReplicaWait[];
   _stall?: "stall" | undefined;
   _clockErrorMs?: "clockErrorMs" | undefined;
 }
@@ -4866,7 +4848,7 @@ export interface ReadIntactBatchesResponse {
 }
 
 /**
- * Of the last ten seconds with samples, seven reached sustained_ms and three reached peak_ms.
+ * Of the longest latencies of the recent seconds, without one hiccup: their mean, and what four of them reached.
  */
 export interface RecentLatencyInput {
   sustainedMs?: number | undefined;
@@ -4874,7 +4856,7 @@ export interface RecentLatencyInput {
 }
 
 /**
- * Of the last ten seconds with samples, seven reached sustained_ms and three reached peak_ms.
+ * Of the longest latencies of the recent seconds, without one hiccup: their mean, and what four of them reached.
  */
 export interface RecentLatency {
   sustainedMs: number;
@@ -5215,6 +5197,40 @@ export interface ReplicaProgress {
   cleanedOffset?: number | undefined;
   _logStart?: "logStart" | undefined;
   _cleanedOffset?: "cleanedOffset" | undefined;
+}
+
+/**
+ * How much longer commits wait for a replica than for the rest of the ISR, as in RecentLatency.
+ */
+export interface ReplicaWaitInput {
+  brokerId?: number | undefined;
+  sustainedMs?: number | undefined;
+  peakMs?: number | undefined;
+  /**
+   * How long they wait for the rest.
+   */
+  baseMs?: number | undefined;
+  /**
+   * The number of seconds with samples.
+   */
+  seconds?: number | undefined;
+}
+
+/**
+ * How much longer commits wait for a replica than for the rest of the ISR, as in RecentLatency.
+ */
+export interface ReplicaWait {
+  brokerId: number;
+  sustainedMs: number;
+  peakMs: number;
+  /**
+   * How long they wait for the rest.
+   */
+  baseMs: number;
+  /**
+   * The number of seconds with samples.
+   */
+  seconds: number;
 }
 
 export interface ReportDamageRequestInput {

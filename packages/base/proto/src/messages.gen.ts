@@ -18606,7 +18606,7 @@ return HeartbeatResponse;
 v1.NodeObservations = (function() {
 function NodeObservations(p) {
 this.failingLinks = [];
-this.followers = [];
+this.commitWaits = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -18615,12 +18615,12 @@ this[ks[i]] = p[ks[i]];
 NodeObservations.prototype.commit = null;
 NodeObservations.prototype.pendingCommitMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 NodeObservations.prototype.stall = null;
-NodeObservations.prototype.loopDelay = null;
 NodeObservations.prototype.cpuPercent = 0;
 NodeObservations.prototype.diskBytesPerSecond = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 NodeObservations.prototype.failingLinks = $util.emptyArray;
-NodeObservations.prototype.followers = $util.emptyArray;
 NodeObservations.prototype.clockErrorMs = null;
+NodeObservations.prototype.loopDelay = null;
+NodeObservations.prototype.commitWaits = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(NodeObservations.prototype, "_stall", {
@@ -18645,8 +18645,6 @@ if (m.pendingCommitMs != null && Object.hasOwnProperty.call(m, "pendingCommitMs"
 w.uint32(16).int64(m.pendingCommitMs);
 if (m.stall != null && Object.hasOwnProperty.call(m, "stall"))
 w.uint32(26).string(m.stall);
-if (m.loopDelay != null && Object.hasOwnProperty.call(m, "loopDelay"))
-$root.varve.v1.RecentLatency.encode(m.loopDelay, w.uint32(34).fork(), q + 1).ldelim();
 if (m.cpuPercent != null && Object.hasOwnProperty.call(m, "cpuPercent"))
 w.uint32(40).uint32(m.cpuPercent);
 if (m.diskBytesPerSecond != null && Object.hasOwnProperty.call(m, "diskBytesPerSecond"))
@@ -18655,12 +18653,14 @@ if (m.failingLinks != null && m.failingLinks.length) {
 for (var i = 0; i < m.failingLinks.length; ++i)
 $root.varve.v1.FailingLink.encode(m.failingLinks[i], w.uint32(58).fork(), q + 1).ldelim();
 }
-if (m.followers != null && m.followers.length) {
-for (var i = 0; i < m.followers.length; ++i)
-$root.varve.v1.FollowerLatency.encode(m.followers[i], w.uint32(66).fork(), q + 1).ldelim();
-}
 if (m.clockErrorMs != null && Object.hasOwnProperty.call(m, "clockErrorMs"))
 w.uint32(72).int64(m.clockErrorMs);
+if (m.loopDelay != null && Object.hasOwnProperty.call(m, "loopDelay"))
+$root.varve.v1.RecentLatency.encode(m.loopDelay, w.uint32(82).fork(), q + 1).ldelim();
+if (m.commitWaits != null && m.commitWaits.length) {
+for (var i = 0; i < m.commitWaits.length; ++i)
+$root.varve.v1.ReplicaWait.encode(m.commitWaits[i], w.uint32(90).fork(), q + 1).ldelim();
+}
 return w;
 };
 NodeObservations.decode = function decode(r, l, e, n) {
@@ -18698,10 +18698,6 @@ case 3: {
 m.stall = r.string();
 break;
 }
-case 4: {
-m.loopDelay = $root.varve.v1.RecentLatency.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
 case 5: {
 m.cpuPercent = r.uint32();
 break;
@@ -18716,14 +18712,18 @@ m.failingLinks = [];
 m.failingLinks.push($root.varve.v1.FailingLink.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
-case 8: {
-if (!(m.followers && m.followers.length))
-m.followers = [];
-m.followers.push($root.varve.v1.FollowerLatency.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
 case 9: {
 m.clockErrorMs = r.int64();
+break;
+}
+case 10: {
+m.loopDelay = $root.varve.v1.RecentLatency.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 11: {
+if (!(m.commitWaits && m.commitWaits.length))
+m.commitWaits = [];
+m.commitWaits.push($root.varve.v1.ReplicaWait.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -18748,7 +18748,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.failingLinks = [];
-d.followers = [];
+d.commitWaits = [];
 }
 if (o.defaults) {
 d.commit = null;
@@ -18757,13 +18757,13 @@ var n = new $util.Long(0, 0, false);
 d.pendingCommitMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.pendingCommitMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-d.loopDelay = null;
 d.cpuPercent = 0;
 if ($util.Long) {
 var n = new $util.Long(0, 0, false);
 d.diskBytesPerSecond = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.diskBytesPerSecond = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.loopDelay = null;
 }
 if (m.commit != null && Object.hasOwnProperty.call(m, "commit")) {
 d.commit = $root.varve.v1.RecentLatency.toObject(m.commit, o, q + 1);
@@ -18780,9 +18780,6 @@ if (m.stall != null && Object.hasOwnProperty.call(m, "stall")) {
 d.stall = m.stall;
 if (o.oneofs)
 d._stall = "stall";
-}
-if (m.loopDelay != null && Object.hasOwnProperty.call(m, "loopDelay")) {
-d.loopDelay = $root.varve.v1.RecentLatency.toObject(m.loopDelay, o, q + 1);
 }
 if (m.cpuPercent != null && Object.hasOwnProperty.call(m, "cpuPercent")) {
 d.cpuPercent = m.cpuPercent;
@@ -18801,12 +18798,6 @@ for (var j = 0; j < m.failingLinks.length; ++j) {
 d.failingLinks[j] = $root.varve.v1.FailingLink.toObject(m.failingLinks[j], o, q + 1);
 }
 }
-if (m.followers && m.followers.length) {
-d.followers = [];
-for (var j = 0; j < m.followers.length; ++j) {
-d.followers[j] = $root.varve.v1.FollowerLatency.toObject(m.followers[j], o, q + 1);
-}
-}
 if (m.clockErrorMs != null && Object.hasOwnProperty.call(m, "clockErrorMs")) {
 if (typeof BigInt !== "undefined" && o.longs === BigInt)
 d.clockErrorMs = typeof m.clockErrorMs === "number" ? BigInt(m.clockErrorMs) : $util.Long.fromBits(m.clockErrorMs.low >>> 0, m.clockErrorMs.high >>> 0, false).toBigInt();
@@ -18816,6 +18807,15 @@ else
 d.clockErrorMs = o.longs === String ? $util.Long.prototype.toString.call(m.clockErrorMs) : o.longs === Number ? new $util.LongBits(m.clockErrorMs.low >>> 0, m.clockErrorMs.high >>> 0).toNumber() : m.clockErrorMs;
 if (o.oneofs)
 d._clockErrorMs = "clockErrorMs";
+}
+if (m.loopDelay != null && Object.hasOwnProperty.call(m, "loopDelay")) {
+d.loopDelay = $root.varve.v1.RecentLatency.toObject(m.loopDelay, o, q + 1);
+}
+if (m.commitWaits && m.commitWaits.length) {
+d.commitWaits = [];
+for (var j = 0; j < m.commitWaits.length; ++j) {
+d.commitWaits[j] = $root.varve.v1.ReplicaWait.toObject(m.commitWaits[j], o, q + 1);
+}
 }
 return d;
 };
@@ -19042,17 +19042,19 @@ return d;
 };
 return FailingLink;
 })();
-v1.FollowerLatency = (function() {
-function FollowerLatency(p) {
+v1.ReplicaWait = (function() {
+function ReplicaWait(p) {
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
-FollowerLatency.prototype.brokerId = 0;
-FollowerLatency.prototype.sustainedMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-FollowerLatency.prototype.peakMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-FollowerLatency.encode = function encode(m, w, q) {
+ReplicaWait.prototype.brokerId = 0;
+ReplicaWait.prototype.sustainedMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReplicaWait.prototype.peakMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReplicaWait.prototype.baseMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReplicaWait.prototype.seconds = 0;
+ReplicaWait.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
 if (q === undefined)
@@ -19065,9 +19067,13 @@ if (m.sustainedMs != null && Object.hasOwnProperty.call(m, "sustainedMs"))
 w.uint32(16).int64(m.sustainedMs);
 if (m.peakMs != null && Object.hasOwnProperty.call(m, "peakMs"))
 w.uint32(24).int64(m.peakMs);
+if (m.baseMs != null && Object.hasOwnProperty.call(m, "baseMs"))
+w.uint32(32).int64(m.baseMs);
+if (m.seconds != null && Object.hasOwnProperty.call(m, "seconds"))
+w.uint32(40).uint32(m.seconds);
 return w;
 };
-FollowerLatency.decode = function decode(r, l, e, n) {
+ReplicaWait.decode = function decode(r, l, e, n) {
 if (!(r instanceof $Reader))
 r = $Reader.create(r);
 if (n === undefined)
@@ -19084,7 +19090,7 @@ throw RangeError("index out of range");
 l = r.len;
 r.len = c;
 }
-m = new $root.varve.v1.FollowerLatency();
+m = new $root.varve.v1.ReplicaWait();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -19102,6 +19108,14 @@ case 3: {
 m.peakMs = r.int64();
 break;
 }
+case 4: {
+m.baseMs = r.int64();
+break;
+}
+case 5: {
+m.seconds = r.uint32();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -19114,7 +19128,7 @@ r.len = l;
 }
 return m;
 };
-FollowerLatency.toObject = function toObject(m, o, q) {
+ReplicaWait.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
 if (q === undefined)
@@ -19134,6 +19148,12 @@ var n = new $util.Long(0, 0, false);
 d.peakMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.peakMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.baseMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.baseMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.seconds = 0;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -19154,9 +19174,20 @@ d.peakMs = o.longs === String ? String(m.peakMs) : m.peakMs;
 else
 d.peakMs = o.longs === String ? $util.Long.prototype.toString.call(m.peakMs) : o.longs === Number ? new $util.LongBits(m.peakMs.low >>> 0, m.peakMs.high >>> 0).toNumber() : m.peakMs;
 }
+if (m.baseMs != null && Object.hasOwnProperty.call(m, "baseMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.baseMs = typeof m.baseMs === "number" ? BigInt(m.baseMs) : $util.Long.fromBits(m.baseMs.low >>> 0, m.baseMs.high >>> 0, false).toBigInt();
+else if (typeof m.baseMs === "number")
+d.baseMs = o.longs === String ? String(m.baseMs) : m.baseMs;
+else
+d.baseMs = o.longs === String ? $util.Long.prototype.toString.call(m.baseMs) : o.longs === Number ? new $util.LongBits(m.baseMs.low >>> 0, m.baseMs.high >>> 0).toNumber() : m.baseMs;
+}
+if (m.seconds != null && Object.hasOwnProperty.call(m, "seconds")) {
+d.seconds = m.seconds;
+}
 return d;
 };
-return FollowerLatency;
+return ReplicaWait;
 })();
 v1.DescribeVerdictRequest = (function() {
 function DescribeVerdictRequest(p) {

@@ -36,7 +36,7 @@ const texts: Readonly<Record<DemotionCause, { kind: string; state: string; advic
 const obstacles: Readonly<Record<DemotionObstacle, string>> = {
   disabled: "auto.demotion.enable is false",
   "no-minority": "only a minority can be demoted, and other nodes have faults too or have yet to report",
-  inconclusive: "the cause may lie in its load or its surroundings",
+  inconclusive: "the delay is small, or its load, its distance or a shared cause may explain it",
 };
 
 export async function nodeFindings(

@@ -1,46 +1,66 @@
-// Sums up a latency over the last ten seconds in which it was measured.
+// Sums up a latency from its longest sample in each recent second. Seconds weigh the same however many
+// samples they have, so a hang counts for as long as it lasts, although it holds back further commits.
 
 import type { RecentLatency } from "@varve/api";
 
-export const windowSeconds = 10;
-/** How many seconds a latency sample is kept. An older one says nothing about the present. */
-const ageSecondsMax = 30;
-/** The ranks of the sustained and the peak latency among the last ten per-second means, counted from the fastest. */
-const [sustainedAt, peakAt] = [3, 7];
+/** How many seconds with samples a summary covers. On a quiet cluster they lie further apart. */
+const secondsMax = 20;
+const ageSecondsMax = 40;
+/** After this long without a sample, the earlier ones say nothing about the present. */
+const idleSecondsMax = 12;
+/** A summary leaves out the worst run of this many seconds, so that a single hiccup counts for nothing. */
+const hiccupSeconds = 4;
+/** How many other seconds must reach the peak. One fewer is enough for a mean. */
+const peakSeconds = 4;
+
+export interface LatencySummary extends RecentLatency {
+  /** The mean of all seconds, with the worst ones. */
+  readonly meanMs: number;
+  /** The number of seconds with samples. */
+  readonly seconds: number;
+}
+
+interface Second {
+  readonly at: number;
+  longestMs: number;
+}
 
 export class LatencyWindow {
-  /** The mean latency of each recent second, oldest first; undefined for a second without samples. */
-  readonly #seconds: (number | undefined)[] = [];
-  #totalMs = 0;
-  #count = 0;
+  /** Oldest first. */
+  readonly #seconds: Second[] = [];
 
-  /** The sustained and the peak latency of the last ten seconds with samples. Undefined until there are ten. */
-  get latency(): RecentLatency | undefined {
-    const means = this.#seconds.filter((meanMs) => meanMs !== undefined).slice(-windowSeconds);
-    if (means.length < windowSeconds) return undefined;
-    means.sort((one, other) => one - other);
-    return { sustainedMs: Math.round(means[sustainedAt]!), peakMs: Math.ceil(means[peakAt]!) };
+  /** @param nowMs monotonic. */
+  add(nowMs: number, latencyMs: number): void {
+    const at = Math.floor(nowMs / 1_000);
+    this.#expire(at);
+    const last = this.#seconds.at(-1);
+    if (last?.at === at) last.longestMs = Math.max(last.longestMs, latencyMs);
+    else if (this.#seconds.push({ at, longestMs: latencyMs }) > secondsMax) this.#seconds.shift();
   }
 
-  /** Whether no recent second has samples. */
-  get isEmpty(): boolean {
-    return this.#seconds.every((meanMs) => meanMs === undefined);
+  /** Undefined if too few recent seconds have samples. */
+  summary(nowMs: number): LatencySummary | undefined {
+    this.#expire(Math.floor(nowMs / 1_000));
+    const all = this.#seconds;
+    const runs = all.map((first) => all.filter(({ at }) => at >= first.at && at < first.at + hiccupSeconds));
+    const worst = runs.reduce((one, other) => (totalMs(other) > totalMs(one) ? other : one), []);
+    const rest = all.filter((second) => !worst.includes(second)).sort((one, other) => other.longestMs - one.longestMs);
+    if (rest.length < peakSeconds - 1) return undefined;
+    return {
+      sustainedMs: Math.round(totalMs(rest) / rest.length),
+      peakMs: Math.round(rest[peakSeconds - 1]?.longestMs ?? 0),
+      meanMs: Math.ceil(totalMs(all) / all.length),
+      seconds: all.length,
+    };
   }
 
-  /** Adds `count` samples that took `totalMs` together. */
-  add(totalMs: number, count = 1): void {
-    this.#totalMs += totalMs;
-    this.#count += count;
+  #expire(now: number): void {
+    const seconds = this.#seconds;
+    while (seconds.length > 0 && (now - seconds[0]!.at >= ageSecondsMax || now - seconds.at(-1)!.at >= idleSecondsMax))
+      seconds.shift();
   }
+}
 
-  /**
-   * Closes the current second, and records its mean latency.
-   * @param pendingMs the age of an operation in progress, which stands for a second in which none ended.
-   */
-  endSecond(pendingMs = 0): void {
-    this.#seconds.push(this.#count > 0 ? this.#totalMs / this.#count : pendingMs || undefined);
-    if (this.#seconds.length > ageSecondsMax) this.#seconds.shift();
-    this.#totalMs = 0;
-    this.#count = 0;
-  }
+function totalMs(seconds: readonly Second[]): number {
+  return seconds.reduce((sum, { longestMs }) => sum + longestMs, 0);
 }

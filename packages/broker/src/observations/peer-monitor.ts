@@ -15,7 +15,7 @@ import {
   type Timer,
   tickWhileAwake,
 } from "@varve/runtime";
-import { ConfirmTimes } from "./confirm-times.ts";
+import type { CommitWaits } from "./commit-waits.ts";
 import { LinkProbe } from "./link-probe.ts";
 
 /**
@@ -48,6 +48,7 @@ export interface PeerMonitorOptions {
   readonly image: () => MetadataImage;
   /** Returns how long commits have been waiting for each follower; see `AwaitedFollowers.collect`. */
   readonly waits: () => ReadonlyMap<NodeId, number | undefined>;
+  readonly commitWaits: Pick<CommitWaits, "forget">;
   /**
    * Called with the followers that have stopped responding while a commit waited for them, whenever that set
    * changes.
@@ -89,7 +90,6 @@ export class PeerMonitor {
   readonly #pauses: PauseHistory;
   readonly #timeoutMs: number;
   #brokers: MetadataImage["brokers"] | undefined;
-  readonly #confirmTimes = new ConfirmTimes();
   /** The other unfenced brokers, starting with the next by id. */
   #ring: readonly NodeId[] = [];
   #routineProbes = 0;
@@ -119,8 +119,8 @@ export class PeerMonitor {
     };
   }
 
-  get observations(): Pick<NodeObservations, "failingLinks" | "followers"> {
-    return { failingLinks: this.#failingLinks, followers: this.#confirmTimes.observations };
+  get observations(): Pick<NodeObservations, "failingLinks"> {
+    return { failingLinks: this.#failingLinks };
   }
 
   start(): void {
@@ -153,7 +153,6 @@ export class PeerMonitor {
     const waits = this.#options.waits();
     if (brokers !== this.#brokers) this.#ring = ringAfter(this.#options.nodeId, brokers);
     this.#brokers = brokers;
-    this.#confirmTimes.tick(Math.abs(awakeMs), waits);
     const source = this.#source;
     const watched = [...this.#ring.slice(0, neighbourCount), ...(source === undefined ? [] : [source.nodeId])];
     const routine = this.#nextRoutine(Math.abs(awakeMs));
@@ -167,14 +166,11 @@ export class PeerMonitor {
       peer.isBlocking = peer.state === "silent" && (peer.isBlocking || waitMs !== undefined);
       if (nodeId === source?.nodeId && peer.state === "silent") source.onSilent();
       if (peer.brokerEpoch === undefined) continue;
-      // An outage may be this node's own, so it is no evidence that the follower is slow.
-      if (peer.state === "silent" || peer.link.failingMs >= peer.detector.timeoutMs + blockedExtraMs)
-        this.#confirmTimes.forget(nodeId);
+      const isDemoted = [nodeId, this.#options.nodeId].some((end) => isDemotedForNetwork(brokers.get(end)));
+      // The demotion has dealt with the outage, so its waits must not count against either end afterwards.
+      if (isDemoted) this.#options.commitWaits.forget(nodeId);
       // No commit waits for a demoted broker, so only probes can show whether its links have recovered.
-      const isInDoubt =
-        (waitMs ?? 0) >= doubtfulWaitMs ||
-        peer.state !== "responsive" ||
-        [nodeId, this.#options.nodeId].some((end) => isDemotedForNetwork(brokers.get(end)));
+      const isInDoubt = (waitMs ?? 0) >= doubtfulWaitMs || peer.state !== "responsive" || isDemoted;
       peer.link.tick(awakeMs, isInDoubt ? "doubt" : nodeId === routine ? "routine" : undefined);
     }
     this.#excuseSharedOutage();
@@ -200,6 +196,7 @@ export class PeerMonitor {
     const known = this.#peers.get(nodeId);
     if (known?.address === address && known.brokerEpoch === broker?.epoch) return known;
     known?.close();
+    this.#options.commitWaits.forget(nodeId);
     this.#peers.delete(nodeId);
     if (address === "") return undefined;
     const { clock, connect, timeoutMs, sessionTimeoutMs } = this.#options;

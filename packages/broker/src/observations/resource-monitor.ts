@@ -1,15 +1,19 @@
-// Measures how fast this broker's disk and CPU respond, and how much work they do.
+// Measures how fast this broker's disk and CPU respond, and how much work they do. Its timer also paces the
+// measurement of commit waits.
 
 import type { NodeObservations } from "@varve/api";
 import type { CommitTotals } from "@varve/log";
 import type { Clock, Timer } from "@varve/runtime";
-import { LatencyWindow, windowSeconds } from "./latency-window.ts";
+import type { CommitWaits } from "./commit-waits.ts";
+import { LatencyWindow } from "./latency-window.ts";
 
 /**
  * The delays of the timer whose lateness shows how busy the event loop is; together they make a second. They vary,
  * since a regular timer would fall into step with the period of a CPU quota, and never be late.
  */
 const sampleDelaysMs = [131, 94, 156, 119, 81, 144, 106, 169];
+/** The number of seconds over which the use of the CPU and the disk is averaged. */
+const usageSeconds = 10;
 
 /** The CPU time and disk I/O that the process has used since it started. */
 export interface ProcessUsage {
@@ -21,6 +25,7 @@ export interface ProcessUsage {
 export interface ResourceMonitorOptions {
   readonly clock: Clock;
   readonly commits: () => CommitTotals;
+  readonly commitWaits: Pick<CommitWaits, "tick" | "waits">;
   /** Returns the CPU and disk use of the process. Undefined if the broker shares its process, as in tests. */
   readonly usage: (() => ProcessUsage) | undefined;
 }
@@ -30,7 +35,10 @@ interface Totals extends ProcessUsage {
   readonly commits: CommitTotals;
 }
 
-type ResourceObservations = Pick<NodeObservations, "commit" | "loopDelay" | "cpuPercent" | "diskBytesPerSecond">;
+type ResourceObservations = Pick<
+  NodeObservations,
+  "commitWaits" | "commit" | "loopDelay" | "cpuPercent" | "diskBytesPerSecond"
+>;
 
 export class ResourceMonitor {
   readonly #options: ResourceMonitorOptions;
@@ -50,9 +58,14 @@ export class ResourceMonitor {
       this.#perSecond((totals) => totals.diskBytes),
       this.#perSecond(({ commits }) => commits.bytes),
     );
+    const latencyOf = (window: LatencyWindow) => {
+      const summary = window.summary(this.#options.clock.monotonicMs());
+      return summary && { sustainedMs: summary.sustainedMs, peakMs: summary.peakMs };
+    };
     return {
-      commit: this.#commit.latency,
-      loopDelay: this.#loopDelay.latency,
+      commitWaits: this.#options.commitWaits.waits,
+      commit: latencyOf(this.#commit),
+      loopDelay: latencyOf(this.#loopDelay),
       cpuPercent: Math.round(this.#perSecond(({ cpuMs }) => cpuMs) / 10),
       diskBytesPerSecond: Math.round(diskBytes),
     };
@@ -68,12 +81,16 @@ export class ResourceMonitor {
   }
 
   #schedule(): void {
-    const { clock } = this.#options;
+    const { clock, commits, commitWaits } = this.#options;
     const delayMs = sampleDelaysMs[this.#samples++ % sampleDelaysMs.length]!;
     const dueMs = clock.monotonicMs() + delayMs;
     this.#timer = clock.setTimer(delayMs, () => {
       const nowMs = clock.monotonicMs();
-      this.#loopDelay.add(Math.max(0, nowMs - dueMs));
+      this.#loopDelay.add(nowMs, Math.max(0, nowMs - dueMs));
+      // The mean of a second's group commits would hide one that hangs among many.
+      const { pendingMs } = commits();
+      if (pendingMs > 0) this.#commit.add(nowMs, pendingMs);
+      commitWaits.tick();
       if (nowMs - this.#totals.at(-1)!.atMs >= 1_000) this.#endSecond();
       this.#schedule();
     });
@@ -82,11 +99,9 @@ export class ResourceMonitor {
   #endSecond(): void {
     const before = this.#totals.at(-1)!.commits;
     const totals = this.#readTotals();
-    const { durationMs, count, pendingMs } = totals.commits;
-    this.#commit.add(durationMs - before.durationMs, count - before.count);
-    this.#commit.endSecond(pendingMs);
-    this.#loopDelay.endSecond();
-    if (this.#totals.push(totals) > windowSeconds + 1) this.#totals.shift();
+    const { durationMs, count } = totals.commits;
+    if (count > before.count) this.#commit.add(totals.atMs, (durationMs - before.durationMs) / (count - before.count));
+    if (this.#totals.push(totals) > usageSeconds + 1) this.#totals.shift();
   }
 
   #readTotals(): Totals {

@@ -11,6 +11,8 @@ interface Sample {
 }
 
 export class AwaitedFollowers {
+  /** Called after each append to a watched partition. */
+  onAppend: ((leadership: Leadership, end: Offset) => void) | undefined;
   readonly #listened = new WeakSet<Leadership>();
   /** Leaderships that may have uncommitted records. */
   readonly #uncommitted = new Set<Leadership>();
@@ -25,7 +27,10 @@ export class AwaitedFollowers {
     if (this.#listened.has(leadership)) return;
     this.#listened.add(leadership);
     leadership.listen({
-      appended: () => void this.#uncommitted.add(leadership),
+      appended: (_batch, _baseOffset, end) => {
+        this.#uncommitted.add(leadership);
+        this.onAppend?.(leadership, end);
+      },
       watermarksMoved: () => {},
       ended: () => void this.#uncommitted.delete(leadership),
     });

@@ -17,6 +17,7 @@ import { type CopyThrottle, LeaderStream, type Partition, PartitionMap } from "@
 import type { Allowance, Clock, Logger, Metrics } from "@varve/runtime";
 import type { LocalFinding } from "../health-sources.ts";
 import type { Partitions } from "../partitions.ts";
+import type { AwaitedFollowers } from "./awaited-followers.ts";
 import { IsrUpdater } from "./isr-updater.ts";
 import { LeaderLink } from "./leader-link.ts";
 import { createThrottle, outpacedFinding } from "./throttle.ts";
@@ -44,6 +45,8 @@ export interface ReplicationOptions {
   readonly lagTimeMaxMs: number;
   /** Called for each message from a leader. */
   readonly heard?: (leader: NodeId) => void;
+  /** Called after each append to a replicated partition that this broker leads. */
+  readonly appended?: AwaitedFollowers["onAppend"];
   readonly settings: ThrottleSettings;
   /** The memory for the batches on their way to followers and from leaders. */
   readonly memory: Allowance;
@@ -83,6 +86,7 @@ export class Replication {
       incarnationOf: (node) => (node === nodeId ? incarnation : this.#image?.brokers.get(node)?.incarnation),
       alterInSync,
     });
+    this.#isrUpdater.awaited.onAppend = options.appended;
     metrics.gauge(
       {
         name: "varve_under_replicated_partitions",

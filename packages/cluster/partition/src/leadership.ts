@@ -53,6 +53,8 @@ export class Leadership {
   readonly epochStart: Offset;
   /** Followers to which clients were redirected. They learn of each new high watermark at once. */
   readonly followersWithReaders: Set<NodeId> = new Set();
+  /** Called when a replica may have stored more records. Set it only while an append is being timed. */
+  onProgress: (() => void) | undefined;
   readonly #log: PartitionLog;
   readonly #waiters = new CommitWaiters();
   readonly #deletions = new DeletionWaiters();
@@ -101,6 +103,7 @@ export class Leadership {
     this.#isr = new IsrState(state.partitionEpoch, state.inSyncReplicas);
     log.noteReplicaCleaning(undefined);
     log.onDurable(() => {
+      this.onProgress?.();
       this.#advanceHighWatermark();
       if (log.cleaning.targetOffset > 0) this.#updateCleaning();
     });
@@ -132,6 +135,11 @@ export class Leadership {
 
   get logEnd(): Offset {
     return this.#log.logEnd;
+  }
+
+  /** Whether the leader has resigned. */
+  get isOver(): boolean {
+    return this.#resigned !== undefined;
   }
 
   get waiting(): number {
@@ -271,6 +279,7 @@ export class Leadership {
       this.#reports.set(follower, report);
       this.#refreshIsrReports();
     }
+    this.onProgress?.();
     this.#advanceHighWatermark();
     this.#settleDeletions();
     if (cleanedOffset > 0 || this.#cleaning !== undefined) this.#updateCleaning();
@@ -378,13 +387,16 @@ export class Leadership {
     if (this.#isr.handleResponse(request, response)) this.#recompute();
   }
 
+  /** Whether a replica, which may be this leader, has stored the records below `end` as a commit requires. */
+  hasSecured(replica: NodeId, end: Offset): boolean {
+    const ends = replica === this.#state.leader ? this.#log : this.#reports.get(replica);
+    return ends !== undefined && securedEnd(ends, this.#config.durability) >= end;
+  }
+
   /** The followers that the commit of the records below `end` is waiting for. */
   awaitedFollowers(end: Offset): readonly NodeId[] {
     if (this.#highWatermark >= end) return [];
-    return this.#isr.maximal.filter((node) => {
-      const report = this.#reports.get(node);
-      return node !== this.#state.leader && (report === undefined || securedEnd(report, this.#config.durability) < end);
-    });
+    return this.#isr.maximal.filter((node) => node !== this.#state.leader && !this.hasSecured(node, end));
   }
 
   /** Whether the follower is in sync, replicating, and has all committed records from `from` on. */

@@ -5,7 +5,6 @@ import type { BrokerHeartbeat, ConnectPeer } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
 import { type Clock, PauseHistory, SilenceDetector, type Timer, tickWhileAwake } from "@varve/runtime";
-import { LinkHistory } from "./link-history.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
 
 /**
@@ -44,7 +43,6 @@ export class BrokerReports {
    */
   readonly #pauses: PauseHistory;
   readonly #heartbeats = new Map<NodeId, { readonly heartbeat: BrokerHeartbeat; readonly receivedMs: number }>();
-  readonly #links = new LinkHistory();
   readonly #probes = new Map<NodeId, Probe>();
   /**
    * The timer that drives the controller's pings of suspected brokers. It runs only while a broker is reported as
@@ -74,9 +72,6 @@ export class BrokerReports {
     for (const [id, last] of this.#heartbeats)
       if (brokers.get(id)?.epoch !== last.heartbeat.brokerEpoch) this.#heartbeats.delete(id);
     this.#heartbeats.set(brokerId, { heartbeat, receivedMs: this.#clock.monotonicMs() });
-    this.#links.add(brokerId, heartbeat.observations?.failingLinks ?? [], this.#clock.monotonicMs());
-    // A demotion or a fencing has dealt with a broker's outages, so they do not count against it on its return.
-    this.#links.forget((id) => brokers.get(id)?.isFenced !== false || brokers.get(id)?.demotion !== undefined);
     this.#probes.get(brokerId)?.detector.heard();
     if (this.#ticking !== undefined || this.#reportedBy(brokerId).length === 0) return;
     this.#ticking = tickWhileAwake(this.#clock, this.#timeoutMs, (awakeMs) => {
@@ -102,7 +97,6 @@ export class BrokerReports {
       // A broker that has just sent a heartbeat is not silent, whatever an earlier report says.
       silentPeers: this.#silenceReportOf(id)?.silentBrokers?.filter((peer) => !this.#wasJustHeard(peer)) ?? [],
       isSilentToController: this.#probes.get(id)?.epoch === epoch && this.#probes.get(id)?.detector.state === "silent",
-      linkOutages: this.#links.of(id, this.#clock.monotonicMs()),
       demotedFor: demotion?.cause,
     }));
   }
@@ -118,7 +112,6 @@ export class BrokerReports {
   /** Forgets all heartbeats and stops pinging suspected brokers. Call when this controller stops being active. */
   clear(): void {
     this.#heartbeats.clear();
-    this.#links.forget(() => true);
     this.#tick(0);
   }
 

@@ -1,7 +1,7 @@
 // Judges the brokers after each heartbeat, and demotes and readmits them. This is the shell around
 // verdict.ts and demotion-plan.ts. See docs/decisions/0064-degraded-nodes.md.
 
-import type { BrokerHeartbeat, VerdictDescription } from "@varve/api";
+import type { BrokerHeartbeat, Suspect, VerdictDescription } from "@varve/api";
 import { effectiveSetting, type MetadataImage } from "@varve/metadata";
 import { countNodes, type Demotion, type NodeId, rethrowInvariantError, roundedDuration } from "@varve/model";
 import type { Counter, Ports } from "@varve/runtime";
@@ -137,6 +137,12 @@ export class NodeJudge {
     return { suspects, recovering };
   }
 
+  /** Lists the brokers that have a fault, or delay commits enough for a demotion, whether or not they can be demoted. */
+  degraded(): readonly Suspect[] {
+    const { suspects, mild } = judgeBrokers(this.#reports.observed(), this.#options.nodeId);
+    return suspects.filter(({ brokerId }) => !mild.includes(brokerId));
+  }
+
   /**
    * Decides from the latest reports which brokers to demote or readmit, and updates the timers that depend on the
    * result.
@@ -146,7 +152,11 @@ export class NodeJudge {
     const image = this.#options.image();
     const nowMs = this.#ports.clock.monotonicMs();
     const brokers = [...image.brokers.values()];
-    const { suspects, doubtful, troubled } = judgeBrokers(this.#reports.observed(), nodeId);
+    const observed = this.#reports.observed();
+    const verdict = judgeBrokers(observed, nodeId);
+    const { suspects, doubtful, troubled } = this.#quiet.followsLeaders(verdict.suspects)
+      ? judgeBrokers(observed, nodeId, true)
+      : verdict;
     const minority = minorityOf(image.brokers.keys());
     if (countNodes(troubled) > minority) this.#widespreadUntilMs = nowMs + widespreadHoldMs;
     // After a failover, the brokers that have yet to report may have the same fault.

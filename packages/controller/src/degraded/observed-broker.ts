@@ -3,12 +3,6 @@
 import type { NodeObservations } from "@varve/api";
 import type { DemotionCause, NodeId } from "@varve/model";
 
-/** One period in which a broker's health checks of a peer went unanswered for at least `broker.silence.timeout.ms`. */
-export interface LinkOutage {
-  /** The peer that did not respond to the health checks. */
-  readonly brokerId: NodeId;
-}
-
 /** What the controller knows of one unfenced broker. */
 export interface ObservedBroker {
   readonly id: NodeId;
@@ -18,10 +12,5 @@ export interface ObservedBroker {
   readonly silentPeers: readonly NodeId[];
   /** Whether this broker has stopped responding to the controller's own pings. */
   readonly isSilentToController: boolean;
-  /**
-   * The recent outages of the broker's network links to its peers, including ongoing ones, in which neither end is
-   * demoted.
-   */
-  readonly linkOutages?: readonly LinkOutage[];
   readonly demotedFor: DemotionCause | undefined;
 }

@@ -1,8 +1,9 @@
-// Times the return of demoted brokers. Every controller follows the readmissions, so that a relapse
-// still counts after a failover.
+// Times the return of demoted brokers, and notices demotions that did not help. Every controller follows the
+// demotions and readmissions, so that they still count after a failover.
 
+import type { Suspect } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { type NodeId, nodeOfBroker } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /**
@@ -16,6 +17,8 @@ export const quietMsMax = 600_000;
  * long before the next one.
  */
 const relapseMs = 300_000;
+/** A lack of CPU has moved with the leaderships if the next broker shows it within this time of a demotion. */
+const movedWithinMs = 60_000;
 
 export class QuietPeriods {
   readonly #clock: Clock;
@@ -24,6 +27,9 @@ export class QuietPeriods {
   readonly #healthySinceMs = new Map<NodeId, number>();
   /** The last readmission of each broker's current registration. */
   readonly #readmissions = new Map<NodeId, { readonly atMs: number; readonly quietMs: number }>();
+  /** The last demotion for a lack of CPU. */
+  #starved: { readonly id: NodeId; readonly atMs: number } | undefined;
+  #followsLeadersUntilMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -33,6 +39,8 @@ export class QuietPeriods {
   follow({ brokers }: MetadataImage): void {
     for (const change of brokers.changesSince(this.#brokers ?? brokers)) {
       if (brokers.get(change.key)?.demotion === undefined) this.#healthySinceMs.delete(change.key);
+      if (change.kind === "changed" && !change.before.demotion && change.after.demotion?.cause === "cpu")
+        this.#starved = { id: change.key, atMs: this.#clock.monotonicMs() };
       if (change.kind !== "changed" || change.before.epoch !== change.after.epoch)
         this.#readmissions.delete(change.key);
       else if (change.before.demotion !== undefined && change.after.demotion === undefined)
@@ -42,6 +50,24 @@ export class QuietPeriods {
         });
     }
     this.#brokers = brokers;
+  }
+
+  /**
+   * Whether the lack of CPU follows the leaderships: a demotion has cured one broker, and starved another. That holds
+   * until no broker has been starved for `relapseMs`. All replicas write the same data, so a slow disk does not move.
+   */
+  followsLeaders(suspects: readonly Suspect[]): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const starved = suspects.filter(({ cause }) => cause === "cpu");
+    const last = this.#starved;
+    const hasMoved =
+      last !== undefined &&
+      nowMs - last.atMs < movedWithinMs &&
+      starved.some(({ obstacle }) => obstacle === undefined) &&
+      starved.every(({ brokerId, obstacle }) => obstacle || nodeOfBroker(brokerId) !== nodeOfBroker(last.id));
+    if (hasMoved || (starved.length > 0 && nowMs < this.#followsLeadersUntilMs))
+      this.#followsLeadersUntilMs = nowMs + relapseMs;
+    return nowMs < this.#followsLeadersUntilMs;
   }
 
   /** Notes whether a demoted broker is healthy, which starts or interrupts the wait for its readmission. */

@@ -1,140 +1,168 @@
-// Finds the brokers that are far slower than their peers, and not because they do more work.
-// Demoting a busy broker would only move its load, and then the verdict, to the next one.
+// Finds the brokers that commits keep waiting for. The leaders' measurements of that wait decide; a broker's
+// own measurements of its disk and CPU name the cause. See docs/internals/node-health.md.
 
-import type { NodeObservations, RecentLatency } from "@varve/api";
-import { type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
+import type { NodeObservations, RecentLatency, ReplicaWait } from "@varve/api";
+import { countNodes, type NodeId, nodeOfBroker, roundedDuration } from "@varve/model";
 import type { ObservedBroker } from "./observed-broker.ts";
 
-/** A broker counts as slow if its latency is at least this many times that of its peers. */
-const slowFactor = 5;
-/**
- * The fraction of the latency limits above which a broker that was demoted as slow still counts as slow. It is
- * below 1, so that the broker does not flap at the limits.
- */
-const recoveredFraction = 0.6;
-/**
- * A broker's load explains its latency if it does this many times the work of its peers, plus
- * `Resource.workMargin`.
- */
+/** A wait gets a warning if it reaches `waitMs`, and is `factor` times what commits take without the broker. */
+const notable = { waitMs: 25, factor: 2 };
+/** A wait is worth the loss of a replica if it also keeps reaching these limits. */
+const severe = { waitMs: 50, factor: 3 };
+/** A disk or a CPU is the cause of a wait if its own delay is at least this share of it. */
+const causeShare = 1 / 4;
+/** A broker is busy if it does this many times the work of its peers, plus the resource's `workMargin`. */
 const workFactor = 1.5;
-/** A follower that confirms records sooner than this never counts as slow. */
-const slowConfirmMsMin = 500;
-/**
- * A broker whose event loop delay or fsync latency reaches this gets a warning, even if its peers are as slow, or
- * its work explains it.
- */
-const notableDelayMs = 1_000;
-/**
- * A broker whose event loop delay or fsync latency reaches this gets a warning if it is also `slowFactor` times as
- * slow as the fastest broker.
- */
-const unevenDelayMs = 100;
 
-interface Resource {
-  readonly latency: (observed: NodeObservations) => RecentLatency | undefined;
-  /**
-   * The lowest latency for which a broker counts as slow. A lower one is not worth losing a replica, however fast
-   * the peers are.
-   */
-  readonly slowMsMin: (observed: NodeObservations) => number;
-  readonly work: (observed: NodeObservations) => number;
-  readonly workMargin: number;
-  /**
-   * The load on the CPU or disk above which no latency counts against a broker. In a saturated cluster, all
-   * waiting can occur at one of several equal nodes.
-   */
-  readonly busyWork: number;
-  readonly describe: (own: string) => string;
-}
-
-const resources: Readonly<Record<"cpu" | "disk", Resource>> = {
+const resources = {
   cpu: {
-    latency: ({ loopDelay }) => loopDelay,
-    slowMsMin: () => 12,
-    work: ({ cpuPercent }) => cpuPercent,
+    latency: ({ loopDelay }: NodeObservations) => loopDelay,
+    work: ({ cpuPercent }: NodeObservations) => cpuPercent,
     workMargin: 10,
+    /** In a saturated cluster, all waiting can occur at one of several equally busy nodes. */
     busyWork: 50,
-    describe: (own) => `its event loop runs ${own} late`,
+    describe: (own: string) => `its event loop runs ${own} late`,
   },
   disk: {
-    latency: ({ commit }) => commit,
-    // A late event loop lengthens each commit too.
-    slowMsMin: ({ loopDelay }) => Math.max(50, slowFactor * (loopDelay?.peakMs ?? 0)),
-    work: ({ diskBytesPerSecond }) => diskBytesPerSecond,
+    latency: ({ commit }: NodeObservations) => commit,
+    work: ({ diskBytesPerSecond }: NodeObservations) => diskBytesPerSecond,
     workMargin: 4 * 2 ** 20,
     busyWork: 64 * 2 ** 20,
-    describe: (own) => `its fsyncs take ${own}`,
+    describe: (own: string) => `its fsyncs take ${own}`,
   },
 };
+type Resource = keyof typeof resources;
 
-/**
- * Describes how the broker's CPU or disk is slow compared with those of most other nodes, or returns undefined if
- * it is not.
- */
-export function slownessEvidence(
-  cause: keyof typeof resources,
-  { id, observations, demotedFor }: ObservedBroker,
-  brokers: readonly ObservedBroker[],
-): string | undefined {
-  const { latency, slowMsMin, work, workMargin, busyWork, describe } = resources[cause];
-  if (observations === undefined) return undefined;
-  const ownMs = latency(observations)?.sustainedMs ?? 0;
-  const fraction = demotedFor === cause ? recoveredFraction : 1;
-  if (ownMs < fraction * slowMsMin(observations)) return undefined;
-  const peers = brokers.flatMap((peer) =>
-    nodeOfBroker(peer.id) !== nodeOfBroker(id) && peer.observations && latency(peer.observations)
-      ? [peer.observations]
-      : [],
-  );
-  if (peers.length === 0) return undefined;
-  const peersMs = upperMedian(peers.map((peer) => latency(peer)!.peakMs));
-  if (ownMs < fraction * slowFactor * peersMs) return undefined;
-  const workMax = Math.min(busyWork, workFactor * upperMedian(peers.map(work)) + workMargin);
-  // A demoted broker that lags does extra work to catch up, which is no sign of recovery.
-  if (demotedFor !== cause && work(observations) > workMax) return undefined;
-  return `${describe(roundedDuration(ownMs))}, against ${roundedDuration(peersMs)} on its peers`;
+type Wait = Omit<ReplicaWait, "brokerId" | "seconds">;
+
+export interface SlowBroker {
+  readonly cause: Resource | "link";
+  readonly evidence: string;
+  /** Whether the delay is long and steady enough for a demotion. */
+  readonly isSevere: boolean;
+  /** Whether a demotion would end the delay. It would not if the broker is busy, or others are as slow. */
+  readonly isCurable: boolean;
 }
 
 /**
- * Describes a broker's CPU or disk latency if it is high enough to delay acks, even where the broker is busy or no
- * worse than most others. Undefined if it is not.
+ * Finds the slow brokers.
+ * @param explained the brokers that have another fault. They are not judged, and their reports do not count.
  */
-export function delayEvidence(
-  cause: keyof typeof resources,
-  { observations }: ObservedBroker,
+export function findSlowBrokers(
   brokers: readonly ObservedBroker[],
-): string | undefined {
-  const { latency, describe } = resources[cause];
-  const ownMs = (observations && latency(observations)?.sustainedMs) ?? 0;
-  if (ownMs < unevenDelayMs) return undefined;
-  const own = describe(roundedDuration(ownMs));
-  const fastestMs = Math.min(
-    ...brokers.flatMap((peer) => (peer.observations && latency(peer.observations)?.peakMs) ?? []),
-  );
-  if (ownMs >= slowFactor * fastestMs) return `${own}, against ${roundedDuration(fastestMs)} on the fastest broker`;
-  return ownMs >= notableDelayMs ? own : undefined;
+  explained: (id: NodeId) => boolean,
+): ReadonlyMap<NodeId, SlowBroker> {
+  const judged = brokers.filter(({ id }) => !explained(id));
+  const minority = Math.max(1, (countNodes(brokers.map(({ id }) => id)) - 1) >> 1);
+  const awaited = awaitedBrokers(judged);
+  if (countNodes(awaited.keys()) > minority) awaited.clear();
+  const found = judged.flatMap((broker) => {
+    const slow = judgeBroker(broker, awaited.get(broker.id), brokers);
+    return slow === undefined ? [] : [[broker.id, slow] as const];
+  });
+  const isShared = (cause: SlowBroker["cause"]) =>
+    countNodes(found.flatMap(([id, slow]) => (slow.cause === cause ? id : []))) > minority;
+  return new Map(found.map(([id, slow]) => [id, isShared(slow.cause) ? { ...slow, isCurable: false } : slow]));
+}
+
+/** Whether commits wait for a broker long enough for a warning. */
+export function isNotable({ sustainedMs, peakMs, baseMs }: Wait): boolean {
+  return Math.max(sustainedMs, peakMs) >= notable.waitMs && sustainedMs >= notable.factor * baseMs;
+}
+
+/** A demoted broker needs only the lower factor, so that it does not come and go at the limit. */
+function isSevere({ sustainedMs, peakMs, baseMs }: Wait, isDemoted = false): boolean {
+  return peakMs >= severe.waitMs && sustainedMs >= (isDemoted ? notable : severe).factor * baseMs;
 }
 
 /**
- * Finds the followers that confirm records far later than the other followers of a leader, each with a text that
- * describes the delay.
+ * Finds the brokers with a notable wait, the longest first. A slow leader finds its followers slow, so the
+ * reports of each broker that is found do not count against the rest.
  */
-export function slowFollowerEvidence(brokers: readonly ObservedBroker[]): ReadonlyMap<NodeId, string> {
-  const found = new Map<NodeId, string>();
-  for (const { id: leader, observations } of brokers) {
-    const followers = observations?.followers ?? [];
-    for (const { brokerId, sustainedMs } of followers) {
-      if (sustainedMs < slowConfirmMsMin || followers.length < 2) continue;
-      const othersMs = upperMedian(followers.filter((one) => one.brokerId !== brokerId).map(({ peakMs }) => peakMs));
-      if (sustainedMs < slowFactor * othersMs) continue;
-      const own = `it takes ${roundedDuration(sustainedMs)} to confirm the records of broker ${leader}`;
-      found.set(brokerId, `${own}, at least ${slowFactor} times as long as the other followers`);
-    }
+function awaitedBrokers(brokers: readonly ObservedBroker[]): Map<NodeId, Wait> {
+  const reports = Map.groupBy(
+    brokers.flatMap(({ id: leader, observations }) =>
+      (observations?.commitWaits ?? []).map((wait) => ({
+        ...wait,
+        leader,
+        // A leader that pauses reads its followers' responses late.
+        baseMs: Math.max(wait.baseMs, observations?.loopDelay?.sustainedMs ?? 0),
+      })),
+    ),
+    ({ brokerId }) => brokerId,
+  );
+  const found = new Map<NodeId, Wait>();
+  for (;;) {
+    const candidates = brokers.flatMap(({ id }) => {
+      const counted = found.has(id) ? [] : (reports.get(id) ?? []).filter(({ leader }) => !found.has(leader));
+      // A broker's wait for itself shows nothing of its network, so it must not dilute the others' reports.
+      const sides = Map.groupBy(counted, ({ leader }) => leader === id).values();
+      return Array.from(sides, (waits) => ({ id, wait: pooled(waits) })).filter(({ wait }) => isNotable(wait));
+    });
+    const [worst] = candidates.sort((one, other) => other.wait.sustainedMs - one.wait.sustainedMs);
+    if (worst === undefined) return found;
+    found.set(worst.id, worst.wait);
   }
-  return found;
 }
 
-/** The median, or the higher of two middle values, so that two slow nodes of three do not stand out. */
-function upperMedian(values: readonly number[]): number {
-  return values.toSorted((one, other) => one - other)[values.length >> 1]!;
+/** The mean of several leaders' reports, weighted by the seconds that they cover. */
+function pooled(waits: readonly ReplicaWait[]): Wait {
+  const seconds = waits.reduce((sum, wait) => sum + wait.seconds, 0);
+  const mean = (field: keyof Wait) => waits.reduce((sum, wait) => sum + wait[field] * wait.seconds, 0) / seconds;
+  return { sustainedMs: mean("sustainedMs"), peakMs: mean("peakMs"), baseMs: mean("baseMs") };
+}
+
+/**
+ * Names the cause of a broker's wait. Without a wait, its own delay can still earn it a warning, or keep it
+ * demoted: leaders see no wait for a partition's only replica, or for one of two that are equally slow.
+ */
+function judgeBroker(
+  { id, observations, demotedFor }: ObservedBroker,
+  wait: Wait | undefined,
+  brokers: readonly ObservedBroker[],
+): SlowBroker | undefined {
+  const peers = brokers.flatMap((peer) =>
+    nodeOfBroker(peer.id) === nodeOfBroker(id) ? [] : (peer.observations ?? []),
+  );
+  const [cpu, disk] = [delayOf("cpu", observations, peers), delayOf("disk", observations, peers)];
+  // A late event loop delays a replica twice: before its fsync, and after it.
+  const explainedMs = Math.max(2 * cpu.sustainedMs, disk.sustainedMs);
+  const [cause, delay] = explainedMs > disk.sustainedMs ? (["cpu", cpu] as const) : (["disk", disk] as const);
+  const isDemoted = demotedFor === cause;
+  if (wait === undefined && !isSevere(delay, isDemoted)) return undefined;
+  const waitText = wait && `commits wait ${typical(wait)} for it, and take ${roundedDuration(wait.baseMs)} without it`;
+  if (wait !== undefined && explainedMs < causeShare * wait.sustainedMs) {
+    // A distant replica may be deliberate, so an operator decides.
+    const evidence = `${waitText}, which its disk and CPU do not explain`;
+    return { cause: "link", evidence, isSevere: isSevere(wait), isCurable: false };
+  }
+  const { latency, describe } = resources[cause];
+  const ownText = `${describe(typical(latency(observations!)!))}, against ${roundedDuration(delay.baseMs)} on its fastest peer`;
+  return {
+    cause,
+    evidence: waitText === undefined ? ownText : `${waitText}; ${ownText}`,
+    // Another slow replica hides a part of the wait, which the broker's own delay then shows.
+    isSevere: isSevere(wait ?? delay, isDemoted) || isSevere(delay, isDemoted),
+    // A demoted broker that lags does extra work to catch up, which is no sign of recovery.
+    isCurable: isDemoted || (wait !== undefined && !isBusy(cause, observations!, peers)),
+  };
+}
+
+/** How much slower a broker's disk or event loop is than that of its fastest peer. Zero if either is unknown. */
+function delayOf(resource: Resource, own: NodeObservations | undefined, peers: readonly NodeObservations[]): Wait {
+  const { latency } = resources[resource];
+  const baseMs = Math.min(...peers.flatMap((peer) => latency(peer)?.sustainedMs ?? []));
+  const { sustainedMs = 0, peakMs = 0 } = (own && latency(own)) ?? {};
+  return { sustainedMs: Math.max(0, sustainedMs - baseMs), peakMs: Math.max(0, peakMs - baseMs), baseMs };
+}
+
+/** Whether the broker's load explains its delay. A demotion would only move that load to the next broker. */
+function isBusy(resource: Resource, own: NodeObservations, peers: readonly NodeObservations[]): boolean {
+  const { work, workMargin, busyWork } = resources[resource];
+  const median = peers.map(work).sort((one, other) => one - other)[peers.length >> 1]!;
+  return work(own) > Math.min(busyWork, workFactor * median + workMargin);
+}
+
+function typical({ sustainedMs, peakMs }: RecentLatency): string {
+  return roundedDuration(Math.max(sustainedMs, peakMs));
 }

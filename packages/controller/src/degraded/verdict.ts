@@ -11,9 +11,9 @@ import {
   roundedDuration,
 } from "@varve/model";
 import { namedNodes } from "./evidence-text.ts";
-import { blameLinks, unsteadyLinkEvidence } from "./link-blame.ts";
+import { blameLinks } from "./link-blame.ts";
 import type { ObservedBroker } from "./observed-broker.ts";
-import { delayEvidence, slowFollowerEvidence, slownessEvidence } from "./slowness.ts";
+import { findSlowBrokers } from "./slowness.ts";
 
 /** A broker whose oldest running disk commit has taken this long may be about to report a disk stall. */
 const doubtfulCommitMs = 1_000;
@@ -28,18 +28,25 @@ export interface Verdict {
   readonly doubtful: readonly NodeId[];
   /** The brokers on which writes stall, or may be about to. If they are not a minority, the fault is a shared one. */
   readonly troubled: readonly NodeId[];
+  /** The suspects that delay commits too little for a demotion. */
+  readonly mild: readonly NodeId[];
 }
 
-export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: NodeId): Verdict {
+/** @param followsLeaders whether a demotion has shown that a lack of CPU only moves to the next leader. */
+export function judgeBrokers(
+  brokers: readonly ObservedBroker[],
+  controllerId: NodeId,
+  followsLeaders = false,
+): Verdict {
   const suspects = new Map<NodeId, Suspect>();
   /**
    * Marks the brokers for which there is evidence of `cause` as suspects. A fault has several symptoms, so the
    * first cause that fits a broker stands.
    */
-  const name = (cause: DemotionCause, evidenceOf: (broker: ObservedBroker) => string | undefined, more = {}) => {
+  const name = (cause: DemotionCause, evidenceOf: (broker: ObservedBroker) => string | undefined) => {
     for (const broker of brokers) {
       const evidence = suspects.has(broker.id) ? undefined : evidenceOf(broker)?.slice(0, evidenceLengthMax);
-      if (evidence !== undefined) suspects.set(broker.id, { brokerId: broker.id, cause, evidence, ...more });
+      if (evidence !== undefined) suspects.set(broker.id, { brokerId: broker.id, cause, evidence });
     }
   };
   const local = brokers.find(({ id }) => id === controllerId);
@@ -50,13 +57,14 @@ export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: N
     controllerId,
   );
   name("link", ({ id }) => links.get(id));
-  name("cpu", (broker) => slownessEvidence("cpu", broker, brokers));
-  name("disk", (broker) => slownessEvidence("disk", broker, brokers));
+  const slow = findSlowBrokers(brokers, (id) => suspects.has(id));
+  for (const [brokerId, { cause, evidence, isSevere, isCurable }] of slow)
+    if (isSevere && isCurable && !(followsLeaders && cause === "cpu"))
+      suspects.set(brokerId, { brokerId, cause, evidence });
   name("clock", ({ observations }) => clockEvidence(observations?.clockErrorMs));
-  for (const cause of ["cpu", "disk"] as const)
-    name(cause, (broker) => delayEvidence(cause, broker, brokers), { obstacle: "inconclusive" });
-  for (const evidence of [slowFollowerEvidence(brokers), unsteadyLinkEvidence(brokers)])
-    name("link", ({ id }) => evidence.get(id), { obstacle: "inconclusive" });
+  const mild = [...slow].flatMap(([id, { isSevere }]) => (isSevere || suspects.has(id) ? [] : id));
+  for (const [brokerId, { cause, evidence }] of slow)
+    if (!suspects.has(brokerId)) suspects.set(brokerId, { brokerId, cause, evidence, obstacle: "inconclusive" });
 
   const doubtful = brokers
     .filter(({ id, observations }) => links.has(id) || (observations?.pendingCommitMs ?? 0) >= doubtfulCommitMs)
@@ -66,7 +74,7 @@ export function judgeBrokers(brokers: readonly ObservedBroker[], controllerId: N
   const isExplained = (id: NodeId) =>
     !links.has(id) && suspects.get(id)?.cause === "disk" && suspects.get(id)?.obstacle === undefined;
   const troubled = new Set([...blocking, ...doubtful.filter((id) => !isExplained(id))]);
-  return { suspects: [...suspects.values()], doubtful, troubled: [...troubled] };
+  return { suspects: [...suspects.values()], doubtful, troubled: [...troubled], mild };
 }
 
 /** Whether a write that waits for this degraded broker stops, rather than slows. */

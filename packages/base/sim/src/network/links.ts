@@ -23,6 +23,7 @@ interface Link {
   isCut: boolean;
   clearFromMs: number;
   freeFromMs: number;
+  delayMs: number;
   readonly random: Random;
 }
 
@@ -77,6 +78,12 @@ export class Links {
     link.clearFromMs = Math.max(link.clearFromMs, this.scheduler.nowMs + durationMs);
   }
 
+  /** Adds `delayMs` to the latency in one direction, until it is set to 0. `healAll` keeps it. */
+  delay(from: string, to: string, delayMs: number): void {
+    this.#event("network.delay", from, to);
+    this.#link(from, to).delayMs = delayMs;
+  }
+
   /** Sends a packet. `arrive` runs later: once, twice or never. For `port`, see `PacketFilter`. */
   send(from: string, to: string, bytes: number, arrive: () => unknown, port?: number): void {
     const { faults, scheduler } = this;
@@ -96,7 +103,7 @@ export class Links {
     const attempts = random.chance(faults.duplicateRate) ? 2 : 1;
     if (attempts === 2) scheduler.trace.count("network.fault.duplicated");
     for (let attempt = 0; attempt < attempts; attempt++) {
-      const arrivalMs = link.freeFromMs + faults.delayMsMin + random.exponential(faults.delayMsMean);
+      const arrivalMs = link.freeFromMs + link.delayMs + faults.delayMsMin + random.exponential(faults.delayMsMean);
       scheduler.after(Math.max(arrivalMs, link.clearFromMs) - scheduler.nowMs, () => {
         if (!link.isCut) return arrive();
         this.#lose("network.fault.cut-off");
@@ -121,7 +128,7 @@ export class Links {
     const links = this.#links.get(from) ?? new Map<string, Link>();
     let link = links.get(to);
     if (link === undefined) {
-      link = { isCut: false, clearFromMs: 0, freeFromMs: 0, random: this.#random.stream(`${from} ${to}`) };
+      link = { isCut: false, clearFromMs: 0, freeFromMs: 0, delayMs: 0, random: this.#random.stream(`${from} ${to}`) };
       this.#links.set(from, links.set(to, link));
     }
     return link;

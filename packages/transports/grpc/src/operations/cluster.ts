@@ -37,7 +37,7 @@ export const controllerOperations: Operations<ControllerApi> = {
           overdueBrokers: entriesMax,
           silentBrokers: entriesMax,
           failingLinks: entriesMax,
-          followers: entriesMax,
+          commitWaits: entriesMax,
         },
         result: "*",
         actsAs: ({ brokerId }) => brokerId,

@@ -316,7 +316,7 @@ return {
 
 export interface ClusterService {
   readonly registerBroker: Rpc<ValueCodec<RegisterBrokerRequestInput, RegisterBrokerRequest, "addresses" | "lostPartitions" | "listeners" | "generations">, ValueCodec<RegisterBrokerResponseInput, RegisterBrokerResponse, never>>;
-  readonly heartbeat: Rpc<ValueCodec<HeartbeatRequestInput, HeartbeatRequest, "overdueBrokers" | "silentBrokers" | "failingLinks" | "followers">, ValueCodec<HeartbeatResponseInput, HeartbeatResponse, never>>;
+  readonly heartbeat: Rpc<ValueCodec<HeartbeatRequestInput, HeartbeatRequest, "overdueBrokers" | "silentBrokers" | "failingLinks" | "commitWaits">, ValueCodec<HeartbeatResponseInput, HeartbeatResponse, never>>;
   readonly removeBroker: Rpc<ValueCodec<RemoveBrokerRequestInput, RemoveBrokerRequest, never>, ValueCodec<RemoveBrokerResponseInput, RemoveBrokerResponse, never>>;
   readonly setDemoted: Rpc<ValueCodec<SetDemotedRequestInput, SetDemotedRequest, never>, ValueCodec<SetDemotedResponseInput, SetDemotedResponse, never>>;
   readonly describeVerdict: Rpc<ValueCodec<DescribeVerdictRequestInput, DescribeVerdictRequest, never>, ValueCodec<DescribeVerdictResponseInput, DescribeVerdictResponse, "suspects" | "recovering">>;
@@ -10014,35 +10014,35 @@ export type NodeObservations = {
   readonly commit: RecentLatency | undefined;
   readonly pendingCommitMs: number;
   readonly stall: string | undefined;
-  readonly loopDelay: RecentLatency | undefined;
   readonly cpuPercent: number;
   readonly diskBytesPerSecond: number;
   readonly failingLinks: readonly FailingLink[];
-  readonly followers: readonly FollowerLatency[];
   readonly clockErrorMs: number | undefined;
+  readonly loopDelay: RecentLatency | undefined;
+  readonly commitWaits: readonly ReplicaWait[];
 };
 export type NodeObservationsInput = {
   readonly commit?: RecentLatencyInput | undefined;
   readonly pendingCommitMs?: number | undefined;
   readonly stall?: string | undefined;
-  readonly loopDelay?: RecentLatencyInput | undefined;
   readonly cpuPercent?: number | undefined;
   readonly diskBytesPerSecond?: number | undefined;
   readonly failingLinks?: readonly FailingLinkInput[] | undefined;
-  readonly followers?: readonly FollowerLatencyInput[] | undefined;
   readonly clockErrorMs?: number | undefined;
+  readonly loopDelay?: RecentLatencyInput | undefined;
+  readonly commitWaits?: readonly ReplicaWaitInput[] | undefined;
 };
 export function toNodeObservations(message: contract.NodeObservations, bounds: Bounds): NodeObservations {
 return {
   commit: message.commit != null ? toRecentLatency(message.commit, bounds) : undefined,
   pendingCommitMs: toSafeInteger(message.pendingCommitMs, "pending_commit_ms"),
   stall: message.stall != null ? message.stall : undefined,
-  loopDelay: message.loopDelay != null ? toRecentLatency(message.loopDelay, bounds) : undefined,
   cpuPercent: message.cpuPercent,
   diskBytesPerSecond: toSafeInteger(message.diskBytesPerSecond, "disk_bytes_per_second"),
   failingLinks: withinBound(message.failingLinks, "failing_links", bounds.failingLinks).map((item) => toFailingLink(item, bounds)),
-  followers: withinBound(message.followers, "followers", bounds.followers).map((item) => toFollowerLatency(item, bounds)),
   clockErrorMs: message.clockErrorMs != null ? message.clockErrorMs : undefined,
+  loopDelay: message.loopDelay != null ? toRecentLatency(message.loopDelay, bounds) : undefined,
+  commitWaits: withinBound(message.commitWaits, "commit_waits", bounds.commitWaits).map((item) => toReplicaWait(item, bounds)),
 };
 }
 export function fromNodeObservations(value: NodeObservationsInput): contract.NodeObservationsInput {
@@ -10050,12 +10050,12 @@ return {
   commit: value.commit === undefined ? undefined : fromRecentLatency(value.commit),
   pendingCommitMs: value.pendingCommitMs,
   stall: value.stall,
-  loopDelay: value.loopDelay === undefined ? undefined : fromRecentLatency(value.loopDelay),
   cpuPercent: value.cpuPercent,
   diskBytesPerSecond: value.diskBytesPerSecond,
   failingLinks: value.failingLinks === undefined ? undefined : value.failingLinks.map((item) => fromFailingLink(item)),
-  followers: value.followers === undefined ? undefined : value.followers.map((item) => fromFollowerLatency(item)),
   clockErrorMs: value.clockErrorMs,
+  loopDelay: value.loopDelay === undefined ? undefined : fromRecentLatency(value.loopDelay),
+  commitWaits: value.commitWaits === undefined ? undefined : value.commitWaits.map((item) => fromReplicaWait(item)),
 };
 }
 
@@ -10105,28 +10105,36 @@ return {
 };
 }
 
-export type FollowerLatency = {
+export type ReplicaWait = {
   readonly brokerId: number;
   readonly sustainedMs: number;
   readonly peakMs: number;
+  readonly baseMs: number;
+  readonly seconds: number;
 };
-export type FollowerLatencyInput = {
+export type ReplicaWaitInput = {
   readonly brokerId?: number | undefined;
   readonly sustainedMs?: number | undefined;
   readonly peakMs?: number | undefined;
+  readonly baseMs?: number | undefined;
+  readonly seconds?: number | undefined;
 };
-export function toFollowerLatency(message: contract.FollowerLatency, _bounds: Bounds): FollowerLatency {
+export function toReplicaWait(message: contract.ReplicaWait, _bounds: Bounds): ReplicaWait {
 return {
   brokerId: message.brokerId,
   sustainedMs: toSafeInteger(message.sustainedMs, "sustained_ms"),
   peakMs: toSafeInteger(message.peakMs, "peak_ms"),
+  baseMs: toSafeInteger(message.baseMs, "base_ms"),
+  seconds: message.seconds,
 };
 }
-export function fromFollowerLatency(value: FollowerLatencyInput): contract.FollowerLatencyInput {
+export function fromReplicaWait(value: ReplicaWaitInput): contract.ReplicaWaitInput {
 return {
   brokerId: value.brokerId,
   sustainedMs: value.sustainedMs,
   peakMs: value.peakMs,
+  baseMs: value.baseMs,
+  seconds: value.seconds,
 };
 }
 
