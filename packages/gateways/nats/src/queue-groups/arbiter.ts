@@ -60,7 +60,11 @@ export class Arbiter {
     // Clients that keep creating and leaving groups are stopped by the budget, since their histories must stay for a while.
     gateway.memory.add("gateways", {
       use: () => ({ heapBytes: this.#rulings.excessBytes }),
-      shed: () => this.#rulings.forgetIdle(gateway.ports.clock.monotonicMs()),
+      shed: () => {
+        const { excessBytes } = this.#rulings;
+        this.#rulings.forgetIdle(gateway.ports.clock.monotonicMs());
+        return excessBytes - this.#rulings.excessBytes;
+      },
     });
     this.#names = new ViewNames(gateway);
     this.#serving = serveJson(gateway.links, ruleService, (request: RuleRequest) => this.#rule(request));
