@@ -29,7 +29,7 @@ import { leaderReadyIndex, read } from "./reads.ts";
 import { type HardState, isSameVote, type Persisted, type Ready } from "./ready.ts";
 import { type LeaderRole, type RaftOptions, RaftState } from "./state.ts";
 import { startTransfer, successorsOf } from "./transfer.ts";
-import { takeUrgent } from "./urgent.ts";
+import { awaitsOwnWrite, takeUrgent } from "./urgent.ts";
 
 export type Proposed =
   { readonly kind: "appended"; readonly firstIndex: number } | { readonly kind: "refused"; readonly why: string };
@@ -143,6 +143,7 @@ export class Raft {
   tick(): void {
     if (this.#hasFailed) return;
     this.#writingTicks += 1;
+    if (this.#writing?.mustWrite && awaitsOwnWrite(this.#state, this.#writingTicks)) return;
     const { role, inquiry } = this.#state;
     if (inquiry !== undefined) tickInquiry(this.#state, inquiry);
     else if (role.kind === "leader") tickLeader(this.#state, role);

@@ -1,6 +1,7 @@
 // Heartbeats and pre-votes bypass a pending write, so a slow disk does not trigger an election.
 
 import type { Message, MessageBody } from "./message.ts";
+import { leaderReadyIndex } from "./reads.ts";
 import type { RaftState } from "./state.ts";
 
 /**
@@ -29,6 +30,16 @@ const writeTimeoutsMax = 2;
  * commit faster.
  */
 const followerWriteTimeoutsMax = 9;
+
+/**
+ * Whether the pending write holds back the messages by which this node would win its election or commit its first
+ * entry. Its timeouts then wait too, or a slow voter with the longest log would start over for ever.
+ */
+export function awaitsOwnWrite(state: RaftState, writingTicks: number): boolean {
+  const { role, log, options } = state;
+  if (role.kind !== "leader") return role.kind === "candidate";
+  return log.commitIndex < leaderReadyIndex(state, role) && writingTicks >= writeTimeoutsMax * options.electionTicks;
+}
 
 /**
  * Removes and returns the messages that may bypass the pending write.
