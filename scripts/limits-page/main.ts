@@ -114,6 +114,7 @@ ${header}
 | gRPC \`Publish\` | ${size(publish.publishBytesMax)}, ${count(publish.publishRecordsMax)} records | INVALID_REQUEST |
 | gRPC streams per broker | ${count(grpc.defaultGrpcLimits.streamsMax)}, with ${count(grpc.defaultGrpcLimits.fetchesInProcessMax)} waiting fetches | THROTTLING_QUOTA_EXCEEDED |
 | Kafka request | ${size(kafka.requestBytesMax)}, ${count(kafka.elementsPerMessageMax)} array elements | Connection closed |
+| Kafka connections per broker | \`connections\`, as far as the [file descriptors](#file-descriptors) allow | New ones are reset |
 | Kafka fetch sessions | ${count(kafka.fetchSessionsMax)} per broker, with ${count(kafka.fetchSessionSizeMax)} partitions; ${100 * kafka.fetchSessionUserShare}% of each per user; ${kafka.connectionFetchSessionsMax} per connection | An idle one is evicted, or the consumer sends full fetches |
 | Kafka share sessions | ${count(kafka.shareSessionsMax)} per broker, ${kafka.connectionShareSessionsMax} per connection | One is evicted, or SHARE_SESSION_LIMIT_REACHED |
 | Fetch | ${size(grpc.fetchBytesMax)} or one batch, and a wait of ${time(grpc.fetchWaitMsMax)} | Capped |

@@ -284,7 +284,7 @@ export function createBroker(
   context.health.add(() => duplicates.findings());
   context.health.add(() => memory.findings());
   context.health.add(() => limits.findings());
-  context.health.add(() => diskFindings(context));
+  context.health.add((signal) => diskFindings(context, queues.finishedEnd, signal));
   context.health.add(() => stallFindings(nodeId, observeNode(observers).stall));
   context.health.add((signal) => idleDiskFindings(context, signal));
   const { connect } = cluster;

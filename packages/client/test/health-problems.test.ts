@@ -32,7 +32,11 @@ test("a healthy cluster has no problems, even while a broker is draining", () =>
 
 test.each([
   [{ controllers: [1, 2, 3].map((id) => ({ id, isUp: id !== 2 })) }, /^- controller 2 is down\n {2}start it/],
-  [{ controllerId: undefined }, /^- no controller is active.*\n {2}start controllers until a majority/],
+  [{ controllerId: undefined }, /^- no controller is active.*\n {2}a majority of the controllers is running/],
+  [
+    { controllerId: undefined, controllers: [1, 2, 3].map((id) => ({ id, isUp: id === 1 })) },
+    /^- no controller is active.*\n {2}start controllers until a majority/,
+  ],
   [{ brokers: [broker(1, false), broker(2, true)] }, /^- broker 2 is down\n/],
   [{ brokers: [broker(1, true), broker(2, true)] }, /^- brokers 1, 2 are down\n {2}start them; their logs/],
   [{ controllers: [1, 2, 3].map((id) => ({ id, isUp: id === 1 })) }, /^- controllers 2, 3 are down\n {2}start them;/],

@@ -9,6 +9,7 @@ import { type GatewayRoute, type Health, requestPool, serveGrpc, type TransportM
 import type { KafkaListener } from "@varve/transport-kafka";
 import { hashingOf } from "./access.ts";
 import { kafkaListenerName } from "./advertised.ts";
+import { watchConnectionLimit } from "./connection-limit-warning.ts";
 import { connectionLimits } from "./connection-limits.ts";
 import { type RelayEndpoint, relayGatekeeper } from "./relay/endpoint.ts";
 import type { ServerPorts } from "./server-ports.ts";
@@ -94,14 +95,26 @@ async function listenForKafka(
 ): Promise<KafkaListener> {
   const { broker, health } = served;
   const { serveKafka } = ports.kafkaTransport ?? (await import("@varve/transport-kafka"));
-  const listener = await serveKafka({
+  const connectionsMax = connectionLimits(config, ports).kafka;
+  let listener: KafkaListener | undefined;
+  const onAccept = watchConnectionLimit({
     ...ports,
+    kind: "kafka",
+    config,
+    broker,
+    connectionsMax,
+    openCount: () => listener?.admitted.size ?? 0,
+    holders: () => listener?.admitted ?? [],
+  });
+  listener = await serveKafka({
+    ...ports,
+    onAccept,
     hashing: hashingOf(ports),
     endpoints: config["kafka.listener"].map((address, at) => endpointOf(address, kafkaListenerName(at), ports, served)),
     pool,
     memory: broker.memory,
     limits: {
-      connectionsMax: connectionLimits(config, ports).kafka,
+      connectionsMax,
       idleMsMax: config["connections.max.idle.ms"],
     },
     autoCreateTopics: () => effectiveSetting(broker.image, config, "auto.create.topics.enable", config["node.id"]),

@@ -1,50 +1,60 @@
-// Warns in health and in the log when the protocol gateways run out of connections.
+// Warns in health, the log and a metric when the Kafka listener or the protocol gateways run out of connections.
 
-import type { GatewayFinding, ProtocolContext } from "@varve/gateway";
-import type { ConnectionHost } from "@varve/listener";
-import { clusterResource, principalOf, superUsersOf } from "@varve/model";
-import { limitWarningRatio } from "@varve/runtime";
+import type { GatewayFinding } from "@varve/gateway";
+import { clusterResource, principalOf, type ServerConfig, superUsersOf } from "@varve/model";
+import { type LimitWatcher, limitWarningRatio, type Ports } from "@varve/runtime";
 
 const logIntervalMs = 60_000;
 
-export class ConnectionLimitWarning {
-  readonly #context: ProtocolContext;
-  readonly #connectionsMax: number;
-  #loggedMs = Number.NEGATIVE_INFINITY;
+const kinds = {
+  gateway: { subject: "the protocol gateways", verb: "have", setting: "gateway.connections" },
+  kafka: { subject: "the Kafka listener", verb: "has", setting: "connections" },
+} as const;
 
-  constructor(context: ProtocolContext, connectionsMax: number) {
-    this.#context = context;
-    this.#connectionsMax = connectionsMax;
-  }
+export interface ConnectionLimitOptions extends Pick<Ports, "clock" | "logger"> {
+  readonly kind: keyof typeof kinds;
+  readonly config: ServerConfig;
+  readonly broker: { readonly limits: LimitWatcher; addHealthSource(source: () => Iterable<GatewayFinding>): void };
+  /** The limit that applies, which `ulimit -n` may have lowered. */
+  readonly connectionsMax: number;
+  readonly openCount: () => number;
+  /** Lists the user and the remote host of each connection, as far as they are known. */
+  readonly holders: () => Iterable<{ readonly user: string | undefined; readonly host?: string | undefined }>;
+}
 
-  findings(host: ConnectionHost): GatewayFinding[] {
-    const { config, gateway } = this.#context;
-    const limit = this.#connectionsMax;
-    const open = limit - host.freeConnections;
-    if (open < limit * limitWarningRatio) return [];
-    let what = `the protocol gateways of node ${gateway.nodeId} have ${open} of at most ${limit} connections`;
-    let next =
-      limit < config["gateway.connections"]
-        ? "raise `ulimit -n`, which caps gateway.connections"
-        : "raise gateway.connections";
-    const [largest] = [...host.connectionsByUser()].sort(([, one], [, other]) => other - one);
-    if (largest !== undefined && config["access.control"] !== "off") {
-      const [user, count] = largest;
-      what += `; ${principalOf(user)} has ${count}`;
-      if (!superUsersOf(config).includes(user))
-        next = `limit that user with \`varve quota set ${user} --connections N\`, or ${next}`;
-    }
-    return [{ kind: "connection-limit", severity: "warning", what, next, resources: [clusterResource] }];
-  }
+/**
+ * Registers the health finding and the metric of a connection limit.
+ * @returns a function to call for each new socket. It logs the warning at intervals, since that visits every connection.
+ */
+export function watchConnectionLimit(options: ConnectionLimitOptions): () => void {
+  const { kind, config, broker, clock, logger, connectionsMax: max, openCount } = options;
+  const isNearlyFull = () => openCount() >= max * limitWarningRatio;
+  broker.limits.watch(`${kind}-connections`, () => [{ place: `node ${config["node.id"]}`, used: openCount(), max }]);
+  const finding = { kind: "connection-limit", severity: "warning", resources: [clusterResource] } as const;
+  broker.addHealthSource(() => (isNearlyFull() ? [{ ...finding, ...describe(options) }] : []));
+  const loggedMs = new Map<string, number>();
+  return () => {
+    if (!isNearlyFull()) return;
+    const message = openCount() < max ? "running out of connections" : "rejecting new connections";
+    if (clock.monotonicMs() - (loggedMs.get(message) ?? Number.NEGATIVE_INFINITY) < logIntervalMs) return;
+    loggedMs.set(message, clock.monotonicMs());
+    const { what, next } = describe(options);
+    logger.warn(message, { cause: what, next });
+  };
+}
 
-  /**
-   * Logs at intervals that the gateways' connection limit is reached. Call it for each rejected socket; most calls
-   * do nothing, since the warning visits every connection.
-   */
-  log(host: ConnectionHost): void {
-    const { clock, logger } = this.#context.gateway.ports;
-    if (clock.monotonicMs() - this.#loggedMs < logIntervalMs) return;
-    this.#loggedMs = clock.monotonicMs();
-    for (const { what, next } of this.findings(host)) logger.warn("rejecting new connections", { cause: what, next });
-  }
+function describe({ kind, config, connectionsMax, openCount, holders }: ConnectionLimitOptions) {
+  const { subject, verb, setting } = kinds[kind];
+  let what = `${subject} of node ${config["node.id"]} ${verb} ${openCount()} of at most ${connectionsMax} connections`;
+  let next = connectionsMax < config[setting] ? `raise \`ulimit -n\`, which caps ${setting}` : `raise ${setting}`;
+  const hasUsers = config["access.control"] !== "off";
+  const byHolder = Map.groupBy(holders(), ({ user, host }) => (hasUsers ? user : host));
+  byHolder.delete(undefined);
+  const [holder, held] = [...byHolder].sort(([, one], [, other]) => other.length - one.length)[0] ?? [];
+  if (holder === undefined) return { what, next };
+  what += `; ${hasUsers ? principalOf(holder) : `host ${holder}`} has ${held!.length}`;
+  if (!hasUsers) next = `look for a client on that host that leaks connections, or ${next}`;
+  else if (!superUsersOf(config).includes(holder))
+    next = `limit that user with \`varve quota set ${holder} --connections N\`, or ${next}`;
+  return { what, next };
 }

@@ -8,7 +8,7 @@ import { enabledProtocols, extraListeners, invariant, type ProtocolName, protoco
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { serveGrpcProtocol } from "@varve/transport-grpc";
-import { ConnectionLimitWarning } from "./connection-limit-warning.ts";
+import { watchConnectionLimit } from "./connection-limit-warning.ts";
 import { connectionLimits } from "./connection-limits.ts";
 import { loadProtocolModules } from "./protocol-modules.ts";
 import type { ServerPorts } from "./server-ports.ts";
@@ -45,23 +45,27 @@ export async function listenForProtocols(
   const connectionsMax = connectionLimits(config, ports).gateways;
   const unavailable = () => unavailableCause(image()) ?? redirects.rejectionOf("gateway");
   const tls = ports.security?.tls?.clients;
-  const warning = new ConnectionLimitWarning(context, connectionsMax);
-  const onFull = (): void => warning.log(host);
-  const { memory, limits: stateLimits, nodeId } = context.gateway;
+  const { memory } = context.gateway;
+  const onAccept = watchConnectionLimit({
+    ...ports,
+    kind: "gateway",
+    config,
+    broker: { limits: context.gateway.limits, addHealthSource: context.broker.addHealthSource },
+    connectionsMax,
+    openCount: (): number => connectionsMax - host.freeConnections,
+    holders: (): Iterable<{ readonly user: string | undefined }> => host.connections,
+  });
   const host = new ConnectionHost({
     ...ports,
     pool,
     gatekeeper,
     tls,
     connectionsMax,
-    onFull,
+    onAccept,
     memory,
     unavailable,
   });
-  const openCount = () => connectionsMax - host.freeConnections;
-  stateLimits.watch("gateway-connections", () => [{ place: `node ${nodeId}`, used: openCount(), max: connectionsMax }]);
   redirects.onRejection("gateway", (reason) => host.disconnectAll(reason));
-  context.broker.addHealthSource(() => warning.findings(host));
   const addresses: { [Name in ProtocolName]?: string } = {};
   const listeners: Pick<ProtocolListeners, "drain">[] = [host];
   const drain = async (graceMs: number) => {

@@ -159,3 +159,16 @@ test("health names the offset that frees a segment, and deleting below it frees 
     await run(varve.admin.deleteRecords("large", [{ partition: 0, before: 5 }]));
     expect(disk.directory(`${topicId}-0`).names()).not.toContain("00000000000000000000.log");
   }));
+
+test("health names the offset below which a full disk's jobs are finished", () =>
+  withBacklog(1, async ({ world, varve, run, leaveFree }) => {
+    const worker = varve.work("jobs", { group: "workers", from: "earliest" }, () => {});
+    await world.runFor(3_000);
+    worker.close();
+    await run(worker);
+    await run(varve.send("jobs", { value: "waiting" }));
+    await leaveFree(freeBytesMin - 1_000);
+    expect(healthProblems(await run(varve.admin.describeHealth()))).toMatchObject([
+      { next: expect.stringContaining("the queues of jobs-0 have finished every job below offset 3") },
+    ]);
+  }));

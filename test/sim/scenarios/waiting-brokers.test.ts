@@ -80,7 +80,9 @@ test("the advice is to start a node that has stopped, but not one that is cut of
       }));
     const heal = degrade(cluster, bystander, { kind: "isolated" });
     await cluster.writeFor(15_000);
-    expect(healthProblems(await healthFrom(cluster, active)).slice(0, 2)).toEqual(down(/may be running/));
+    const [cause, ...effects] = healthProblems(await healthFrom(cluster, active));
+    expect(cause!.what).toContain(`broker ${bystander.nodeId} has stopped responding`);
+    expect(effects.slice(0, 2)).toEqual(down(/may be running/));
     heal();
     await cluster.awaitHealthy();
 

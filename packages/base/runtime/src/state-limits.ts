@@ -102,6 +102,12 @@ export const stateLimits = {
     remedy: "raise gateway.connections and `ulimit -n`, or set a quota for connections",
     hasOwnFinding: true,
   },
+  "kafka-connections": {
+    counts: "Kafka connections",
+    effect: "new ones are rejected",
+    remedy: "raise connections and `ulimit -n`, or set a quota for connections",
+    hasOwnFinding: true,
+  },
   "subscription-bytes": {
     counts: "bytes of subscriptions",
     effect: "only users who hold little get more",

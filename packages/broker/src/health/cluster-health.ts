@@ -55,9 +55,10 @@ export async function describeHealth(
     }
     if (slicer.shouldYield) await slicer.yieldNow();
   }
+  const responsive = new Set<NodeId>();
   const [{ controllers, activeId }, findings] = await Promise.all([
     link.probeQuorum(signal),
-    clusterFindings(context, signal),
+    clusterFindings(context, responsive, signal),
   ]);
   // The view may have changed while this broker waited for the others.
   const staleFindings = Array.from(view.findings(), (finding) => ({ ...finding, brokerId: nodeId }));
@@ -65,7 +66,8 @@ export async function describeHealth(
   return {
     clusterId,
     featureLevel,
-    controllers,
+    // A controller's probe waits for its disk, which the findings of its node's broker do not.
+    controllers: controllers.map(({ id, isUp }) => ({ id, isUp: isUp || responsive.has(id) })),
     controllerId: activeId,
     brokers: [...brokers.values()].map((broker) => {
       const { id, epoch, rack, host, isFenced, isDraining, demotion } = broker;
@@ -96,7 +98,12 @@ export async function describeHealth(
   };
 }
 
-async function clusterFindings(context: BrokerContext, signal: AbortSignal): Promise<readonly HealthFinding[]> {
+/** @param responsive gets the brokers that have sent their findings. */
+async function clusterFindings(
+  context: BrokerContext,
+  responsive: Set<NodeId>,
+  signal: AbortSignal,
+): Promise<readonly HealthFinding[]> {
   const { clock, health, metadata, nodeId, peers } = context;
   const live = [...metadata.image.brokers.values()].filter(({ id, isFenced }) => id === nodeId || !isFenced);
   const found = await Promise.all([
@@ -107,7 +114,11 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
       findingsWaitMsMax,
       signal,
       live,
-      ({ id }, within) => (id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within)),
+      async ({ id }, within) => {
+        const own = await (id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within));
+        responsive.add(id);
+        return own;
+      },
       ({ id }, failure) => unresponsiveFindings(context, id, failure),
     ),
     gather(

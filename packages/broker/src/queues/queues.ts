@@ -44,6 +44,7 @@ export interface Queues {
   /** The error for all writes to the partition, or for this batch, if a queue's backlog is too large to accept them. */
   rejectionOf(partition: Partition, batch?: Uint8Array): Failure | undefined;
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
+  readonly finishedEnd: RetentionGates["finishedEnd"];
   ratesOf(groupId: string, topicName: string): QueueRates;
   start(metadata: AppliedMetadata): void;
   /**
@@ -124,6 +125,7 @@ export function createQueues(
     peerApi,
     expiryGateOf,
     groupsOn: (topicId, within) => groupsOn(context, topicId, within),
+    finishedEnd: (partition, within) => context.retention.finishedEnd(partition, within),
     ratesOf: (groupId, topicName) => monitor.ratesOf(groupId, topicName),
     start(metadata) {
       const help =

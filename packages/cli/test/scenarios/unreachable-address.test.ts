@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { degrade } from "../../../../test/sim/faults/gray-failures.ts";
 import { inHangCluster } from "../../../../test/sim/scenarios/hung-node-world.ts";
-import { addressFindings } from "../../src/commands/cluster/address-findings.ts";
+import { addressFindings, packetFindings } from "../../src/commands/cluster/address-findings.ts";
 
 const { signal } = new AbortController();
 
@@ -25,6 +25,20 @@ test("a blocked client port is a warning of the caller and of a peer, and moves 
     heal();
     await world.runFor(5_000);
     expect((await world.run(varve.admin.describeHealth())).findings).toEqual([]);
+  }));
+
+test("health names the node that large packets do not reach from the caller, and no node that is frozen", () =>
+  inHangCluster({}, async ({ world, varve, bystander }) => {
+    const health = await world.run(varve.admin.describeHealth());
+    const probe = () => world.run(packetFindings(varve, health, signal));
+    expect(await probe()).toEqual([]);
+    const heal = world.network.links.drop(
+      ({ from, to, bytes }) => from === "client" && to === bystander.name && bytes > 1_400,
+    );
+    expect(await probe()).toMatchObject([{ brokerId: bystander.nodeId, next: expect.stringContaining("MTU") }]);
+    heal();
+    bystander.node.pause(10_000);
+    expect(await probe()).toEqual([]);
   }));
 
 test.each([

@@ -5,6 +5,7 @@ import type { Offset, TimeRange } from "@varve/model";
 import type { CallOptions } from "../base/options/call-options.ts";
 import type { ClientContext } from "../connection/client-context.ts";
 import { listPositions, type Position } from "../connection/routing/list-positions.ts";
+import { losesLargePackets } from "../connection/routing/probe-packets.ts";
 import { type OffsetSpan, scanTimes } from "../connection/routing/scan-times.ts";
 import { RawJobs } from "../jobs/raw/raw-jobs.ts";
 import type { Member } from "../log/group/member.ts";
@@ -50,6 +51,14 @@ export class RawClient extends RawLog {
       return { topic, partition, from: Math.min(offset ?? until, until) as Offset, until, timeRange };
     });
     return scanTimes(this.#context, spans, signal);
+  }
+
+  /**
+   * Whether the broker at this address responds only to small requests, for `varve cluster health`.
+   * @internal
+   */
+  losesLargePackets(address: string, { signal }: CallOptions = {}): Promise<boolean> {
+    return losesLargePackets(this.#context, address, signal);
   }
 
   /**

@@ -1,7 +1,7 @@
 // One client connection. Requests run one at a time unless a handler allows pipelining, and responses
 // leave in request order. Every limit applies backpressure by not reading from the socket.
 
-import { ClusterError, failureOf, InvariantError } from "@varve/model";
+import { ClusterError, failureOf, hostOf, InvariantError } from "@varve/model";
 import { isLeased, partsAfter, release, releaseAll, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import { type ClientServices, type Session, unauthenticatedBytesMax } from "@varve/security";
 import type { ConnectionHost } from "./connection-host.ts";
@@ -77,6 +77,15 @@ export class Connection implements TcpEvents {
       this.advance();
     });
     if (gate.isAuthenticated) host.admit(this);
+  }
+
+  get user(): string | undefined {
+    return this.#login.user;
+  }
+
+  /** The client's IP address. */
+  get host(): string {
+    return hostOf(this.#socket.remoteAddress) ?? "";
   }
 
   /** The client id of the connection's latest request. */

@@ -53,11 +53,15 @@ export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | 
    * report every topic as unknown.
    */
   readonly isServing: () => boolean;
+  /** Called for each new socket, also if the listener rejects it. */
+  readonly onAccept?: () => void;
 }
 
 export interface KafkaListener {
   /** The bound address of each endpoint, with its real port. */
   readonly addresses: readonly string[];
+  /** The connections that count against the limit. The gatekeeper bounds the others. */
+  readonly admitted: ReadonlySet<{ readonly user: string | undefined; readonly host: string }>;
   /** Closes the open connections, which makes their clients retry and refresh their metadata. */
   disconnectAll(): void;
   /** Stops accepting, responds to the requests in flight for at most `graceMs`, and closes. Idempotent. */
@@ -91,8 +95,7 @@ class KafkaServer implements KafkaListener {
   readonly #shared: Omit<ConnectionHost<Connection>, "gatekeeper">;
   readonly #listeners: TcpListener[] = [];
   readonly #connections = new Set<Connection>();
-  /** The connections that count against the limit. The gatekeeper bounds the others. */
-  readonly #admitted = new Set<Connection>();
+  readonly admitted: Set<Connection> = new Set();
   /** The connections that wait for pool memory, in order of arrival. */
   readonly #waitingForMemory = new Set<Connection>();
   readonly #stopReclaiming: () => void;
@@ -140,8 +143,8 @@ class KafkaServer implements KafkaListener {
       closeLog: new CloseLog(options.logger, clock),
       metrics: kafkaMetrics(options.metrics, () => this.#connections.size),
       admit: (connection) => {
-        if (!this.#isFull) this.#admitted.add(connection);
-        return this.#admitted.has(connection);
+        if (!this.#isFull) this.admitted.add(connection);
+        return this.admitted.has(connection);
       },
       addUnsentBytes: (change) => {
         this.#unsentBytes.held += change;
@@ -158,7 +161,7 @@ class KafkaServer implements KafkaListener {
       },
       remove: (connection) => {
         this.#connections.delete(connection);
-        this.#admitted.delete(connection);
+        this.admitted.delete(connection);
         if (this.#connections.size === 0) this.#onEmpty?.();
       },
     };
@@ -208,10 +211,11 @@ class KafkaServer implements KafkaListener {
   }
 
   get #isFull(): boolean {
-    return this.#admitted.size >= this.#shared.limits.connectionsMax;
+    return this.admitted.size >= this.#shared.limits.connectionsMax;
   }
 
   #accept(socket: TcpSocket, host: ConnectionHost<Connection>): TcpEvents {
+    this.#options.onAccept?.();
     const isFull = this.#isFull || this.#memory?.rejectionOfEssential("another connection") !== undefined;
     if (isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
     if (isFull || !this.#options.isServing()) {

@@ -58,6 +58,11 @@ export class ConnectionLogin {
     return this.#session !== undefined || this.#gate.isAuthenticated;
   }
 
+  /** Undefined until the client has logged in, or has sent a request without a login. */
+  get user(): string | undefined {
+    return this.#session?.user;
+  }
+
   get expectsRawMessage(): boolean {
     return this.#exchange?.isRaw === true;
   }

@@ -22,7 +22,7 @@ export class Capacity<Member extends Occupant> {
   readonly #atLimit: CloseReason;
   readonly #lacksMemory: (() => boolean) | undefined;
   readonly #connectionsMax: number;
-  readonly #onFull: (() => void) | undefined;
+  readonly #onAccept: (() => void) | undefined;
   /** The connections that are over the limit, and are being told so. */
   readonly #rejected = new Set<Occupant>();
   /** The connections that count against the limit, although a gateway with its own server handles them. */
@@ -35,11 +35,11 @@ export class Capacity<Member extends Occupant> {
 
   /**
    * Creates the limit on a node's gateway connections.
-   * @param onFull told of each socket that finds no place.
+   * @param onAccept told of each socket that asks for a place.
    */
-  constructor(connectionsMax: number, onFull?: () => void, lacksMemory?: () => boolean) {
+  constructor(connectionsMax: number, onAccept?: () => void, lacksMemory?: () => boolean) {
     this.#lacksMemory = lacksMemory;
-    this.#onFull = onFull;
+    this.#onAccept = onAccept;
     this.#connectionsMax = connectionsMax;
     this.#atLimit = { kind: "overloaded", message: `the node has reached its limit of ${connectionsMax} connections` };
     this.reason = this.#atLimit;
@@ -54,10 +54,10 @@ export class Capacity<Member extends Occupant> {
    * client is told why, and with "reset" it is not.
    */
   admit(): "accept" | "reject" | "reset" {
+    this.#onAccept?.();
     if (this.free > 0 && !this.#lacksMemory?.()) return "accept";
     this.reason = this.free > 0 ? outOfMemory : this.#atLimit;
     if (this.#evict()) return "accept";
-    this.#onFull?.();
     return this.#rejected.size < rejectedConnectionsMax ? "reject" : "reset";
   }
 

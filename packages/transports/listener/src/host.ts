@@ -37,8 +37,8 @@ export interface ConnectionHostOptions extends Pick<Ports, "clock" | "logger" | 
   readonly tls?: ServerTls | undefined;
   /** The most connections of all protocols together. */
   readonly connectionsMax: number;
-  /** Told of each socket that is rejected because of `connectionsMax`. */
-  readonly onFull?: (() => void) | undefined;
+  /** Told of each socket that asks for a place, also if `connectionsMax` rejects it. */
+  readonly onAccept?: (() => void) | undefined;
   /** The node's budget, which counts the connections and sizes the limits on their input and output. */
   readonly memory?: StateMemory | undefined;
   /** Why the node cannot serve clients yet, if so. Logins then fail with BROKER_NOT_AVAILABLE. */
@@ -85,7 +85,7 @@ export class ConnectionHost {
     this.#inputMemory = new InputMemory(memory?.allowance(nodeInputBytesMax) ?? new Allowance(nodeInputBytesMax));
     this.#outputMemory = new OutputMemory(memory?.allowance(nodeOutputBytesMax));
     this.#budget = memory && new ConnectionBudget(memory, () => connectionsMax - this.freeConnections);
-    this.#capacity = new Capacity(connectionsMax, options.onFull, () => this.#budget?.isFull ?? false);
+    this.#capacity = new Capacity(connectionsMax, options.onAccept, () => this.#budget?.isFull ?? false);
     this.#connections = this.#capacity.connections;
     this.#frameMemory = new FrameMemory(clock, pool);
     this.#scheduler = new ConnectionScheduler(clock, () => this.#afterTurn());
@@ -98,11 +98,9 @@ export class ConnectionHost {
     return this.#capacity.free;
   }
 
-  /** The connections of each user, without those of `admitGuest`. It visits them all. */
-  connectionsByUser(): Map<string, number> {
-    const counts = new Map<string, number>();
-    for (const { user } of this.#connections) if (user !== undefined) counts.set(user, (counts.get(user) ?? 0) + 1);
-    return counts;
+  /** The open connections, without those of `admitGuest`. */
+  get connections(): Iterable<{ readonly user: string | undefined }> {
+    return this.#connections;
   }
 
   /**

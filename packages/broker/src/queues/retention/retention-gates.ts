@@ -151,6 +151,13 @@ export class RetentionGates {
     return isBehind ? { partition, groupId, key: this.#exceededLimit(partition) } : undefined;
   }
 
+  /** The offset below which all of the partition's queues have finished every job; undefined if it has none. */
+  async finishedEnd({ id }: Partition, signal: AbortSignal): Promise<number | undefined> {
+    const shards = [...(this.#router.topic?.partitions.keys() ?? [])];
+    const readers = (await Promise.all(shards.map((shard) => this.#router.readers(shard, id, signal)))).flat();
+    return readers.length === 0 ? undefined : Math.min(...readers.map(({ startOffset }) => startOffset));
+  }
+
   *holds(): Iterable<RetentionHold> {
     for (const [partition, { reported }] of this.#expiries) {
       if (partition.role !== "leader") this.#expiries.delete(partition);

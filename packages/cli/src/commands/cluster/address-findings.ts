@@ -1,6 +1,6 @@
 // Dials the brokers' advertised addresses from where the caller runs, which no broker can do for it.
 
-import type { ClusterHealth, HealthFinding } from "@varve/client";
+import type { ClusterHealth, HealthFinding, Varve } from "@varve/client";
 import { hostOf, isLoopback, type NodeId, nodeOfBroker, replaceWildcard } from "@varve/model";
 import { type Clock, dialFailure, type TcpNetwork } from "@varve/runtime";
 
@@ -53,4 +53,20 @@ export async function addressFindings(
     const next = `check its firewall and its advertised address; if clients cannot reach it either, \`varve cluster demote ${nodeOfBroker(brokerId)}\` keeps leaderships off it`;
     return [{ kind: "address-unreachable", severity: "warning", what, next, brokerId, resources: [] }];
   });
+}
+
+/** Warns of the live brokers that large packets do not reach from here, although connections do. */
+export async function packetFindings(
+  varve: Varve,
+  { brokers }: Pick<ClusterHealth, "brokers">,
+  signal: AbortSignal,
+): Promise<readonly HealthFinding[]> {
+  const live = brokers.filter(({ isFenced, isDraining }) => !isFenced && !isDraining);
+  const findings = live.map(async ({ id: brokerId, address }): Promise<HealthFinding[]> => {
+    if (!(await varve.raw.losesLargePackets(address, { signal }))) return [];
+    const what = `broker ${brokerId}'s address ${address} responds to small requests from here, but not to one of 10 kB: full-sized packets are lost, so larger writes stall`;
+    const next = `lower the MTU on that path, as of a VPN or an overlay network; meanwhile \`varve cluster demote ${nodeOfBroker(brokerId)}\` keeps leaderships off it`;
+    return [{ kind: "address-unreachable", severity: "warning", what, next, brokerId, resources: [] }];
+  });
+  return (await Promise.all(findings)).flat();
 }

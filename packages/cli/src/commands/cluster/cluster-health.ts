@@ -9,7 +9,7 @@ import type { connectionFlags, formatFlags, timeoutFlags } from "../../definitio
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { pollUntil } from "../../queries/polling.ts";
 import { deadLetterFindings } from "../group/dead-letters.ts";
-import { addressFindings } from "./address-findings.ts";
+import { addressFindings, packetFindings } from "./address-findings.ts";
 import type { healthFlags } from "./cluster-flags.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof healthFlags;
@@ -20,7 +20,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     const isDone = (seen: ClusterHealth) => !flags.wait || healthProblems(seen).length === 0;
     const check = async () => withAddresses(await varve.admin.describeHealth({ signal }), invocation);
     const last = await pollUntil(invocation, check, isDone, { timeoutMs: flags.timeout, signal });
-    return { ...last, findings: [...(last.findings ?? []), ...(await deadLetterFindings(varve, last, invocation))] };
+    const more = await Promise.all([deadLetterFindings(varve, last, invocation), packetFindings(varve, last, signal)]);
+    return { ...last, findings: [...(last.findings ?? []), ...more.flat()] };
   });
   const problems = healthProblems(health);
   const warnings = healthWarnings(health);

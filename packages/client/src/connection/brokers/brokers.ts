@@ -199,6 +199,12 @@ export class Brokers {
     return this.#observe(address, this.#connections.poll(address, work));
   }
 
+  /** Like `call`, on a new connection that is closed afterwards. */
+  callAlone<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
+    const connection = this.#options.dial(address);
+    return work(connection).finally(() => void connection.close());
+  }
+
   async #observe<T>(address: string, call: Promise<T>): Promise<T> {
     try {
       const result = await call;

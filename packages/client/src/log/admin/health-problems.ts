@@ -12,19 +12,24 @@ export interface HealthProblem {
 /** Maximum number of partitions listed per problem. */
 const namedMax = 5;
 
-/** Lists a cluster's problems with advice, the most severe first. Empty for a healthy cluster. */
+/** Lists a cluster's problems with advice: the faults of nodes first, and then their effects by severity. Empty for a healthy cluster. */
 export function healthProblems(health: ClusterHealth): readonly HealthProblem[] {
   const { controllerId, controllers, brokers, leaderless, belowMinInSync, underReplicated } = health;
   // A broker that is cut off cannot tell which nodes are down.
   if (health.view?.isCutOff) return findingsOf(health, "problem");
-  const problems: HealthProblem[] = [];
+  const { causes = [], others = [] } = Object.groupBy(health.findings ?? [], ({ kind }) =>
+    kind.startsWith("node-") ? "causes" : "others",
+  );
+  const problems = [...findingsOf({ findings: causes }, "problem")];
   const add = (what: string, next: string) => problems.push({ what, next });
+  const unreachable = controllers.filter(({ isUp }) => !isUp);
   if (controllerId === undefined)
     add(
       "no controller is active: metadata changes and leader elections are blocked",
-      "start controllers until a majority is up",
+      2 * unreachable.length >= controllers.length
+        ? "start controllers until a majority is up"
+        : "a majority of the controllers is running; if this lasts, check their disks, and the links between them",
     );
-  const unreachable = controllers.filter(({ isUp }) => !isUp);
   if (unreachable.length > 0)
     add(
       `${named("controller", unreachable)} down`,
@@ -49,7 +54,7 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
       `${partitions(belowMinInSync)} too few replicas in sync for writes`,
       `${fenced.length > 0 ? "start" : "check the disks and links of"} the brokers that hold the other replicas; writes wait until they are in sync, and after a change of leader so do reads of the last records`,
     );
-  problems.push(...findingsOf(health, "problem"));
+  problems.push(...findingsOf({ findings: others }, "problem"));
   if (underReplicated.count > 0)
     add(
       `${partitions(underReplicated)} replicas that are not in sync`,
@@ -82,7 +87,10 @@ function adviceIfExplained(
   return `${subject} may be running, so see the findings, and start only the nodes that have stopped`;
 }
 
-function findingsOf({ findings = [] }: ClusterHealth, severity: HealthFinding["severity"]): readonly HealthProblem[] {
+function findingsOf(
+  { findings = [] }: Pick<ClusterHealth, "findings">,
+  severity: HealthFinding["severity"],
+): readonly HealthProblem[] {
   return findings
     .filter((finding) => finding.severity === severity)
     .map(({ what, next, clientError }) => ({ what: clientError ? `${what}: ${clientError}` : what, next }));
