@@ -258,7 +258,8 @@ export class QueueSource {
     if (tag !== undefined && tag !== this.#filter.tag) return;
     const separated = read.runs.some(isCancel) ? separateCancels(read) : undefined;
     let { runs, nextOffset } = separated ?? read;
-    if (this.#filter.matches !== undefined) runs = runs.flatMap((run) => run.split());
+    const filter = this.#filter;
+    if (filter.matches !== undefined) runs = runs.flatMap((run) => run.split());
     const found = this.#toJobs(runs, tag !== undefined);
     const count = wholeFlowsCount(found);
     if (count < found.length) {
@@ -276,6 +277,8 @@ export class QueueSource {
     const soon = jobs.every(isSoon) ? runs : runs.filter((_, at) => isSoon(jobs[at]!));
     this.#reservation.exclude(jobs);
     this.#jobs.append(jobs, nextOffset, leaderEpoch);
+    // The filter may have changed during the claims, and a repair cannot tell what a former filter has excluded.
+    if (filter.matches !== undefined && filter !== this.#filter) this.#jobs.skipped.forgetBelow(nextOffset);
     this.#jobs.countFiltered(skipped);
     this.#cache.add(soon, bytes, read.chunks);
     for (const offset of cancelled) this.#jobs.edits.change(offset, "cancel", this.#context.broker.clock.wallMs());
