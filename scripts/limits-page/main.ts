@@ -170,7 +170,6 @@ ${header}
 | Jobs that wait for their key, once at least ${share.hotKeysMax} keys have a backlog | ${count(share.queueLimits.blockedJobsMax)} per partition | Later records are read more slowly |
 | Job | ${size(jobs.jobBytesMax)} decompressed, ${count(jobs.jobHeadersMax)} headers | Dead-lettered without delivery |
 | Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Large queues [reject delayed jobs](work.md#full-queues). Further ids spill to disk |
-| Results and progress per shard | ${size(ledgerLimits.noteBytesMax)} | The oldest are deleted early |
 | Flow | ${count(model.flowJobsMax)} jobs and ${size(flowBytesMax)} | Rejected, and nothing is added |
 | Deliveries in one window of a rate limit per key | ${count(share.keyWindowDeliveriesMax)} per partition | Jobs wait; health and workers warn |
 | Log of a job | ${count(model.jobLogLengthMax)} characters | The oldest lines are dropped |

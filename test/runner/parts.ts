@@ -204,6 +204,8 @@ export const parts: readonly Part[] = [
       "packages/base/runtime/src/node/memory-capacity.ts",
       "packages/base/runtime/src/state-memory.ts",
       "packages/broker/src/budget/",
+      "packages/broker/src/queues/capacity/",
+      "packages/cluster/coordinators/src/queues/spill/",
     ],
   },
   {

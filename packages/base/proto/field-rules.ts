@@ -135,8 +135,6 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "QueueStateBlock.content": { name: "bytes" },
   "QueueStateBlock.index": { range: 0 },
   "QueueStateWrite.changes": { isOptional: true },
-  "QueueStateWrite.unread_bytes": { range: 0, isOptional: true },
-  "QueueStateWrite.unread_entries": { range: 0, isOptional: true },
   "QuorumReplica.match_index": { range: "unchecked" },
   "Reassignment.throttle_bytes_per_second": { range: 0, isOptional: true },
   "OffsetHistoryEntry.cause": { displayedAs: "api.OffsetHistoryCause" },

@@ -16,10 +16,10 @@ export const smallNodes: EventNeeds = {
 /** Scales down the limits that are constants, until the result is disposed. */
 export function scaleLimitsDown(): Disposable {
   const stack = new DisposableStack();
-  stack.use(scaled(ledgerLimits, { entryBytesMax: 262_144, noteBytesMax: 262_144 }));
-  stack.use(scaled(queueLimits, { trackedJobsMax: 200, blockedJobsMax: 6, keyLineMax: 4, uncountedRecordsMax: 8 }));
+  stack.use(scaled(ledgerLimits, { entryBytesMax: 262_144 }));
+  stack.use(scaled(queueLimits, { trackedJobsMax: 200, blockedJobsMax: 6, keyLineMax: 4 }));
   stack.use(scaled(queueLimits, { overfullReadyJobsMax: 8, indexedRetriesMax: 2, packedRetriesPerBlockMin: 1 }));
-  stack.use(scaled(queueLimits, { uncountedBytesMax: 2_000, keyLineObjectsMax: 1 }));
+  stack.use(scaled(queueLimits, { keyLineObjectsMax: 1 }));
   stack.use(scaled(scheduleLimits, { schedulesMax: 32, bytesMax: 65_536 }));
   stack.use(scaled(erasedIdLimits, { idsPerPage: 1, pagesMax: 2 }));
   // At full size, the garbage that a quiet coordinator may keep would fill 16 of a seed's small segments.

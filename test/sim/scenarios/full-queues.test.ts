@@ -13,8 +13,6 @@ const scaledLimits = {
   queueShardBytesMax: 12_000,
   fairShares: 4,
   guaranteedBlocks: 2,
-  uncountedRecordsMax: 8,
-  smallQueueBytesMax: 1_000,
 };
 
 beforeEach(() => {
@@ -150,49 +148,31 @@ async function fillUp({ run, queue, cluster }, bulk: (round: number) => object[]
   return { due, failure: undefined };
 }
 
-test.each([
-  ["that are not packed", (round) => jobs(20, unique(`r${round}-`)), 10],
-  ["that fill the coordinator", () => jobs(100, (at) => ({ delayMs: delayMs - at * 1_000, key: `k${at}` })), 13],
-])("a queue without workers rejects delayed jobs %s, and later runs every due job", async (_, bulk, fitting) => {
+test("a queue without workers rejects delayed jobs that are not packed, and later runs every due job", async () => {
+  await using world = await start(3, {}, false);
+  const bulk = (round) => jobs(20, unique(`r${round}-`));
+  const { due, failure } = await fillUp(world, bulk, 100);
+  expect(failure).toMatchObject(isFull);
+  expect(due).toHaveLength(11);
+  await world.failOver();
+  await world.work();
+  for (const job of due) expect(await world.run(job.result())).toBe("due");
+  await expect(world.add(bulk(-1))).rejects.toMatchObject(isFull);
+});
+
+test("a queue that accepted unread delayed jobs far beyond its coordinator's space runs every due job", async () => {
+  const bulk = () => jobs(100, (at) => ({ delayMs: delayMs - at * 1_000, key: `k${at}` }));
   await using world = await start(3, {}, false);
   // Nothing behind this many ready jobs is read without a worker.
   await world.add(jobs(5, () => ({})));
-  const { due, failure } = await fillUp(world, bulk, 10 * fitting);
-  expect(failure).toMatchObject(isFull);
-  expect(due).toHaveLength(fitting + 1);
-  await world.cluster.pass(6_000);
-  expect(await world.health()).toContain("queue-full");
+  const { due, failure } = await fillUp(world, bulk, 40);
+  expect(failure).toBeUndefined();
   await world.failOver();
-  await expect(world.add(bulk(-1))).rejects.toMatchObject(isFull);
   await world.work();
   for (const job of due) expect(await world.run(job.result())).toBe("due");
-  expect(await world.runOne()).toBe("due");
-});
-
-test("unread delayed jobs keep their space at the coordinator until their queue is deleted", async () => {
-  await using world = await start(1, {}, false);
-  const bulk = () => jobs(100, (at) => ({ delayMs: delayMs - at * 1_000, key: `k${at}` }));
-  await world.add(jobs(5, () => ({})));
-  const first = await fillUp(world, bulk, 100);
-  const other = await world.open("z");
-  await world.add(
-    jobs(5, () => ({})),
-    other,
-  );
-  const second = await fillUp(world, bulk, 100, other);
-  expect(second.due.length).toBeLessThan(first.due.length / 2);
-  await world.run(world.queue.delete());
-  await world.cluster.pass(10_000);
-  expect((await fillUp(world, bulk, 3, other)).failure).toBeUndefined();
-});
-
-test("unread jobs stop counting against the limit once they are due", async () => {
-  await using world = await start(1, {}, false);
-  await world.add(jobs(5, () => ({})));
-  const bulk = (round) => jobs(20, (at) => ({ ...unique(`r${round}-`)(at), delayMs: 60_000 }));
-  expect((await fillUp(world, bulk, 100)).failure).toMatchObject(isFull);
-  await world.cluster.pass(70_000);
-  expect(await world.add(bulk(-1))).toHaveLength(20);
+  await world.cluster.pass(6_000);
+  await expect(world.add(bulk(-1))).rejects.toMatchObject(isFull);
+  expect(await world.health()).toContain("queue-full");
 });
 
 test("a queue whose limit was lowered below its delayed jobs rejects every job, and says so", async () => {

@@ -1,4 +1,4 @@
-// What users see when a coordinator is full of job ids or of results.
+// What users see when a coordinator is full of job ids.
 
 import { ledgerLimits, queueLimits } from "@varve/coordinators";
 import { afterEach, expect, test, vi } from "vitest";
@@ -23,20 +23,4 @@ test("a queue with more ids than the limit runs its jobs, and still drops their 
       await cluster.pass(12_000);
     }
     expect(ran).toEqual(ids);
-  }));
-
-test("too many results push out the oldest, with a warning, and stall no job", () =>
-  inJobWorld({}, async ({ varve, run, work }) => {
-    vi.spyOn(ledgerLimits, "noteBytesMax", "get").mockReturnValue(50_000);
-    await work(() => new Uint8Array(10_000));
-    const jobs = [];
-    for (let at = 0; at < 10; at += 1) {
-      jobs.push(varve.job<Uint8Array>("g", await run(varve.send("t", { value: "x" }, { keepResult: true }))));
-      expect(await run(jobs[at]!.result())).toHaveLength(10_000);
-    }
-    await expect(run(jobs[0]!.result())).rejects.toThrow("because the coordinator was full");
-    expect(await run(jobs[8]!.result())).toHaveLength(10_000);
-    expect(JSON.stringify(await run(varve.admin.describeHealth()))).toContain(
-      "deletes the results and endings of jobs early",
-    );
   }));

@@ -12,7 +12,7 @@ function scale(limits: object, values: object): void {
 }
 
 beforeEach(() => {
-  scale(queueLimits, { overfullReadyJobsMax: 8, fairShares: 4, guaranteedBlocks: 2, smallQueueBytesMax: 1_000 });
+  scale(queueLimits, { overfullReadyJobsMax: 8, fairShares: 4, guaranteedBlocks: 2 });
   return () => vi.restoreAllMocks();
 });
 

@@ -76,16 +76,6 @@ export interface QueueStateWrite {
    * Changes of single jobs, such as results, to store with the blocks. At most one per job.
    */
   readonly changes?: readonly JobChange[];
-  /**
-   * The bytes of queue state that will be needed for the delayed jobs which are in the log, but which the leader
-   * has not read yet. The coordinator counts them as used until the partition's next write.
-   */
-  readonly unreadBytes?: number | undefined;
-  /**
-   * How many of the delayed jobs that are in the log, but not yet read by the leader, will need the coordinator to
-   * track their id or outcome.
-   */
-  readonly unreadEntries?: number | undefined;
 }
 
 /** A share group that reads a partition. */

@@ -6202,14 +6202,6 @@ export interface QueueStateWriteInput {
    * Stored with the blocks, from feature level 5.
    */
   changes?: readonly JobChangeInput[] | undefined;
-  /**
-   * The space that the delayed jobs will need which the leader has accepted but not read. It is not stored.
-   */
-  unreadBytes?: number | undefined;
-  /**
-   * How many of those jobs will need a ledger entry.
-   */
-  unreadEntries?: number | undefined;
 }
 
 export interface QueueStateWrite {
@@ -6225,14 +6217,6 @@ export interface QueueStateWrite {
    * Stored with the blocks, from feature level 5.
    */
   changes: readonly JobChange[];
-  /**
-   * The space that the delayed jobs will need which the leader has accepted but not read. It is not stored.
-   */
-  unreadBytes: number;
-  /**
-   * How many of those jobs will need a ledger entry.
-   */
-  unreadEntries: number;
 }
 
 export interface QueueStatusRequestInput {

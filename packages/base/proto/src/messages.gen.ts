@@ -47334,8 +47334,6 @@ QueueStateWrite.prototype.partition = 0;
 QueueStateWrite.prototype.stateEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueueStateWrite.prototype.blocks = $util.emptyArray;
 QueueStateWrite.prototype.changes = $util.emptyArray;
-QueueStateWrite.prototype.unreadBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-QueueStateWrite.prototype.unreadEntries = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueueStateWrite.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -47359,10 +47357,6 @@ if (m.changes != null && m.changes.length) {
 for (var i = 0; i < m.changes.length; ++i)
 $root.varve.v1.JobChange.encode(m.changes[i], w.uint32(50).fork(), q + 1).ldelim();
 }
-if (m.unreadBytes != null && Object.hasOwnProperty.call(m, "unreadBytes"))
-w.uint32(56).int64(m.unreadBytes);
-if (m.unreadEntries != null && Object.hasOwnProperty.call(m, "unreadEntries"))
-w.uint32(64).int64(m.unreadEntries);
 return w;
 };
 QueueStateWrite.decode = function decode(r, l, e, n) {
@@ -47416,14 +47410,6 @@ m.changes = [];
 m.changes.push($root.varve.v1.JobChange.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
-case 7: {
-m.unreadBytes = r.int64();
-break;
-}
-case 8: {
-m.unreadEntries = r.int64();
-break;
-}
 default:
 r.skipType(t & 7, n);
 break;
@@ -47463,16 +47449,6 @@ var n = new $util.Long(0, 0, false);
 d.stateEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.stateEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.unreadBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.unreadBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.unreadEntries = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.unreadEntries = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -47502,22 +47478,6 @@ d.changes = [];
 for (var j = 0; j < m.changes.length; ++j) {
 d.changes[j] = $root.varve.v1.JobChange.toObject(m.changes[j], o, q + 1);
 }
-}
-if (m.unreadBytes != null && Object.hasOwnProperty.call(m, "unreadBytes")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.unreadBytes = typeof m.unreadBytes === "number" ? BigInt(m.unreadBytes) : $util.Long.fromBits(m.unreadBytes.low >>> 0, m.unreadBytes.high >>> 0, false).toBigInt();
-else if (typeof m.unreadBytes === "number")
-d.unreadBytes = o.longs === String ? String(m.unreadBytes) : m.unreadBytes;
-else
-d.unreadBytes = o.longs === String ? $util.Long.prototype.toString.call(m.unreadBytes) : o.longs === Number ? new $util.LongBits(m.unreadBytes.low >>> 0, m.unreadBytes.high >>> 0).toNumber() : m.unreadBytes;
-}
-if (m.unreadEntries != null && Object.hasOwnProperty.call(m, "unreadEntries")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.unreadEntries = typeof m.unreadEntries === "number" ? BigInt(m.unreadEntries) : $util.Long.fromBits(m.unreadEntries.low >>> 0, m.unreadEntries.high >>> 0, false).toBigInt();
-else if (typeof m.unreadEntries === "number")
-d.unreadEntries = o.longs === String ? String(m.unreadEntries) : m.unreadEntries;
-else
-d.unreadEntries = o.longs === String ? $util.Long.prototype.toString.call(m.unreadEntries) : o.longs === Number ? new $util.LongBits(m.unreadEntries.low >>> 0, m.unreadEntries.high >>> 0).toNumber() : m.unreadEntries;
 }
 return d;
 };

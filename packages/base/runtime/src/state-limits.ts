@@ -194,14 +194,9 @@ export const stateLimits = {
     remedy: "let workers finish the jobs, or drop them with `varve queue purge`",
   },
   "job-ids": {
-    counts: "bytes of job ids and outcomes",
-    effect: "outcomes are deleted early, and queues wait at their next job with an id if the disk is full too",
+    counts: "bytes of job ids and outcomes that cannot spill",
+    effect: "outcomes are deleted early, and queues wait at their next job with an id",
     remedy: "let workers finish the jobs that have ids, or lower share.deduplication.window.ms",
-  },
-  "job-results": {
-    counts: "bytes of job results, progress and logs",
-    effect: "the oldest are deleted early",
-    remedy: "return smaller results, or lower share.result.retention.ms",
   },
   "key-window": {
     counts: "deliveries in one window of the rate limit per key",

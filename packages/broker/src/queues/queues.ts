@@ -84,7 +84,7 @@ export function createQueues(
         clock,
         compression,
         image: () => broker.metadata.image,
-        memory: broker.memory.gate("queues"),
+        gates: { queues: broker.memory.gate("queues"), results: broker.memory.gate("results") },
         spill,
         countLoad,
         logBounds: (ids) => boundsAtLeaders(broker, ids, signal),
@@ -119,8 +119,7 @@ export function createQueues(
   broker.health.add(() => context.retention.backlogs.findings());
   return {
     rejectionOf: (partition, batch) =>
-      context.retention.backlogs.rejectionOf(partition) ??
-      (batch && (context.capacity.rejectionOf(partition, batch) ?? registry.uncounted.rejectionOf(partition, batch))),
+      context.retention.backlogs.rejectionOf(partition) ?? (batch && context.capacity.rejectionOf(partition, batch)),
     api: queueApi(context, host, registry),
     peerApi,
     expiryGateOf,

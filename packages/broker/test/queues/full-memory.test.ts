@@ -1,7 +1,6 @@
 // A queue on a broker whose memory budget is full.
 
 import { queueLimits } from "@varve/coordinators";
-import { queueHeaders } from "@varve/model";
 import { afterEach, expect, test, vi } from "vitest";
 import { orders, signal } from "../broker-rig.ts";
 import { newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
@@ -10,7 +9,6 @@ afterEach(() => vi.restoreAllMocks());
 
 test("a small queue delivers the due job behind its delayed ones, although other queues have filled the budget", () =>
   withQueues(async (rig) => {
-    vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(2);
     await rig.send([{ headers: { "varve.deliver.at": Math.ceil(rig.clock.wallMs()) + 3_600_000 } }]);
     expect(await rig.values()).toEqual([]);
     const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
@@ -22,8 +20,6 @@ test("a small queue delivers the due job behind its delayed ones, although other
 
 test("a large queue delivers another key's job behind a stuck key's backlog, although the budget is full", () =>
   withQueues(async (rig) => {
-    vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(2);
-    vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(16_000);
     await rig.configure({ "share.order": "key" });
     await rig.send(Array(100).fill({ key: "stuck", value: "first" }));
     expect(await rig.values()).toEqual(["first"]);
@@ -39,45 +35,44 @@ test("a large queue delivers another key's job behind a stuck key's backlog, alt
 
 const jobsOfKeys = (rounds) => Array.from({ length: 50 * rounds }, (_, at) => ({ key: `k${at % 50}` }));
 
-/** Postpones the first jobs of 50 keys, and leaves `freeBytes` of the budget. */
-async function postponeKeys(rig, rounds, freeBytes) {
-  vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(0);
-  vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(16_000);
+/** Postpones the first jobs of 50 keys, behind which 150 jobs wait. */
+async function postponeKeys(rig) {
   vi.spyOn(queueLimits, "blockedJobsMax", "get").mockReturnValue(100);
   await rig.configure({ "share.order": "key" });
-  await rig.send(jobsOfKeys(rounds));
+  await rig.send(jobsOfKeys(4));
   expect(await rig.values()).toHaveLength(50);
   await rig.ack(0, "postpone", { lastOffset: 49, delayMs: 3_600_000 });
-  const { memory } = rig.broker;
-  const heapBytes = memory.summary().budgetBytes - memory.use().heapBytes - freeBytes;
-  memory.add("queues", { use: () => ({ heapBytes }) });
-  await rig.sleep(6_000);
 }
 
 test("a full queue rejects the jobs of postponed keys, also under a new leader, and runs those of other keys", () =>
   withQueues(async (rig) => {
-    await postponeKeys(rig, 4, -100_000);
+    await postponeKeys(rig);
+    vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(0);
+    vi.spyOn(queueLimits, "queueShardBytesMax", "get").mockReturnValue(500);
+    await rig.status();
     const advice = /stuck keys.*varve job retry g --at .*the 150 jobs that wait for their keys/;
     await expect(rig.send([{ key: "k7" }])).rejects.toThrow(advice);
     await rig.commit(newEpoch(orders, 1));
     await rig.sleep(6_000);
+    await rig.status();
     await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
     await rig.send([{ key: "fresh", value: "fresh" }]);
     expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
   }));
 
-test("a queue rejects the jobs of postponed keys once its unread ones would fill the budget", () =>
+test("a queue spills the jobs of postponed keys that exceed the budget, and runs those of other keys", () =>
   withQueues(async (rig) => {
-    await postponeKeys(rig, 4, 150_000);
+    await postponeKeys(rig);
+    const heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
+    rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
     await rig.send([...jobsOfKeys(240), { key: "fresh", value: "fresh" }]);
-    await expect(rig.send([{ key: "k7" }])).rejects.toThrow("is full");
     expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["fresh"]);
+    await rig.send([{ key: "k7" }]);
+    expect(rig.metrics.value("varve_queue_spilled_bytes")).toBeGreaterThan(0);
   }));
 
-test("a job runs behind an accepted backlog that turns into thousands of held keys, in a megabyte of memory", () =>
+test("a job runs behind an accepted backlog that turns into thousands of held keys, although the budget is full", () =>
   withQueues(async (rig) => {
-    vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(0);
-    vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(1_000_000);
     vi.spyOn(queueLimits, "indexedRetriesMax", "get").mockReturnValue(100);
     vi.spyOn(queueLimits, "keyLineObjectsMax", "get").mockReturnValue(100);
     await rig.configure({ "share.order": "key" });
@@ -97,28 +92,14 @@ test("a job runs behind an accepted backlog that turns into thousands of held ke
 
 /** Leaves the ready job "second" in memory, and delayed jobs and the job "due" unread. */
 async function sendBacklog(rig) {
-  vi.spyOn(queueLimits, "guaranteedBlocks", "get").mockReturnValue(2);
-  vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(2_000);
   // Nothing behind a ready job is read without a worker.
   await rig.send(["first", "second"]);
   expect(await rig.values({ maxRecords: 1 })).toEqual(["first"]);
-  const headers = { "varve.deliver.at": Math.ceil(rig.clock.wallMs()) + 3_600_000 };
-  for (let batch = 0; batch < 4; batch += 1) await rig.send(Array(1_000).fill({ headers, value: "x".repeat(400) }));
+  const dueMs = Math.ceil(rig.clock.wallMs()) + 3_600_000;
+  const job = (_, at) => ({ key: `k${at}`, headers: { "varve.deliver.at": dueMs - 99 * at }, value: "x".repeat(400) });
+  for (let batch = 0; batch < 4; batch += 1) await rig.send(Array.from({ length: 1_000 }, job));
   await rig.send(["due"]);
 }
-
-test("a queue reads its accepted jobs with the budget's reserve, and rejects new ones", () =>
-  withQueues(async (rig) => {
-    await sendBacklog(rig);
-    let heapBytes = 0;
-    rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
-    for (const ratio of [1.06, 1.12]) {
-      heapBytes = ratio * rig.broker.memory.summary().budgetBytes;
-      await rig.sleep(6_000);
-    }
-    expect(await rig.values()).toEqual(["second", "due"]);
-    await expect(rig.send(["late"])).rejects.toThrow("rejects all new jobs");
-  }));
 
 test("a queue that has no memory for its jobs spills them, and a new leader runs them when they are due", () =>
   withQueues(async (rig) => {
@@ -128,9 +109,10 @@ test("a queue that has no memory for its jobs spills them, and a new leader runs
     await rig.sleep(6_000);
     expect(await rig.values()).toEqual(["second", "due"]);
     expect(rig.metrics.value("varve_queue_spilled_bytes")).toBeGreaterThan(0);
-    await expect(rig.send(["late"])).rejects.toThrow("rejects all new jobs");
+    await rig.send(["late"]);
+    expect(await rig.values()).toEqual(["late"]);
     await rig.ack(0, "accept", { lastOffset: 1 });
-    await rig.ack(4_002, "accept");
+    await rig.ack(4_002, "accept", { lastOffset: 4_003 });
     await rig.commit(newEpoch(orders, 1));
     await rig.commit(newEpoch(stateTopic, 1));
     await rig.sleep(3_600_000);
@@ -169,7 +151,7 @@ test.each(["more memory", "free disk space", "a purge"])(
       expect(await rig.values()).toEqual(["second"]);
       expect(await rig.values()).toEqual([]);
       const what = expect.stringMatching(/reads no more jobs.*cannot spill.*the disk is nearly full/);
-      const next = expect.stringMatching(/more memory or disk space.*varve queue purge g --state delayed/);
+      const next = expect.stringMatching(/more memory or disk space; `varve cluster health`/);
       expect(await rig.status()).toMatchObject({ problems: [{ kind: "out-of-memory", what, next }] });
       await expect(rig.send(["late"])).rejects.toThrow();
       if (remedy === "more memory") heapBytes = 0;
@@ -180,6 +162,28 @@ test.each(["more memory", "free disk space", "a purge"])(
     }),
 );
 
+test("results that fit neither memory nor disk are dropped, and health names their setting", () =>
+  withQueues(async (rig) => {
+    await rig.send(Array(20).fill({ headers: { "varve.job.result": 1 } }));
+    expect(await rig.values()).toHaveLength(20);
+    const noSpace = vi.spyOn(rig.logs, "writeRejection", "get");
+    noSpace.mockReturnValue({ code: "KAFKA_STORAGE_ERROR", message: "the disk is nearly full" });
+    const { budgetBytes } = rig.broker.memory.summary();
+    let heapBytes = 0;
+    rig.broker.memory.add("results", { use: () => ({ heapBytes }) });
+    const result = { format: "bytes", bytes: new Uint8Array(10_000) };
+    for (let offset = 0; offset < 20; offset += 1) {
+      heapBytes += 0.2 * budgetBytes;
+      await rig.ack(offset, "accept", { result });
+      await rig.sleep(1_000);
+    }
+    expect(await rig.status()).toMatchObject({ depth: 0, problems: [] });
+    expect(rig.metrics.value("varve_queue_ledger_bytes", { part: "results" })).toBeLessThan(100_000);
+    const next = expect.stringContaining("share.result.retention.ms");
+    const findings = await rig.broker.healthFindings(signal);
+    expect(findings).toContainEqual(expect.objectContaining({ kind: "queue-job-results", next }));
+  }));
+
 test("a deleted queue frees its leader's memory at once", () =>
   withQueues(async (rig) => {
     await rig.send([{ headers: { "varve.deliver.at": Math.ceil(rig.clock.wallMs()) + 3_600_000 } }]);
@@ -189,52 +193,4 @@ test("a deleted queue frees its leader's memory at once", () =>
     await rig.api.deleteQueue("g", undefined, undefined, signal);
     await rig.sleep(100);
     expect(rig.broker.memory.use("queues").heapBytes).toBe(0);
-  }));
-
-/** Sends batches of 50 delayed jobs until the queue is full, and retries the throttled ones. Returns how many jobs it took. */
-async function fillWithDelayed(rig) {
-  const headers = { "varve.deliver.at": Math.ceil(rig.clock.wallMs()) + 3_600_000 };
-  for (let accepted = 0; accepted < 5_000;) {
-    const job = (_, at) => ({ headers: { ...headers, [queueHeaders.deduplicationId]: `${rig.clock.wallMs()}-${at}` } });
-    const error = await rig.send(Array.from({ length: 50 }, job)).catch((error) => error);
-    if (error?.message.includes("is full")) return accepted;
-    if (error === undefined) accepted += 50;
-    else {
-      expect(error.message).toBe("orders-0 accepts more delayed jobs once it has loaded its queues");
-      await rig.sleep(10);
-    }
-  }
-  return Number.POSITIVE_INFINITY;
-}
-
-function scaleDown() {
-  vi.spyOn(queueLimits, "trackedJobsMax", "get").mockReturnValue(1_000);
-  vi.spyOn(queueLimits, "uncountedRecordsMax", "get").mockReturnValue(50);
-  vi.spyOn(queueLimits, "uncountedBytesMax", "get").mockReturnValue(8_000);
-}
-
-test("a new leader accepts only a few more delayed jobs for a full queue that it has not loaded", () =>
-  withQueues(async (rig) => {
-    scaleDown();
-    await rig.acquire();
-    expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
-    await rig.commit(newEpoch(orders, 1));
-    expect(await fillWithDelayed(rig)).toBeLessThanOrEqual(100);
-    await rig.send(["due"]);
-    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["due"]);
-  }));
-
-test("a queue that was unloaded while idle does not accept more delayed jobs than its limit", () =>
-  withQueues(async (rig) => {
-    scaleDown();
-    await rig.acquire();
-    await rig.sleep(120_000);
-    expect(rig.broker.memory.use("queues").heapBytes).toBeLessThan(20_000);
-    expect(await fillWithDelayed(rig)).toBeLessThan(1_200);
-  }));
-
-test("a topic that no queue reads takes any number of delayed jobs", () =>
-  withQueues(async (rig) => {
-    scaleDown();
-    expect(await fillWithDelayed(rig)).toBe(Number.POSITIVE_INFINITY);
   }));

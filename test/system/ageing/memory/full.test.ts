@@ -31,7 +31,6 @@ const plans: Record<string, readonly Step[]> = {
   // Producers are evicted instead of rejected, and this many exceed their limit.
   producers: [[producers, 5_200]],
   queues: [[queues]],
-  jobs: [[jobs]],
   schedules: [[schedules]],
   "retained messages": [[retainedMessages]],
   "users, ACLs and partitions": [[users, part(100)], [acls, part(60)], [partitions]],

@@ -78,7 +78,8 @@ export function jobPeerApi(context: QueueContext, host: ShardHost<QueueShard>, r
  * and results.
  */
 export function monitorLedgers({ broker }: QueueContext, host: ShardHost<QueueShard>, metrics: Metrics): void {
-  const help = "Approximate memory for job ids, and for results and progress, in the queues coordinated here.";
+  const help =
+    "Approximate size of the job ids, and of results and progress, in the queues coordinated here, spilled or not.";
   metrics.gauge({ name: "varve_queue_ledger_bytes", help, labels: ["part"] }, () => {
     const usages = host.shards().map(({ ledger }) => ledger.usage);
     return [
@@ -92,8 +93,8 @@ export function monitorLedgers({ broker }: QueueContext, host: ShardHost<QueueSh
       yield {
         kind: "queue-job-results",
         severity: "warning",
-        what: `the coordinator of queue ${groupId} is full, so it deletes the results and endings of jobs early`,
-        next: "return smaller results, or lower share.result.retention.ms",
+        what: `the coordinator of queue ${groupId} is short of both memory and disk space, so it deletes the results and endings of jobs early`,
+        next: "free disk space, return smaller results, or lower share.result.retention.ms",
         resources: [{ type: "group", name: groupId }],
       };
     }

@@ -3,7 +3,7 @@
 import { hashBytes, keyWindowDeliveriesMax, queueFills, queueLimits, toJob } from "@varve/coordinators";
 import { compileJobFilter, type Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import type { LimitUse, MemoryUse } from "@varve/runtime";
+import { type LimitUse, type MemoryUse, shedLargestFirst } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import { isCancel } from "../records/cancel-records.ts";
 import { queueHolder } from "./coordinator-capacity.ts";
@@ -24,6 +24,13 @@ export class LeaderCapacity {
     const uses = this.#uses;
     broker.memory.add("queues", {
       use: () => this.#total,
+      shed: (bytes) =>
+        shedLargestFirst(
+          uses,
+          bytes,
+          ([, use]) => use,
+          ([{ spiller }], share) => spiller.shed(share),
+        ),
       *led() {
         for (const [{ place }, use] of uses) yield [place.partition.id, use];
       },
@@ -31,7 +38,9 @@ export class LeaderCapacity {
         for (const [{ place }, use] of uses) yield queueHolder(place.groupId, use.heapBytes + use.bufferBytes);
       },
     });
-    broker.limits.watch("waiting-jobs", () => this.#limitUses(({ waiting }) => waiting, queueLimits.trackedJobsMax));
+    broker.limits.watch("waiting-jobs", () =>
+      this.#limitUses(({ jobs }) => jobs.counts.waiting, queueLimits.trackedJobsMax),
+    );
     broker.limits.watch("key-window", () =>
       this.#limitUses(({ jobs }) => jobs.counts.windowDeliveries, keyWindowDeliveriesMax),
     );
@@ -46,25 +55,19 @@ export class LeaderCapacity {
 
   /** Notes whether a queue is full. Call after its jobs have changed, and when it is unloaded. */
   update(queue: QueueCapacity): void {
-    const use = this.account(queue);
-    if (use !== undefined) queue.update(use);
-    if (use !== undefined && queue.fill >= queueFills.rejectsDelayed) this.#full.add(queue);
+    this.account(queue);
+    const isLoaded = !queue.place.signal.aborted;
+    if (isLoaded) queue.update();
+    if (isLoaded && queue.fill >= queueFills.rejectsDelayed) this.#full.add(queue);
     else this.#full.delete(queue);
   }
 
-  /**
-   * Counts a queue's memory in the budget, and has it spill if that is too much. A loading queue needs only this.
-   * @returns its memory, unless it is unloaded.
-   */
-  account(queue: QueueCapacity): Required<MemoryUse> | undefined {
-    if (queue.place.signal.aborted) return void this.#count(queue, undefined);
-    const use = this.#count(queue, queue.memory);
-    const { spiller } = queue;
-    const isSmall =
-      use.heapBytes + use.bufferBytes <= Math.min(queueLimits.smallQueueBytesMax, queueLimits.residentBytesMax);
-    if (isSmall && !spiller.isBehind && !spiller.isLimited) return use;
-    spiller.check();
-    return this.#count(queue, queue.memory);
+  /** Counts a queue's memory in the budget, and has it spill if that is too much. A loading queue needs only this. */
+  account(queue: QueueCapacity): void {
+    if (queue.place.signal.aborted) return this.#count(queue, undefined);
+    this.#count(queue, queue.memory);
+    queue.spiller.check();
+    if (queue.spiller.isShort) this.#count(queue, queue.memory);
   }
 
   /** Returns the error for a produced batch if a queue on this partition is too full to accept one of its jobs. */
@@ -77,13 +80,12 @@ export class LeaderCapacity {
     return undefined;
   }
 
-  #count(queue: QueueCapacity, use: Required<MemoryUse> | undefined): Required<MemoryUse> {
+  #count(queue: QueueCapacity, use: Required<MemoryUse> | undefined): void {
     const [before, now] = [this.#uses.get(queue) ?? nothing, use ?? nothing];
     this.#total.heapBytes += now.heapBytes - before.heapBytes;
     this.#total.bufferBytes += now.bufferBytes - before.bufferBytes;
     if (use === undefined) this.#uses.delete(queue);
     else this.#uses.set(queue, use);
-    return now;
   }
 
   #rejects(queue: QueueCapacity, batch: Uint8Array): boolean {

@@ -12,7 +12,6 @@ const endangeredRatio = 1.3;
 export function spillPorts({ clock, compression, disk, logs, memory, nodeId }: BrokerContext): SpillPorts {
   return {
     clock,
-    gate: memory.gate("queues"),
     checksum: (bytes) => compression.crc32c(bytes),
     spareBytes: () =>
       Math.min(...memory.current.forecasts.map((node) => sheddingRatio * node.budgetBytes - node.usedBytes)),

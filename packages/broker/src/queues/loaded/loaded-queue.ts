@@ -12,7 +12,6 @@ import { JobTracker } from "../jobs/job-tracker.ts";
 import { queueIdleMsMax, queueTickMs } from "../limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
 import { BackgroundReads } from "../reading/background-reads.ts";
-import { DelayCounter } from "../reading/delay-counter.ts";
 import { QueueSource, type Reading } from "../reading/queue-source.ts";
 import { ScanPace } from "../reading/scan-pace.ts";
 import { SlowRead } from "../reading/slow-read.ts";
@@ -67,7 +66,6 @@ export class LoadedQueue {
   readonly jobs: JobQueue;
   readonly source: QueueSource;
   readonly capacity: QueueCapacity;
-  readonly unread: DelayCounter;
   /** Tracks a read of job records from the object store that requests have stopped waiting for. */
   readonly slowRead: SlowRead;
   /**
@@ -130,7 +128,6 @@ export class LoadedQueue {
       succeededBy: (offset, nextOffset) => this.tracker.succeededBy(offset, nextOffset),
     });
     const { clock, memory } = context.broker;
-    this.unread = new DelayCounter(context, place, this.jobs);
     const loadedMs = clock.monotonicMs();
     const spiller: Spiller = new Spiller(context.spill, {
       spillableBytes: () => this.jobs.spillableBytes,
@@ -141,8 +138,6 @@ export class LoadedQueue {
       spiller,
       clock,
       gate: memory.gate("queues"),
-      freeBytes: () => Math.min(...memory.current.forecasts.map((node) => node.budgetBytes - node.usedBytes)),
-      unread: this.unread,
       lastServedMs: () => Math.max(this.lastServedMs, loadedMs),
       isThrottled: options.isThrottled,
     });
@@ -179,7 +174,6 @@ export class LoadedQueue {
     const stopListening = partition.onChange(() => {
       // The wait for the next write starts as soon as a record arrives, even before its job is delivered.
       if (this.#reservation.isOpen) this.#storeSoon();
-      if (this.jobs.hasBlocked) this.#context.capacity.update(this.capacity);
       this.wakeNext();
       this.#background.start();
     });
@@ -388,7 +382,6 @@ export class LoadedQueue {
     this.jobs.reset(offset, leadership.leaderEpoch);
     this.#followSkipped();
     this.source.backlogScanner.restart();
-    this.unread.restart();
     this.tracker.reset();
     this.throttle.reset();
     this.movedKeys.clear();
@@ -409,12 +402,9 @@ export class LoadedQueue {
   }
 
   #configure(own: QueueConfig): void {
-    const before = this.#config.current;
     if (!this.#config.update(own)) return;
-    const config = this.#config.current;
-    if (config.get("share.filter") !== before.get("share.filter")) this.unread.restart();
     this.throttle.endWait(this.#context.broker.clock.monotonicMs());
-    this.jobs.configure(parseQueueConfig(config));
+    this.jobs.configure(parseQueueConfig(this.#config.current));
     this.#followSkipped();
     this.changed();
   }

@@ -21,7 +21,6 @@ import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts
 import { confirmLeaderships, unavailable } from "../routing/queue-router.ts";
 import { Holds } from "./holds.ts";
 import { LoadedQueue } from "./loaded-queue.ts";
-import { UncountedDelays } from "./uncounted-delays.ts";
 
 /**
  * The options of the request that started loading a queue: where a new group starts reading (`from`),
@@ -60,7 +59,6 @@ export function isStale(error: unknown): boolean {
  */
 export class QueueRegistry {
   readonly holds: Holds;
-  readonly uncounted: UncountedDelays;
   readonly #context: QueueContext;
   readonly #catalog: CatalogApi;
   /**
@@ -80,7 +78,6 @@ export class QueueRegistry {
 
   constructor(context: QueueContext, catalog: CatalogApi) {
     this.holds = new Holds(context.broker, () => this.all());
-    this.uncounted = new UncountedDelays(context, (groupId, { id }) => this.get(groupId, id, undefined));
     this.#context = context;
     this.#catalog = catalog;
     context.signal.addEventListener("abort", () => {
@@ -187,7 +184,6 @@ export class QueueRegistry {
       group.delete(entry);
       if (group.size === 0) this.#byGroup.delete(groupId);
       lifetime.abort(this.#unloadError(place, failureOf(reason), entry.queue !== undefined));
-      this.uncounted.unloaded(leadership);
       if (entry.queue !== undefined) this.holds.unloaded(entry.queue);
     };
     const ended = () =>

@@ -1,11 +1,8 @@
 // The reads of a queue's log that no worker asks for.
 
-import { queueFills } from "@varve/coordinators";
 import type { Clock } from "@varve/runtime";
-import type { QueueCapacity } from "../capacity/queue-capacity.ts";
 import { instant } from "../queue-context.ts";
 import { BackgroundReader } from "./background-reader.ts";
-import type { DelayCounter } from "./delay-counter.ts";
 import { type ExpiringQueue, ExpiryReader } from "./expiry-reader.ts";
 
 /**
@@ -13,10 +10,7 @@ import { type ExpiringQueue, ExpiryReader } from "./expiry-reader.ts";
  * `LoadedQueue` implements it.
  */
 interface ReadQueue extends ExpiringQueue {
-  readonly capacity: QueueCapacity;
-  readonly unread: DelayCounter;
   readonly canScan: boolean;
-  commit(): Promise<void>;
 }
 
 export class BackgroundReads {
@@ -28,19 +22,15 @@ export class BackgroundReads {
   readonly backlog: BackgroundReader;
   readonly #queue: ReadQueue;
   readonly #duplicates: BackgroundReader;
-  readonly #delays: BackgroundReader;
 
   constructor(clock: Clock, queue: ReadQueue) {
-    const { jobs, unread, capacity } = queue;
+    const { jobs } = queue;
     this.#queue = queue;
     this.expiries = new ExpiryReader(queue, clock);
     const read = () => this.#read();
     // A record is a duplicate only if its original is unfinished when it is read, so it must be read on
     // arrival.
     this.#duplicates = new BackgroundReader(clock, () => jobs.hasDeduplication && queue.canReadAhead, read);
-    // A full queue accepts no more delayed jobs, and must not claim more memory for those that it has.
-    const needsCount = () => unread.isBehind && capacity.fill < queueFills.rejectsDelayed;
-    this.#delays = new BackgroundReader(clock, needsCount, () => this.#countDelays());
     // Unread records that the filter excludes would count as jobs, and hold retention back. Unread
     // delayed jobs would count as ready.
     const needsReading = () => jobs.settings["share.filter"] !== "" || jobs.counts.jobs > jobs.counts.locked;
@@ -58,21 +48,11 @@ export class BackgroundReads {
   start(): void {
     this.expiries.schedule();
     this.#duplicates.start();
-    this.#delays.start();
   }
 
   async #read(): Promise<void> {
     const queue = this.#queue;
     await queue.scan({ isAhead: queue.jobs.hasCandidates(queue.advance()) });
     queue.changed();
-  }
-
-  async #countDelays(): Promise<void> {
-    const { unread } = this.#queue;
-    this.#queue.advance();
-    const { jobs } = unread.cost;
-    await unread.step();
-    // The write tells the coordinator of the new jobs, and its response says whether more will fit.
-    if (unread.cost.jobs > jobs) await this.#queue.commit();
   }
 }

@@ -11,19 +11,15 @@ export interface JobHeaderEnds {
   readonly lookAheadEnd: number;
   /** No record at or above this offset cancels a job. */
   readonly cancelsEnd: number;
-  /** No record at or above this offset has a job's delivery time. */
-  readonly delaysEnd: number;
 }
 
 const lookAheadHeaders = [queueHeaders.priority, queueHeaders.expiresAt, queueHeaders.cancel];
 const cancelHeaders = [queueHeaders.cancel];
-const delayHeaders = [queueHeaders.deliverAt];
-const notedHeaders = [...lookAheadHeaders, ...delayHeaders];
 
 const endsByLeadership = new WeakMap<Leadership, JobHeaderEnds>();
 
 /**
- * Starts noting which batches appended by this leader may have a job's priority, expiry, delay or cancellation in
+ * Starts noting which batches appended by this leader may have a job's priority, expiry or cancellation in
  * their headers, so that queues search only those parts of the log. Call before the leader's first append. Any
  * record of an earlier epoch is presumed to have such headers.
  */
@@ -42,21 +38,18 @@ export function jobHeaderEndsOf(leadership: Leadership): JobHeaderEnds {
 class HeaderWatcher implements JobHeaderEnds, LeadershipListener {
   lookAheadEnd: number;
   cancelsEnd: number;
-  delaysEnd: number;
 
   constructor(epochStart: Offset) {
     this.lookAheadEnd = epochStart;
     this.cancelsEnd = epochStart;
-    this.delaysEnd = epochStart;
   }
 
   appended(batches: Uint8Array, _baseOffset: Offset, end: Offset): void {
     // A mirror or a restore appends several batches at once, which are presumed to have the headers.
     const isSeveral = batchSize(batches, 0) < batches.length;
-    if (!isSeveral && surelyLacksHeaders(batches, notedHeaders)) return;
-    if (isSeveral || !surelyLacksHeaders(batches, lookAheadHeaders)) this.lookAheadEnd = end;
+    if (!isSeveral && surelyLacksHeaders(batches, lookAheadHeaders)) return;
+    this.lookAheadEnd = end;
     if (isSeveral || !surelyLacksHeaders(batches, cancelHeaders)) this.cancelsEnd = end;
-    if (isSeveral || !surelyLacksHeaders(batches, delayHeaders)) this.delaysEnd = end;
   }
 
   watermarksMoved(): void {}

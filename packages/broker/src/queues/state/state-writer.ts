@@ -1,7 +1,7 @@
 // Writes the changes of one loaded queue partition to its coordinator.
 
 import type { WrittenQueueState } from "@varve/api";
-import type { JobQueue, UnreadCost } from "@varve/coordinators";
+import type { JobQueue } from "@varve/coordinators";
 import type { JobTracker } from "../jobs/job-tracker.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
 import { takeJobChanges } from "../routing/job-changes.ts";
@@ -18,7 +18,6 @@ interface WrittenQueue {
   readonly jobs: JobQueue;
   readonly tracker: JobTracker;
   readonly source: { readonly hasUnread: boolean };
-  readonly unread: { readonly cost: Readonly<UnreadCost> };
 }
 
 export interface StateWriterOptions {
@@ -98,7 +97,7 @@ export class StateWriter {
   }
 
   async #write(): Promise<void> {
-    const { place, jobs, source, tracker, unread } = this.#queue;
+    const { place, jobs, source, tracker } = this.#queue;
     const { groupId, partition, signal } = place;
     signal.throwIfAborted();
     this.#sentReadOffset = jobs.head.readOffset;
@@ -110,14 +109,12 @@ export class StateWriter {
     this.dueMs = Number.POSITIVE_INFINITY;
     this.isKnown = false;
     const jobChanges = tracker.takeChanges();
-    const { storedBytes, entries } = unread.cost;
-    const announced = storedBytes > 0 && { unreadBytes: storedBytes, unreadEntries: entries };
     try {
       do {
         // A job's outcome is stored no later than the block that drops the job, or a crash could lose its result.
         const reported = jobChanges.length > 0 && { changes: takeJobChanges(jobChanges) };
         const blocks = jobChanges.length > 0 ? [] : takeWrite(changes);
-        const write = { groupId, id: partition.id, stateEpoch: this.stateEpoch, blocks, ...reported, ...announced };
+        const write = { groupId, id: partition.id, stateEpoch: this.stateEpoch, blocks, ...reported };
         this.#options.written(await this.#context.writes.write(write, signal));
       } while (changes.length + jobChanges.length > 0);
     } catch (error) {

@@ -1,7 +1,13 @@
 // Share groups: the state of a queue partition, and the coordinator that stores it.
 
-export { memoryFillOf, type QueueUsage } from "./coordinator/capacity.ts";
-export { QueueShard, type QueueShardOptions, type StoredQueue } from "./coordinator/queue-shard.ts";
+export type { QueueUsage } from "./coordinator/capacity.ts";
+export {
+  type QueueOwner,
+  QueueShard,
+  type QueueShardOptions,
+  type ShardParts,
+  type StoredQueue,
+} from "./coordinator/queue-shard.ts";
 export { blockCost } from "./coordinator/state.ts";
 export { jobIdHasher, type LedgerView, unknownJob } from "./ledger/descriptions.ts";
 export { ledgerBlockOf } from "./ledger/entries.ts";
@@ -21,7 +27,7 @@ export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export { JobQueue } from "./partition/job-queue.ts";
 export type { Job } from "./partition/job-rows.ts";
-export { heapBytesOf, summaryOf } from "./partition/job-status.ts";
+export { summaryOf } from "./partition/job-status.ts";
 export { KeyWindow } from "./partition/key-window.ts";
 export { unknownOwner } from "./partition/locks.ts";
 export { isReservable, type JobSource, type NewJob, ruleHeaders, toJob, traitsOf } from "./partition/new-job.ts";
@@ -29,5 +35,4 @@ export { OffsetMap } from "./partition/offset-map.ts";
 export { ReadyView } from "./partition/ready-view.ts";
 export { type RecordRules, recordRulesOf } from "./partition/record-rules.ts";
 export type { Selection } from "./partition/selection.ts";
-export { type UnreadCost, UnreadDelays } from "./partition/unread-delays.ts";
 export { Spiller, type SpillPorts } from "./spill/spiller.ts";

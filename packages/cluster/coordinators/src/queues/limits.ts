@@ -34,8 +34,8 @@ export const queueLimits = {
    */
   packedRetriesPerBlockMin: 8,
   /**
-   * The number of blocked and delayed jobs at which a queue partition is full. It includes unread ones, but not
-   * those in the compact (packed) form.
+   * The number of blocked and delayed jobs at which a queue partition is full. It does not include unread or
+   * packed ones.
    */
   trackedJobsMax: 2_000_000,
   /**
@@ -65,26 +65,11 @@ export const queueLimits = {
    */
   keyLineObjectsMax: 4_096,
   /**
-   * How many unread records a queue may have that were not searched for delayed jobs. From this number on, the
-   * leader searches them, to estimate the memory that those jobs will need.
-   */
-  uncountedRecordsMax: 4_096,
-  /**
-   * A queue with up to this much memory still takes delayed jobs when its node rejects new queues. Every
-   * queue may also grow by this much after its leader or its coordinator has run out of space.
-   */
-  smallQueueBytesMax: 2_097_152,
-  /**
-   * The memory of the delayed jobs that producers may write to a partition before its leader has loaded its queues
-   * and estimated their size. It is below `smallQueueBytesMax`, so that even a full queue can read them.
-   */
-  uncountedBytesMax: 1_048_576,
-  /**
    * The memory from which a queue partition or a coordinator spills its state to disk, however large the budget is.
    * Little more would fit, since a `Map` holds only 2^24 entries.
    */
   residentBytesMax: 4_294_967_296,
-  /** How many pages of one scratch file stay in memory. The kernel's page cache holds further ones. */
+  /** The most pages of one scratch file that stay in memory. The kernel's page cache holds further ones. */
   cachedScratchPagesMax: 256,
 } as const;
 
@@ -101,13 +86,13 @@ export const queueFills = {
   warns: 0.8,
   rejectsDelayed: 1,
   /**
-   * The ratio from which a queue reads only as far as its workers need, and rejects all jobs unless workers can
-   * free the space.
+   * The ratio from which a queue reads only as far as its workers need. At this ratio to `trackedJobsMax` it also
+   * rejects all jobs, unless workers can free the space.
    */
   overfull: 1.25,
   /**
-   * The value reported in place of a ratio of state to its limit when the node's memory budget has no reserve
-   * left, and spilling frees none. No other limit reports it.
+   * The value reported in place of a ratio when the memory budget rejects growth and the disk takes no spilled
+   * state. No other limit reports it.
    */
   outOfMemory: 1.5,
 } as const;

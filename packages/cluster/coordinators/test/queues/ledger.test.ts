@@ -27,7 +27,6 @@ class Rig {
     this.clock = clock;
     const ports = {
       clock,
-      gate: { wouldReject: () => true },
       spareBytes: () => 0,
       diskProblem() {},
       isEndangered() {},
@@ -109,7 +108,7 @@ class Rig {
 /** Runs a script twice: with the coordinator's state in memory, and with all of it spilled to disk. */
 async function withLedger(windowMs: number, script: (rig: Rig) => Promise<void>) {
   for (const spills of [false, true]) {
-    if (spills) vi.spyOn(queueLimits, "smallQueueBytesMax", "get").mockReturnValue(0);
+    if (spills) vi.spyOn(queueLimits, "residentBytesMax", "get").mockReturnValue(0);
     await diskOnly({ seed: 1, turn: () => new Promise(setImmediate) }).run(async ({ clock }) => {
       const rig = new Rig(clock, spills);
       await rig.start(windowMs);
@@ -250,7 +249,7 @@ test("an old backlog that is larger than the ledger drains, and still has no dup
     // A coordinator that can spill makes no leader wait.
     expect(rejections > 0).toBe(rig.spill === undefined);
     await rig.pass(20_000);
-    expect(rig.shard.ledger.usage.entryBytes).toBeLessThan(120_000);
+    expect(rig.shard.ledger.limitedBytes).toBeLessThan(120_000);
   }));
 
 test("an id that is used over and over keeps its latest runs", () =>
@@ -311,7 +310,7 @@ test("a large queue is deleted whole, in steps", () =>
     const deleted = rig.shard.delete("g", undefined);
     expect(rig.shard.usage.stateBytes).toBeGreaterThan(0);
     await deleted;
-    expect(rig.shard.memory).toEqual({ heapBytes: 0, bufferBytes: 0 });
+    expect(rig.shard.parts.queues.memory).toEqual({ heapBytes: 0, bufferBytes: 0 });
   }));
 
 test("a partition that keeps storing results deletes the expired ones ahead of the sweep", () =>

@@ -7,15 +7,14 @@ import { MemoryScratchPorts } from "./memory-scratch.ts";
 
 const mebibyte = 1_048_576;
 
-/** An owner on a node whose budget rejects growth from `node.budget` MiB on. A step spills 1 MiB. */
+/** An owner on a node whose budget sheds from `node.budget` MiB on. A step spills 1 MiB. */
 function owning(mebibytes: number) {
-  const node = { resident: mebibytes, budget: 100 };
+  const node = { resident: mebibytes, budget: 100, diskProblem: undefined };
   const turns = [];
   const ports = Object.assign(new MemoryScratchPorts(), {
     clock: { defer: (callback) => turns.push(callback) },
-    gate: { wouldReject: () => node.resident >= node.budget },
     spareBytes: () => (node.budget - node.resident) * mebibyte,
-    diskProblem() {},
+    diskProblem: () => node.diskProblem,
     isEndangered: () => false,
   });
   let pages: ScratchPages | undefined;
@@ -33,20 +32,27 @@ function owning(mebibytes: number) {
     Object.assign(node, change);
     spiller.check();
     while (turns.length > 0) turns.shift()();
-    return { resident: node.resident, isLimited: spiller.isLimited };
+    return node.resident;
   }
-  return settle;
+  settle();
+  return { settle, spiller };
 }
 
-test("an owner spills half of its state at the budget, and then its growth, until all would fit again", () => {
-  const settle = owning(99);
-  expect(settle()).toEqual({ resident: 99, isLimited: false });
-  expect(settle({ resident: 100 })).toEqual({ resident: 50, isLimited: true });
-  expect(settle({ resident: 60 })).toEqual({ resident: 50, isLimited: true });
-  expect(settle({ resident: 60, budget: 200 })).toEqual({ resident: 60, isLimited: false });
+test("an owner spills what it is asked to shed, and may then grow again", () => {
+  const { settle, spiller } = owning(80);
+  expect(spiller.shed(30 * mebibyte)).toBe(30 * mebibyte);
+  expect(settle()).toBe(50);
+  expect(settle({ resident: 90 })).toBe(90);
 });
 
-test("an owner keeps a small amount, however full other state has made the budget", () => {
-  const settle = owning(16);
-  expect([1, 2, 3, 4].map(() => settle({ budget: 0 }).resident)).toEqual([8, 4, 2, 2]);
+test("an owner spills its growth while the budget has nothing to spare", () => {
+  const { settle } = owning(99);
+  expect(settle({ resident: 110 })).toBe(99);
+});
+
+test("an owner promises to shed nothing while the disk is full", () => {
+  const { settle, spiller } = owning(80);
+  settle({ diskProblem: "the disk is full" });
+  expect(spiller.shed(30 * mebibyte)).toBe(0);
+  expect(settle()).toBe(80);
 });

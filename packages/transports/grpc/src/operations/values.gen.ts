@@ -12549,8 +12549,6 @@ export type QueueStateWrite = {
   readonly stateEpoch: number;
   readonly blocks: readonly QueueStateBlock[];
   readonly changes?: readonly JobChange[];
-  readonly unreadBytes?: number;
-  readonly unreadEntries?: number;
 };
 export type QueueStateWriteInput = {
   readonly groupId?: string | undefined;
@@ -12558,8 +12556,6 @@ export type QueueStateWriteInput = {
   readonly stateEpoch?: number | undefined;
   readonly blocks?: readonly QueueStateBlockInput[] | undefined;
   readonly changes?: readonly JobChangeInput[] | undefined;
-  readonly unreadBytes?: number | undefined;
-  readonly unreadEntries?: number | undefined;
 };
 export function toQueueStateWrite(message: contract.QueueStateWrite, bounds: Bounds): QueueStateWrite {
 return {
@@ -12568,8 +12564,6 @@ return {
   stateEpoch: toSafeInteger(message.stateEpoch, "state_epoch"),
   blocks: withinBound(message.blocks, "blocks", bounds.blocks).map((item) => toQueueStateBlock(item, bounds)),
   ...(message.changes.length > 0 && { changes: withinBound(message.changes, "changes", bounds.changes).map((item) => toJobChange(item, bounds)) }),
-  ...(Boolean(message.unreadBytes) && { unreadBytes: atLeast(0, message.unreadBytes, "unread_bytes") }),
-  ...(Boolean(message.unreadEntries) && { unreadEntries: atLeast(0, message.unreadEntries, "unread_entries") }),
 };
 }
 export function fromQueueStateWrite(value: QueueStateWriteInput): contract.QueueStateWriteInput {
@@ -12579,8 +12573,6 @@ return {
   stateEpoch: value.stateEpoch,
   blocks: value.blocks === undefined ? undefined : value.blocks.map((item) => fromQueueStateBlock(item)),
   changes: value.changes === undefined ? undefined : value.changes.map((item) => fromJobChange(item)),
-  unreadBytes: value.unreadBytes,
-  unreadEntries: value.unreadEntries,
 };
 }
 

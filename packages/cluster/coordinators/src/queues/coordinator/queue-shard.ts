@@ -28,13 +28,13 @@ import {
   type TopicId,
   temporaryQueueOwner,
 } from "@varve/model";
-import type { MemoryGate, MemoryUse, Timer } from "@varve/runtime";
+import type { MemoryGate, Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queueFills, queuesPerPageMax } from "../limits.ts";
-import type { Spiller, SpillPorts } from "../spill/spiller.ts";
-import { memoryFillOf, memoryOfShard, type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
+import type { SpillPorts } from "../spill/spiller.ts";
+import { type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
 import { checkDeadLetterTopic, withPins } from "./config-rules.ts";
 import {
   alterConfig,
@@ -52,10 +52,13 @@ import { Members } from "./members.ts";
 import { takePermits } from "./permits.ts";
 import { hasReservation, storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
-import { ShardSpiller } from "./shard-spiller.ts";
+import { jobsOf, resultsOf, ShardSpiller } from "./shard-spiller.ts";
 import { queueMachine, type ShardState } from "./state.ts";
-import { UnreadSpace } from "./unread-space.ts";
 import { disagreement, reconciled } from "./worker-options.ts";
+
+/** The owners of the memory budget for which a coordinator holds state. */
+export type QueueOwner = "queues" | "results";
+export type ShardParts = Readonly<Record<QueueOwner, ShardSpiller>>;
 
 export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
   /**
@@ -63,11 +66,11 @@ export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
    * from it, so it must be at least as recent as the metadata that earlier coordinators saw.
    */
   image(): MetadataImage;
-  readonly memory?: MemoryGate;
+  readonly gates?: Readonly<Record<QueueOwner, MemoryGate>>;
   /** Lets the coordinator move state to disk when memory is short. */
   readonly spill?: SpillPorts;
   /** Counts the state in the memory budget while it loads, until the returned function is called. */
-  countLoad?(use: () => MemoryUse): () => void;
+  countLoad?(parts: ShardParts): () => void;
 }
 
 export interface StoredQueue {
@@ -88,11 +91,10 @@ export class QueueShard {
    * and to serve clients' lookups.
    */
   readonly ledger: JobLedger;
+  readonly parts: ShardParts;
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: QueueShardOptions;
-  readonly #spiller: Spiller | undefined;
   readonly #members = new Members();
-  readonly #unread = new UnreadSpace();
   /** The topics with queue state that `topicsChanged` must still check for deletion, with their names. */
   readonly #unchecked: Map<TopicId, string>;
   #checkedTopics: MetadataImage["topics"];
@@ -101,18 +103,22 @@ export class QueueShard {
   private constructor(
     replicated: ReplicatedState<ShardState, QueueRecord>,
     options: QueueShardOptions,
-    spiller: Spiller | undefined,
+    parts: ShardParts,
   ) {
-    this.#spiller = spiller;
-    if (spiller !== undefined) spiller.isLoading = false;
+    this.parts = parts;
+    for (const { spiller } of Object.values(parts)) if (spiller !== undefined) spiller.isLoading = false;
     this.#replicated = replicated;
     this.#options = options;
     this.#unchecked = new Map(Array.from(replicated.state.readers.keys(), (topicId) => [topicId, unknownTopicName]));
     this.#checkedTopics = options.image().topics;
-    this.ledger = new JobLedger(replicated, { ...options, canSpill: () => this.#canSpill });
+    this.ledger = new JobLedger(replicated, {
+      ...options,
+      canSpill: () => options.spill !== undefined && !parts.queues.isStuck,
+      isFullOfNotes: () => this.#isOutOfMemory("results"),
+    });
     replicated.signal.addEventListener("abort", () => {
       this.#sweep?.cancel();
-      spiller?.close();
+      for (const { spiller } of Object.values(parts)) spiller?.close();
     });
   }
 
@@ -123,17 +129,20 @@ export class QueueShard {
   static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
     const translate = ({ slots }: ShardState, records: readonly QueueRecord[]) => slots.translate(records);
     const state = queueMachine.initial();
-    const spills = options.spill && new ShardSpiller(state, options.spill);
+    const queues = new ShardSpiller(jobsOf(state), options.spill);
+    const results = new ShardSpiller(resultsOf(state), options.spill);
+    const parts = { queues, results };
     function replay(_: ShardState, record: QueueRecord): void {
       queueMachine.replay(state, record);
-      spills?.replayed();
+      queues.replayed();
+      results.replayed();
     }
-    const endCount = options.countLoad?.(() => memoryOfShard(state, { bytes: 0, entries: 0 }));
+    const endCount = options.countLoad?.(parts);
     try {
       const machine = { ...queueMachine, initial: () => state, replay, translate };
-      return new QueueShard(await ReplicatedState.load(options, log, machine), options, spills?.spiller);
+      return new QueueShard(await ReplicatedState.load(options, log, machine), options, parts);
     } catch (error) {
-      spills?.spiller.close();
+      for (const { spiller } of Object.values(parts)) spiller?.close();
       throw error;
     } finally {
       endCount?.();
@@ -148,17 +157,12 @@ export class QueueShard {
     return this.#replicated.state.groups.size;
   }
 
-  get memory(): MemoryUse {
-    const { heapBytes, bufferBytes } = memoryOfShard(this.#replicated.state, this.#unread.total);
-    return { heapBytes, bufferBytes: bufferBytes + (this.#spiller?.scratch.memoryBytes ?? 0) };
-  }
-
   /** The size of the state that is on disk for lack of memory. */
   get spilledBytes(): number {
-    return this.#spiller?.scratch.bytes ?? 0;
+    return Object.values(this.parts).reduce((sum, { spiller }) => sum + (spiller?.scratch.bytes ?? 0), 0);
   }
 
-  get usage(): QueueUsage {
+  get usage(): Omit<QueueUsage, "residentNoteBytes"> {
     const { partitionCount, bytes, ledger } = this.#replicated.state;
     return {
       partitions: partitionCount,
@@ -353,7 +357,6 @@ export class QueueShard {
       return { records, response: true, canSplit: true };
     };
     for (let isDone = false; !isDone;) isDone = await this.#replicated.execute(step);
-    this.#unread.forgetDeleted(this.#replicated.state);
     this.ledger.wakeAll(groupId);
   }
 
@@ -376,7 +379,6 @@ export class QueueShard {
       .write(write, (ledgerRecords) =>
         this.#replicated.execute((state) => {
           const decision = writeState(state, write);
-          this.#unread.update(write);
           return ledgerRecords.length === 0
             ? decision
             : { ...decision, records: ledgerRecords.concat(decision.records) };
@@ -407,7 +409,6 @@ export class QueueShard {
           this.#replicated.accept(rememberDeleted(state, groupId, name));
           const records = topicTombstones(groupId, groups.get(groupId)!, [topicId]);
           this.#replicated.accept(records, true);
-          this.#unread.forgetDeleted(this.#replicated.state);
           if (records.length >= tombstonesPerStep)
             return void this.#replicated.committed().then(() => this.topicsChanged(), failureOf);
         }
@@ -423,19 +424,15 @@ export class QueueShard {
     this.#replicated.close(reason);
   }
 
-  get #canSpill(): boolean {
-    return this.#spiller !== undefined && this.#spiller.problem === undefined;
+  /** Whether one part of the state can neither grow in memory nor spill. */
+  #isOutOfMemory(owner: QueueOwner): boolean {
+    const part = this.parts[owner];
+    if (part.isStuck) part.spiller!.check();
+    return part.isStuck && this.#options.gates?.[owner].wouldReject("growth") === true;
   }
 
   #fillOf(groupId: string): number {
-    const { state } = this.#replicated;
-    const bytes = (state.groups.get(groupId)?.bytes ?? 0) + this.#unread.of(groupId).bytes;
-    const shardFill = Math.min(shardFillOf(state, groupId, this.#unread), queueFills.overfull);
-    this.#spiller?.check();
-    return Math.max(
-      shardFill,
-      memoryFillOf(this.#options.memory, bytes, this.#spiller?.isLimited === true, this.#canSpill),
-    );
+    return this.#isOutOfMemory("queues") ? queueFills.outOfMemory : shardFillOf(this.#replicated.state, groupId);
   }
 
   /**
@@ -445,7 +442,7 @@ export class QueueShard {
    */
   #requireMemory(groupId: string): void {
     if (this.#replicated.state.groups.has(groupId)) return;
-    const failure = this.#options.memory?.rejectionOfNew(`queue ${JSON.stringify(groupId)}`);
+    const failure = this.#options.gates?.queues.rejectionOfNew(`queue ${JSON.stringify(groupId)}`);
     if (failure) throw errorOf(failure);
   }
 

@@ -2,18 +2,12 @@
 // reset, a truncation or a purge has left behind. Each generator yields the records of one small step, which its
 // caller must apply before it continues.
 
-import { type NoteKind, noteKinds, type PartitionKey } from "../coordinator/records.ts";
+import type { NoteKind, PartitionKey } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { type Entry, entryBytes, ledgerBlockOf, ledgerBlockOffsets, readEntries } from "./entries.ts";
 import { isNeeded } from "./entry-links.ts";
 import { LedgerEdit } from "./ledger-edit.ts";
-import {
-  entryAt,
-  type LedgerBlock,
-  type LedgerGroup,
-  type LedgerPartition,
-  type LedgerRecord,
-} from "./ledger-state.ts";
+import { entryAt, type LedgerBlock, type LedgerPartition, type LedgerRecord } from "./ledger-state.ts";
 import { endingKeptMsMin, endingKeptMsWhenFull, sendTimeSlackMs } from "./limits.ts";
 import type { Period } from "./send-times.ts";
 import { type LedgerSettings, listedJobs, storedHead } from "./stored-queue.ts";
@@ -56,7 +50,7 @@ export function* forgetFrom(state: ShardState, key: PartitionKey, start: number)
   for (const block of blocksIn(partition, start, Number.POSITIVE_INFINITY))
     yield editBlock(state, block, (edit, { offset }) => offset >= start && edit.delete(offset));
   for (const kind of ["progress", "log"] as const)
-    for (const offset of partition[kind].keys())
+    for (const [offset] of partition[kind].oldestFirst())
       yield offset >= start ? [noteTombstone(partition, kind, offset)] : nothing;
 }
 
@@ -93,8 +87,10 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
   const isOutOfReach = ({ firstSentMs, lastSentMs }: LedgerBlock) =>
     lastSentMs + reachMs <= horizonMs || (firstSentMs - reachMs >= gap.fromMs && lastSentMs + reachMs <= gap.toMs);
   const keptMsMin = isFull ? endingKeptMsWhenFull : Math.max(endingKeptMsMin, windowMs);
-  for (const block of partition.spilled.expirable(windowMs === 0 ? Infinity : nowMs - reachMs, nowMs - keptMsMin)) {
-    const keptMs = block.keepsResults && !isFull ? Math.max(keptMsMin, resultRetentionMs) : keptMsMin;
+  const resultsKeptMs = isFull ? keptMsMin : Math.max(keptMsMin, resultRetentionMs);
+  const sentMs = windowMs === 0 ? Infinity : nowMs - reachMs;
+  for (const block of partition.spilled.expirable(sentMs, nowMs - keptMsMin, nowMs - resultsKeptMs)) {
+    const keptMs = block.keepsResults ? resultsKeptMs : keptMsMin;
     const isExpired =
       block.unfinished * entryBytes < block.bytes.length &&
       block.lastEndedMs + keptMs <= nowMs &&
@@ -109,7 +105,7 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
 export function* expireResults(partition: LedgerPartition, resultRetentionMs: number, nowMs: number): Cleanup {
   let tombstones: LedgerRecord[] = [];
   let seen = 0;
-  for (const [offset, { timeMs }] of partition.outcome) {
+  for (const [offset, timeMs] of partition.outcome.oldestFirst()) {
     if (timeMs + resultRetentionMs > nowMs) break;
     if (!isNeeded(partition, entryAt(partition, offset), nowMs))
       tombstones.push(noteTombstone(partition, "outcome", offset));
@@ -127,68 +123,17 @@ export function* expireResults(partition: LedgerPartition, resultRetentionMs: nu
 export function* expireNotes(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { resultRetentionMs, nowMs } = expiry;
   yield* expireResults(partition, resultRetentionMs, nowMs);
-  for (const [offset, { timeMs }] of partition.log) {
+  for (const [offset, timeMs] of partition.log.oldestFirst()) {
     if (timeMs + resultRetentionMs > nowMs) break;
     const entry = entryAt(partition, offset);
     const isKept = entry !== undefined || listedJobs(state, partition.key)(offset);
     yield isKept ? nothing : [noteTombstone(partition, "log", offset)];
   }
-  for (const [offset, { timeMs }] of partition.progress) {
+  for (const [offset, timeMs] of partition.progress.oldestFirst()) {
     if (timeMs + endingKeptMsWhenFull > nowMs) break;
     const isKept = entryAt(partition, offset) !== undefined || listedJobs(state, partition.key)(offset);
     yield isKept ? nothing : [noteTombstone(partition, "progress", offset)];
   }
-}
-
-/**
- * Deletes the oldest results, progress and logs of the groups that have the most, until the rest fit into
- * `bytesMax`. It spares the results that an unfinished parent job will read.
- */
-export function* evictNotes({ ledger }: ShardState, bytesMax: number, onEvict: (groupId: string) => void): Cleanup {
-  const exhausted = new Set<LedgerGroup>();
-  while (ledger.noteBytes > bytesMax) {
-    const groups = [...ledger.groups.values()].filter((group) => !exhausted.has(group));
-    if (groups.length === 0) return;
-    const group = groups.reduce((one, other) => (other.noteBytes > one.noteBytes ? other : one));
-    onEvict(group.groupId);
-    const groupBytesMax = Math.max(0.9 * group.noteBytes, group.noteBytes - (ledger.noteBytes - bytesMax));
-    const queues = noteQueues(group);
-    while (group.noteBytes > groupBytesMax && queues.length > 0) {
-      queues.sort((one, other) => other.timeMs - one.timeMs);
-      const oldest = queues.at(-1)!;
-      const { partition, kind, offset } = oldest;
-      const isKept = kind === "outcome" && isNeeded(partition, entryAt(partition, offset), Infinity);
-      yield isKept ? nothing : [noteTombstone(partition, kind, offset)];
-      if (!oldest.advance()) queues.pop();
-    }
-    if (queues.length === 0) exhausted.add(group);
-  }
-}
-
-/**
- * Creates the cursors with which eviction visits a group's stored job results, progress values and logs,
- * oldest first. There is one cursor for each of these three kinds in each partition, unless it would be
- * empty.
- */
-function noteQueues({ partitions }: LedgerGroup) {
-  const queues = [...partitions.values()].flatMap((partition) =>
-    noteKinds.map((kind) => {
-      const notes = partition[kind].entries();
-      const queue = {
-        partition,
-        kind,
-        offset: 0,
-        timeMs: 0,
-        advance(): boolean {
-          const { value } = notes.next();
-          if (value !== undefined) [queue.offset, { timeMs: queue.timeMs }] = value;
-          return value !== undefined;
-        },
-      };
-      return queue;
-    }),
-  );
-  return queues.filter((queue) => queue.advance());
 }
 
 function noteTombstone({ key }: LedgerPartition, kind: NoteKind, offset: number): LedgerRecord {

@@ -134,7 +134,7 @@ function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, 
  * Turns the outcomes, results, progress and logs in a leader's state write into records for the
  * coordinator's log. It never rejects a change, since a failed write would make a finished job run
  * again.
- * @param hasCapacity whether there is memory for results, errors, progress and logs. If not, they are
+ * @param hasCapacity whether there is memory or disk space for results, errors, progress and logs. If not, they are
  *   dropped.
  */
 export function changeJobs(

@@ -46,9 +46,14 @@ export class JobLedger {
     });
   }
 
-  /** The approximate memory for job ids (`entryBytes`) and for results, progress and logs (`noteBytes`). */
+  /** The size of the job ids (`entryBytes`) and of results, progress and logs (`noteBytes`), spilled or not. */
   get usage(): { readonly entryBytes: number; readonly noteBytes: number } {
     return this.#replicated.state.ledger;
+  }
+
+  /** The bytes that count against `ledgerLimits.entryBytesMax`. */
+  get limitedBytes(): number {
+    return this.#keeper.limitedBytes;
   }
 
   /** By group id, the Unix time at which job results or outcomes were last deleted early for lack of memory. */
@@ -90,7 +95,7 @@ export class JobLedger {
     const key = { groupId, ...id };
     this.#requireReconciled(write);
     const before = storedHead(state, key);
-    const records = changeJobs(state, key, changes, this.#keeper.hasNoteCapacity, this.#nowMs);
+    const records = changeJobs(state, key, changes, this.#keeper.keepsNotes(groupId, changes), this.#nowMs);
     const stored = store(records);
     const heads = blocks.flatMap(({ index, bytes }) => (index === headIndex ? (headOf(bytes) ?? []) : []));
     this.#wake(records);

@@ -1,22 +1,14 @@
 // Keeps a coordinator's job ids, outcomes and results within their limits: samples the ends of the logs that its
 // queues read, deletes what has expired, and decides when a leader must wait. Without any it has no timer.
 
-import type { JobClaims, LogBounds } from "@varve/api";
+import type { JobChange, JobClaims, LogBounds } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, failureOf, type PartitionId, partitionKey } from "@varve/model";
 import { type Clock, type Timer, TimeSlicer } from "@varve/runtime";
 import type { ReplicatedState } from "../../shard/index.ts";
 import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
-import {
-  type Cleanup,
-  type Expiry,
-  evictNotes,
-  expireEntries,
-  expireNotes,
-  expireResults,
-  forgetFrom,
-} from "./cleanup.ts";
+import { type Cleanup, type Expiry, expireEntries, expireNotes, expireResults, forgetFrom } from "./cleanup.ts";
 import { type LedgerGroup, type LedgerPartition, unfinishedEntryBytes } from "./ledger-state.ts";
 import { ledgerBlocksPerStepMax, ledgerLimits, sendTimeSlackMs } from "./limits.ts";
 import { type Period, SendTimes } from "./send-times.ts";
@@ -27,6 +19,8 @@ export interface LedgerOptions {
   image(): MetadataImage;
   /** Whether the coordinator can move job ids to disk when its memory is short. */
   canSpill?(): boolean;
+  /** Whether further results, progress and logs fit neither the memory nor the disk. */
+  isFullOfNotes?(): boolean;
   /**
    * Asks the partitions' leaders where their logs start and end. Omits partitions whose leaders do not
    * respond.
@@ -37,11 +31,7 @@ export interface LedgerOptions {
 const sweepIntervalMs = 5_000;
 /** How often a partition that stores results deletes its expired ones. */
 const resultExpiryIntervalMs = 1_000;
-/**
- * The fraction of a memory limit at which a coordinator counts as nearly full. Above this fraction of
- * `entryBytesMax`, it deletes finished jobs' ids and outcomes early. When it evicts job results, it goes
- * down to this fraction of `noteBytesMax`.
- */
+/** The fraction of `entryBytesMax` from which a coordinator that cannot spill deletes outcomes early. */
 const fullShare = 0.9;
 /**
  * A coordinator that is short of memory deletes finished jobs' ids and outcomes early, until they take
@@ -54,21 +44,15 @@ const evictionTargetShare = 0.8;
  */
 const slowestPartitionShare = 1.125;
 /**
- * The multiple of their memory limit that job results, progress and logs may reach before new ones are
- * dropped.
- */
-const noteBurstShare = 1.5;
-/**
  * How many records' timestamps the coordinator samples from a request to register job ids that it
  * rejects for lack of memory. It uses them to estimate how far behind the partition is.
  */
 const rejectedRecordsNoted = 3;
 
 /**
- * Bounds the memory that one queue coordinator uses for job ids, outcomes and results. While *below* its limits,
- * it deletes only what has expired. When *nearly full*, it deletes outcomes and results early. It never forgets an
- * id that an unread record may duplicate, since that job would run twice. So when *full* and unable to spill, it
- * makes leaders wait.
+ * Bounds the state that one queue coordinator keeps for job ids, outcomes and results. While it can spill, it deletes
+ * only what has expired. Otherwise it deletes outcomes and results early when *nearly full*. It never forgets an id
+ * that an unread record may duplicate, since that job would run twice. So when *full*, it makes leaders wait.
  */
 export class LedgerKeeper {
   /** By group id, the Unix time at which job results or outcomes were last deleted early for lack of memory. */
@@ -80,13 +64,6 @@ export class LedgerKeeper {
   /** The monotonic time at which each partition last began to delete its expired results. */
   readonly #resultsExpiredMs = new WeakMap<LedgerPartition, number>();
   #timer: Timer | undefined;
-  #isEvicting = false;
-  /**
-   * By how many bytes job results still exceeded their memory limit after the last eviction, because
-   * unfinished parent jobs need them. While this is above 0, another eviction would be futile and none
-   * starts. Each periodic cleanup resets it.
-   */
-  #unevictableBytes = 0;
 
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
     this.#replicated = replicated;
@@ -95,19 +72,27 @@ export class LedgerKeeper {
     this.changed();
   }
 
-  get hasNoteCapacity(): boolean {
-    return this.#replicated.state.ledger.noteBytes < noteBurstShare * ledgerLimits.noteBytesMax;
+  /** The bytes that count against `entryBytesMax`: none while the coordinator can spill. */
+  get limitedBytes(): number {
+    if (this.#options.canSpill?.()) return 0;
+    const { entryBytes, unfinished } = this.#replicated.state.ledger;
+    // Waiting does not free the ids of delayed jobs. `shardFillOf` bounds them instead, by rejecting new jobs.
+    const excessBytes = unfinished * unfinishedEntryBytes - evictionTargetShare * ledgerLimits.entryBytesMax;
+    return entryBytes - Math.max(0, excessBytes);
   }
 
-  /**
-   * Schedules the periodic deletion of expired job ids and outcomes, and evicts job results if they
-   * exceed their memory limit. Call after storing any of these.
-   */
+  /** Whether the notes in a leader's write are kept. Health reports the group if some are not. */
+  keepsNotes(groupId: string, changes: readonly JobChange[]): boolean {
+    if (!this.#options.isFullOfNotes?.()) return true;
+    if (changes.some(({ result, cause, progress, log }) => result || cause || progress.length > 0 || log))
+      this.evictedAtMs.set(groupId, this.#options.clock.wallMs());
+    return false;
+  }
+
+  /** Schedules the periodic deletion of expired job ids, outcomes and results. Call after storing any of these. */
   changed(): void {
     const { state, signal } = this.#replicated;
     if (state.ledger.groups.size === 0 || signal.aborted) return;
-    if (state.ledger.noteBytes > ledgerLimits.noteBytesMax && this.#unevictableBytes === 0)
-      this.#evictNotes().catch(failureOf);
     this.#timer ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
       void this.#sweep()
         .catch(failureOf)
@@ -148,14 +133,13 @@ export class LedgerKeeper {
   requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {
     const { ledger } = this.#replicated.state;
     const { entryBytesMax, guaranteedBytes } = ledgerLimits;
-    if (this.#options.canSpill?.()) return;
-    if (this.#limitedBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
+    if (this.limitedBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
     const times = this.timesOf({ groupId, ...id });
     for (const { offset, timestamp } of claims.slice(0, rejectedRecordsNoted))
       times.note(times.sentMs(offset, timestamp, nowMs));
     const { key } = this.#slowest(groupId, true);
     const isSlowest = key === undefined || partitionKey(key) === partitionKey(id);
-    if (isSlowest && this.#limitedBytes < slowestPartitionShare * entryBytesMax) return;
+    if (isSlowest && this.limitedBytes < slowestPartitionShare * entryBytesMax) return;
     const topicName = key && this.#options.image().topics.get(key.topicId)?.name;
     const behind = isSlowest ? "" : `, and keeps them for the unread records of ${topicName}-${key.partition}`;
     const largest = this.#largestFirst()[0]?.groupId === groupId ? "this queue" : "another queue";
@@ -191,21 +175,9 @@ export class LedgerKeeper {
     if (steps > 0) await replicated.committed();
   }
 
-  /**
-   * The bytes of job ids and outcomes that count against `entryBytesMax`. Waiting does not free the ids of delayed
-   * jobs, so unfinished jobs count for only a part of the limit. `shardFillOf` bounds them instead, by rejecting
-   * new jobs.
-   */
-  get #limitedBytes(): number {
-    const { entryBytes, unfinished } = this.#replicated.state.ledger;
-    const excessBytes = unfinished * unfinishedEntryBytes - evictionTargetShare * ledgerLimits.entryBytesMax;
-    return entryBytes - Math.max(0, excessBytes);
-  }
-
   async #sweep(): Promise<void> {
     const { state } = this.#replicated;
     const { ledger } = state;
-    this.#unevictableBytes = 0;
     await this.#sample();
     // One budget, since many small partitions would each stay within their own.
     const slicer = new TimeSlicer(this.#options.clock);
@@ -221,7 +193,7 @@ export class LedgerKeeper {
         await run(expireNotes(state, partition, expiry), () => isStarted(state, key));
       }
     }
-    if (this.#limitedBytes > fullShare * ledgerLimits.entryBytesMax) await this.#evictEntries();
+    if (this.limitedBytes > fullShare * ledgerLimits.entryBytesMax) await this.#evictEntries();
     for (const groupId of this.#times.keys()) if (!state.groups.has(groupId)) this.#times.delete(groupId);
     for (const groupId of this.evictedAtMs.keys()) if (!state.groups.has(groupId)) this.evictedAtMs.delete(groupId);
   }
@@ -232,23 +204,11 @@ export class LedgerKeeper {
    */
   async #evictEntries(): Promise<void> {
     const { state } = this.#replicated;
-    const isFull = () => this.#limitedBytes > evictionTargetShare * ledgerLimits.entryBytesMax;
+    const isFull = () => this.limitedBytes > evictionTargetShare * ledgerLimits.entryBytesMax;
     for (const group of this.#largestFirst()) {
       const expiry = this.#expiryOf(group, true);
       const cleanups = [...group.partitions.values()].map((partition) => expireEntries(state, partition, expiry));
       await this.run(roundRobin(cleanups), isFull, () => this.evictedAtMs.set(group.groupId, expiry.nowMs));
-    }
-  }
-
-  async #evictNotes(): Promise<void> {
-    if (this.#isEvicting) return;
-    this.#isEvicting = true;
-    const onEvict = (groupId: string) => this.evictedAtMs.set(groupId, this.#options.clock.wallMs());
-    try {
-      await this.run(evictNotes(this.#replicated.state, fullShare * ledgerLimits.noteBytesMax, onEvict), () => true);
-      this.#unevictableBytes = Math.max(0, this.#replicated.state.ledger.noteBytes - ledgerLimits.noteBytesMax);
-    } finally {
-      this.#isEvicting = false;
     }
   }
 

@@ -3,7 +3,7 @@
 
 import type { JobIdHash } from "@varve/api";
 import { invariant, partitionKey } from "@varve/model";
-import type { Note, NoteKey, NoteKind, PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import type { Note, NoteKind, PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import { KeyTable } from "../partition/key-table.ts";
 import { numbersCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
@@ -21,6 +21,7 @@ import {
 import type { EntryBlock } from "./entry-block.ts";
 import { isSameId } from "./id-hash.ts";
 import { runsPerIdMax } from "./limits.ts";
+import { NoteMap, type StoredNote } from "./note-map.ts";
 import { SpilledEntries } from "./spilled-entries.ts";
 
 export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
@@ -34,10 +35,10 @@ export interface LedgerPartition {
   readonly number: number;
   readonly blocks: SpillBlockMap<LedgerBlock>;
   readonly spilled: SpilledEntries<LedgerPartition>;
-  /** The result or the error of each finished job, by offset, in the order in which they were stored. */
-  readonly outcome: Map<number, Note>;
-  readonly progress: Map<number, Note>;
-  readonly log: Map<number, Note>;
+  /** The result or the error of each finished job, by offset. */
+  readonly outcome: NoteMap;
+  readonly progress: NoteMap;
+  readonly log: NoteMap;
 }
 
 export interface LedgerGroup {
@@ -46,6 +47,8 @@ export interface LedgerGroup {
   readonly partitions: Map<string, LedgerPartition>;
   entryBytes: number;
   noteBytes: number;
+  /** The part of `noteBytes` that is in memory. */
+  residentNoteBytes: number;
   /** The number of the group's unfinished jobs whose id or outcome the coordinator tracks. */
   unfinished: number;
 }
@@ -73,15 +76,11 @@ export const noEntries: Uint8Array = new Uint8Array(0);
 export class LedgerState {
   readonly groups: Map<string, LedgerGroup> = new Map();
   entryBytes = 0;
-  /**
-   * The bytes of memory that all jobs' results, progress values and logs take in this coordinator. Eviction starts
-   * from this number, so every change to them must update it.
-   */
+  /** The size of all jobs' results, progress values and logs, with their overhead, in memory or spilled. */
   noteBytes = 0;
-  /**
-   * The part of the memory for job ids, outcomes and results (`entryBytes` and `noteBytes`) that is JavaScript
-   * heap, rather than typed arrays.
-   */
+  /** The notes that are in memory, and the size of their contents. */
+  readonly residentNotes: { count: number; bytes: number } = { count: 0, bytes: 0 };
+  /** The part of `residentEntryBytes` that is JavaScript heap, rather than typed arrays. */
   heapBytes = 0;
   /** The number of unfinished jobs whose id or outcome this coordinator tracks. */
   unfinished = 0;
@@ -117,6 +116,11 @@ export class LedgerState {
     return this.groups.get(key.groupId)?.partitions.get(partitionKey(key));
   }
 
+  /** The partition with this `number`, unless it has since lost all its entries and notes. */
+  numbered(number: number): LedgerPartition | undefined {
+    return this.#partitions.get(number);
+  }
+
   /**
    * Finds the group's jobs with this id, each with its partition, offset and outcome. It omits jobs that
    * were dropped as duplicates.
@@ -138,11 +142,12 @@ export class LedgerState {
       partitions: new Map(),
       entryBytes: 0,
       noteBytes: 0,
+      residentNoteBytes: 0,
       unfinished: 0,
     };
     const partition = group.partitions.get(name) ?? this.#addPartition(group, record.key);
     if (record.kind === "entries") this.#setBlock(partition, record.key.index, record.value?.bytes ?? noEntries);
-    else this.#setNote(group, partition[record.kind], record.key, record.value);
+    else this.#setNote(group, partition[record.kind], record.key.offset, record.value);
     if (partition.blocks.size + partition.outcome.size + partition.progress.size + partition.log.size > 0)
       group.partitions.set(name, partition);
     else {
@@ -158,15 +163,20 @@ export class LedgerState {
       () => partition,
       (bytes, sign) => this.#countResident(bytes, -sign),
     );
+    const countNote = (note: Note, sign: number) => {
+      this.residentNotes.count += sign;
+      this.residentNotes.bytes += sign * note.bytes.length;
+      group.residentNoteBytes += sign * noteCost(note);
+    };
     const partition: LedgerPartition = {
       key: { groupId, topicId, partition: index },
       group,
       number: ++this.#lastNumber,
       blocks: new SpillBlockMap(spilled),
       spilled,
-      outcome: new Map(),
-      progress: new Map(),
-      log: new Map(),
+      outcome: new NoteMap(countNote),
+      progress: new NoteMap(countNote),
+      log: new NoteMap(countNote),
     };
     this.#partitions.set(partition.number, partition);
     return partition;
@@ -180,14 +190,11 @@ export class LedgerState {
     this.heapBytes += sign * residentBlockBytes;
   }
 
-  #setNote(group: LedgerGroup, notes: Map<number, Note>, { offset }: NoteKey, note: Note | null): void {
-    const growth = noteCost(note) - noteCost(notes.get(offset));
+  #setNote(group: LedgerGroup, notes: NoteMap, offset: number, note: StoredNote | null): void {
+    const growth = noteCost(note) - noteCost(notes.replace(offset, note));
     group.noteBytes += growth;
     this.noteBytes += growth;
     invariant(this.noteBytes >= 0, "a job note's memory was freed twice");
-    this.heapBytes += overheadBytes.note * (Number(note !== null) - Number(notes.has(offset)));
-    notes.delete(offset);
-    if (note !== null) notes.set(offset, note);
   }
 
   #setBlock(partition: LedgerPartition, index: number, bytes: Uint8Array): void {
@@ -269,7 +276,7 @@ export function entryAt(partition: LedgerPartition | undefined, offset: number):
   return at < 0 ? undefined : readEntry(block!.bytes, at, block!.index);
 }
 
-export function noteCost(note: Note | null | undefined): number {
+function noteCost(note: Note | null | undefined): number {
   return note ? overheadBytes.note + note.bytes.length : 0;
 }
 

@@ -2,17 +2,12 @@
 
 export const ledgerLimits = {
   /**
-   * The most memory for job ids and outcomes in one partition of the internal queue topic. Above it, outcomes are deleted
-   * early. If the coordinator cannot spill, a queue also stops reading at its next record with a job id.
+   * The most bytes of job ids and outcomes in one partition of the internal queue topic while its coordinator cannot
+   * spill. Above it, outcomes are deleted early, and a queue stops reading at its next record with a job id.
    */
   entryBytesMax: 268_435_456,
   /** The memory for job ids that each queue may use even when its coordinator has reached `entryBytesMax`. */
   guaranteedBytes: 65_536,
-  /**
-   * The most memory for job results, errors, progress and logs in one partition of the internal queue topic. Above
-   * it, the oldest are deleted.
-   */
-  noteBytesMax: 134_217_728,
 } as const;
 
 /**

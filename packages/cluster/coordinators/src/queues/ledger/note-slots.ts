@@ -1,15 +1,12 @@
 // Stores job results, progress and logs under numbered keys that later notes use again.
 
 import { partitionKey } from "@varve/model";
-import { type Note, type NoteKey, type NoteKind, noteKinds, type QueueRecord } from "../coordinator/records.ts";
-import type { LedgerPartition, LedgerState } from "./ledger-state.ts";
-
-interface SlottedNote extends Note {
-  readonly slot: number;
-  readonly kind: NoteKind;
-  readonly offset: number;
-  partition: LedgerPartition | undefined;
-}
+import { type NoteKind, noteKinds, type QueueRecord } from "../coordinator/records.ts";
+import { numbersCodec } from "../spill/codecs.ts";
+import type { ScratchPages } from "../spill/scratch.ts";
+import { SpillMap } from "../spill/spill-map.ts";
+import type { LedgerState } from "./ledger-state.ts";
+import type { StoredNote } from "./note-map.ts";
 
 /**
  * The number of reusable record keys for job results, progress values and logs, as a multiple of how many of these
@@ -25,11 +22,22 @@ const slotsPerNote = 1.25;
  */
 export class NoteSlots {
   readonly #ledger: LedgerState;
-  readonly #notes = new Map<number, SlottedNote>();
+  /** Where each slot's note is: its partition's number and its kind as one number, and its offset. */
+  readonly #notes = new SpillMap(numbersCodec);
+  /** A bit for each slot that is in use, so that the search for a free one reads nothing from disk. */
+  #used = new Uint8Array(0);
   #lastSlot = -1;
 
   constructor(ledger: LedgerState) {
     this.#ledger = ledger;
+  }
+
+  get residentSize(): number {
+    return this.#notes.resident.size;
+  }
+
+  spill(pages: ScratchPages): number {
+    return this.#notes.spill(pages);
   }
 
   /**
@@ -43,7 +51,7 @@ export class NoteSlots {
     return records.map((record): QueueRecord => {
       if (!isNote(record)) return record;
       const { kind, key, value } = record;
-      const stored = this.#stored(kind, key);
+      const stored = this.#ledger.partition(key)?.[kind].get(key.offset);
       let slot = stored?.slot;
       if (stored === undefined) {
         const name = `${kind} ${key.offset} ${partitionKey(key)} ${key.groupId}`;
@@ -56,30 +64,40 @@ export class NoteSlots {
   }
 
   replay({ key: { slot }, value }: QueueRecord & { kind: "slot" }): void {
-    const former = this.#notes.get(slot);
-    if (former !== undefined) {
-      const { kind, offset, partition } = former;
-      // A copy that has skipped compacted records may have seen the job's next note already, in another slot.
-      if (partition?.[kind].get(offset) === former)
-        this.#ledger.replay({ kind, key: { ...partition.key, offset }, value: null });
-      this.#notes.delete(slot);
-    }
+    if (this.#isUsed(slot)) this.#free(slot);
     if (value === null) return;
     const { kind, key } = value;
     const { format, timeMs, bytes } = value.note;
-    const note: SlottedNote = { format, timeMs, bytes, slot, kind, offset: key.offset, partition: undefined };
+    const note: StoredNote = { format, timeMs, bytes, slot };
     this.#ledger.replay({ kind, key, value: note });
-    note.partition = this.#ledger.partition(key);
-    this.#notes.set(slot, note);
+    const place = this.#ledger.partition(key)!.number * noteKinds.length + noteKinds.indexOf(kind);
+    this.#notes.resident.set(slot, [place, key.offset]);
+    if (slot >> 3 >= this.#used.length) {
+      const used = new Uint8Array(2 * (slot >> 3) + 1);
+      used.set(this.#used);
+      this.#used = used;
+    }
+    this.#used[slot >> 3]! |= 1 << (slot & 7);
   }
 
-  #stored(kind: NoteKind, key: NoteKey): Partial<SlottedNote> | undefined {
-    return this.#ledger.partition(key)?.[kind].get(key.offset);
+  #free(slot: number): void {
+    const [place, offset] = this.#notes.get(slot) as [number, number];
+    const partition = this.#ledger.numbered(Math.floor(place / noteKinds.length));
+    const kind = noteKinds[place % noteKinds.length]!;
+    // A copy that has skipped compacted records may have seen the job's next note already, in another slot.
+    if (partition?.[kind].get(offset)?.slot === slot)
+      this.#ledger.replay({ kind, key: { ...partition.key, offset }, value: null });
+    this.#notes.resident.delete(slot);
+    this.#used[slot >> 3]! &= ~(1 << (slot & 7));
+  }
+
+  #isUsed(slot: number): boolean {
+    return ((this.#used[slot >> 3] ?? 0) & (1 << (slot & 7))) !== 0;
   }
 
   #nextFree(slotCount: number): number {
     do this.#lastSlot = this.#lastSlot + 1 < slotCount ? this.#lastSlot + 1 : 0;
-    while (this.#notes.has(this.#lastSlot));
+    while (this.#isUsed(this.#lastSlot));
     return this.#lastSlot;
   }
 }

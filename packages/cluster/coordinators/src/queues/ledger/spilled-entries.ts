@@ -16,9 +16,10 @@ export class SpilledEntries<Partition extends { readonly blocks: SpillMap<EntryB
   readonly #partition: () => Partition;
   readonly #onMoved: (bytes: Uint8Array, sign: 1 | -1) => void;
   /**
-   * The spilled blocks that have a finished job: those with ids for deduplication by `lastSentMs` and index, and the
-   * others by `lastEndedMs` and index.
+   * The spilled blocks that have a finished job, by a time and their index. Those that keep results are in
+   * `#withResults` by `lastEndedMs`, others with ids in `#bySent` by `lastSentMs`, and the rest in `#byEnded`.
    */
+  #withResults: PageTree | undefined;
   #bySent: PageTree | undefined;
   #byEnded: PageTree | undefined;
 
@@ -28,7 +29,8 @@ export class SpilledEntries<Partition extends { readonly blocks: SpillMap<EntryB
   }
 
   /** Yields the partition's resident blocks, and the spilled ones whose finished jobs are no later than these times. */
-  *expirable(sentMs: number, endedMs: number): Iterable<EntryBlock<Partition>> {
+  *expirable(sentMs: number, endedMs: number, resultsEndedMs: number): Iterable<EntryBlock<Partition>> {
+    yield* this.#spilledUntil(this.#withResults, resultsEndedMs);
     yield* this.#spilledUntil(this.#bySent, sentMs);
     yield* this.#spilledUntil(this.#byEnded, endedMs);
     yield* this.#partition().blocks.resident.values();
@@ -65,13 +67,16 @@ export class SpilledEntries<Partition extends { readonly blocks: SpillMap<EntryB
   }
 
   moved(
-    { index, unfinished, lastSentMs, lastEndedMs, bytes }: EntryBlock<Partition>,
+    { index, unfinished, lastSentMs, lastEndedMs, keepsResults, bytes }: EntryBlock<Partition>,
     sign: 1 | -1,
     pages: ScratchPages,
   ): void {
+    this.#withResults ??= new PageTree(pages);
     this.#bySent ??= new PageTree(pages);
     this.#byEnded ??= new PageTree(pages);
-    const [tree, timeMs] = lastSentMs > -Infinity ? [this.#bySent, lastSentMs] : [this.#byEnded, lastEndedMs];
+    const isBySent = !keepsResults && lastSentMs > -Infinity;
+    const tree = keepsResults ? this.#withResults : isBySent ? this.#bySent : this.#byEnded;
+    const timeMs = isBySent ? lastSentMs : lastEndedMs;
     if (unfinished * entryBytes < bytes.length) tree[sign > 0 ? "add" : "delete"](timeMs, index);
     this.#onMoved(bytes, sign);
   }

@@ -1,6 +1,7 @@
 // Maps a partition's read position and jobs to stored blocks: restores them, and tracks which have changed.
 
 import type { QueueStateBlock } from "@varve/api";
+import { invariant } from "@varve/model";
 import { reservationLeaseMs, stepJobs } from "../limits.ts";
 import type { Scratch, ScratchPages } from "../spill/scratch.ts";
 import { keepable } from "./block-bytes.ts";
@@ -13,7 +14,7 @@ import { blockOf, type Job } from "./job-rows.ts";
 import type { Refill } from "./key-backlogs.ts";
 import { KeyWindow } from "./key-window.ts";
 import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./locks.ts";
-import { isPackable, type PackedBlock, type PackedJob } from "./packed-block.ts";
+import { hasPackedJob, isPackable, type PackedBlock, type PackedJob } from "./packed-block.ts";
 import { PackedJobs } from "./packed-jobs.ts";
 import { SpilledBusyKeys } from "./reserved-jobs.ts";
 import { SkippedJobs } from "./skipped-jobs.ts";
@@ -256,7 +257,7 @@ export class JobStore {
     if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.bookkeeping));
     this.keyWindow.log.takeChanges(blocks);
     for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
-      blocks.push(withPacked(this.packed.bytesOf(block), this.#encode(block)));
+      blocks.push(withPacked(this.#packedIn(block), this.#encode(block)));
     this.finished.log.takeChanges(blocks);
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.bookkeeping !== this.#storedBookkeeping)
       blocks.push(encodeHead(this.head, this.bookkeeping));
@@ -307,6 +308,14 @@ export class JobStore {
     const { order } = this.index.keys;
     if (order !== undefined) for (const job of this.packed.placedIn(index - 1)) order.place(job);
     return leftOut.length;
+  }
+
+  /** Returns a block's packed jobs. Invariant: a job is packed, in the index or revoked, but only one of these. */
+  #packedIn(block: number): Uint8Array | undefined {
+    const bytes = this.packed.bytesOf(block);
+    const isApart = bytes === undefined || !this.#jobsIn(block).some(({ offset }) => hasPackedJob(bytes, offset));
+    invariant(isApart, "a job is both packed and in the index");
+    return bytes;
   }
 
   #encode(block: number): QueueStateBlock {

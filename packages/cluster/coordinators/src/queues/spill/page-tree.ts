@@ -99,22 +99,24 @@ export class PageTree {
       insert(page, this.#leafWords, at, major, minor);
       page.bytes.set(value, 8 * (at + keyWords));
       this.size += 1;
-      return this.#splitIfFull(page, this.#leafWords);
+      return this.#splitIfFull(page, this.#leafWords, at);
     }
     const at = childAt(numbers, major, minor);
     const sibling = this.#add(numbers[at + keyWords]!, height - 1, major, minor, value);
     if (sibling === undefined) return undefined;
     insert(page, innerWords, at + innerWords, sibling.numbers[1]!, sibling.numbers[2]!);
     numbers[at + innerWords + keyWords] = sibling.id;
-    return this.#splitIfFull(page, innerWords);
+    return this.#splitIfFull(page, innerWords, at + innerWords);
   }
 
-  #splitIfFull(page: Page, words: number): Page | undefined {
+  /** @param addedAt the index in `numbers` of the entry that was just added. */
+  #splitIfFull(page: Page, words: number, addedAt: number): Page | undefined {
     const { numbers, bytes } = page;
     const end = endOf(numbers, words);
     if (8 * (end + words) <= pageBytes) return undefined;
     const sibling = this.#pages.allocate();
-    sibling.numbers[0] = numbers[0]! >> 1;
+    // Most keys ascend, and would leave each page half empty.
+    sibling.numbers[0] = Math.max(1, numbers[0]! >> (addedAt + words === end ? 3 : 1));
     numbers[0]! -= sibling.numbers[0];
     sibling.bytes.set(bytes.subarray(8 * endOf(numbers, words), 8 * end), 8);
     return sibling;

@@ -11,6 +11,9 @@ export const pageBytes = 4_096;
 /** Pages that a cache has dropped. Allocating a buffer costs more than reading it from the kernel's page cache. */
 const sparePages: Page[] = [];
 const sparePagesMax = 16;
+/** A file caches this share of its pages, within bounds. A fixed size would keep a small queue wholly in memory. */
+const cachedShare = 1 / 16;
+const cachedPagesMin = 4;
 
 export interface ScratchPorts {
   /** @throws {DiskError} */
@@ -137,17 +140,20 @@ export class ScratchPages {
     return page;
   }
 
-  free({ id }: Page): void {
+  free({ id }: Pick<Page, "id">): void {
     this.#cache.delete(id);
+    this.#unwritten.delete(id);
     this.#freeIds.push(id);
     if (this.bytes === 0) this.#empty();
   }
 
   /** Drops the pages that exceed the cache. Call when none is in use. After a failed write, only `flush` writes. */
   release(): void {
-    if (this.#cache.size <= queueLimits.cachedScratchPagesMax) return;
+    const wanted = Math.max(cachedPagesMin, (cachedShare * this.bytes) / pageBytes);
+    const sizeMax = Math.min(wanted, queueLimits.cachedScratchPagesMax);
+    if (this.#cache.size <= sizeMax) return;
     for (const page of this.#cache.values()) {
-      if (this.#cache.size <= queueLimits.cachedScratchPagesMax) break;
+      if (this.#cache.size <= sizeMax) break;
       this.#cache.delete(page.id);
       if (page.isDirty && (this.#unwritten.size > 0 || this.#write(page) !== undefined))
         this.#unwritten.set(page.id, page);

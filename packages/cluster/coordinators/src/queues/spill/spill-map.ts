@@ -1,5 +1,6 @@
 // Maps by number whose entries can move to scratch pages. Each entry is either resident or spilled.
 
+import { invariant } from "@varve/model";
 import { BlockMap } from "../collections/block-map.ts";
 import { spilledBytesPerStep } from "../limits.ts";
 import { PageTree } from "./page-tree.ts";
@@ -13,7 +14,9 @@ export interface SpillCodec<Value> {
   /** @param bytes fill their own buffer, and may be kept. */
   decode(bytes: Uint8Array, key: number, pages: ScratchPages): Value;
   /** Called with a `sign` of 1 when a value is spilled, and of -1 when it leaves the pages. */
-  moved?(value: Value, sign: 1 | -1, pages: ScratchPages): void;
+  moved?(value: Value, sign: 1 | -1, pages: ScratchPages, key: number): void;
+  /** The bytes that spilling a value writes, if those are more than its encoding. */
+  sizeOf?(value: Value): number;
 }
 
 /** A value from `get` may be changed in place, but must not be used after the next `spill`. No value is undefined. */
@@ -25,6 +28,8 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
   /** The pieces of the spilled values, by key and by the position in the value at which they end. */
   #chunks: PageTree | undefined;
   #pages: ScratchPages | undefined;
+  /** No spilled key is higher. Most new keys are, so they need no search. */
+  #spilledKeyMax = Number.NEGATIVE_INFINITY;
 
   constructor(codec: SpillCodec<Value>, resident: Resident = new Map() as Resident) {
     this.#codec = codec;
@@ -36,17 +41,17 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
   }
 
   has(key: number): boolean {
-    return this.resident.has(key) || (this.spilledSize > 0 && this.nextSpilled(key) === key);
+    return this.resident.has(key) || (this.#mayBeSpilled(key) && this.nextSpilled(key) === key);
   }
 
   /** Returns a value, and makes it resident. */
   get(key: number): Value | undefined {
-    return this.resident.get(key) ?? (this.spilledSize === 0 ? undefined : this.#load(key));
+    return this.resident.get(key) ?? (this.#mayBeSpilled(key) ? this.#load(key) : undefined);
   }
 
   /** Returns a value that must not be changed. A spilled one stays spilled. */
   peek(key: number): Value | undefined {
-    return this.resident.get(key) ?? (this.spilledSize === 0 ? undefined : this.#read(key)?.value);
+    return this.resident.get(key) ?? (this.#mayBeSpilled(key) ? this.#read(key)?.value : undefined);
   }
 
   set(key: number, value: Value): void {
@@ -80,13 +85,18 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
       if (bytes === undefined) break;
       this.#write(key, bytes, pages);
       resident.delete(key);
-      this.#codec.moved?.(value, 1, pages);
-      byteCount += bytes.length;
+      this.#codec.moved?.(value, 1, pages, key);
+      byteCount += this.#codec.sizeOf?.(value) ?? bytes.length;
     }
     return count;
   }
 
+  #mayBeSpilled(key: number): boolean {
+    return this.spilledSize > 0 && key <= this.#spilledKeyMax;
+  }
+
   #write(key: number, bytes: Uint8Array, pages: ScratchPages): void {
+    invariant(!this.#mayBeSpilled(key) || this.nextSpilled(key) !== key, "an entry is both resident and spilled");
     const { chunkBytes } = this.#codec;
     this.#pages = pages;
     this.#chunks ??= new PageTree(pages, chunkBytes);
@@ -97,6 +107,7 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
       start = end;
     } while (start < bytes.length);
     this.spilledSize += 1;
+    this.#spilledKeyMax = Math.max(this.#spilledKeyMax, key);
   }
 
   #read(key: number): { readonly value: Value; readonly ends: readonly number[] } | undefined {
@@ -120,7 +131,7 @@ export class SpillMap<Value, Resident extends Map<number, Value> = Map<number, V
     for (const end of found.ends) this.#chunks!.delete(key, end);
     this.spilledSize -= 1;
     this.resident.set(key, found.value);
-    this.#codec.moved?.(found.value, -1, this.#pages!);
+    this.#codec.moved?.(found.value, -1, this.#pages!, key);
     return found.value;
   }
 }

@@ -1,14 +1,13 @@
 // Decides when a queue partition or a coordinator spills its state, and does so in steps.
 
 import { ClusterError } from "@varve/model";
-import type { Clock, MemoryGate } from "@varve/runtime";
+import type { Clock } from "@varve/runtime";
 import { queueLimits } from "../limits.ts";
 import { Scratch, type ScratchPorts } from "./scratch.ts";
 
 export interface SpillPorts extends ScratchPorts {
   readonly clock: Clock;
-  readonly gate: Pick<MemoryGate, "wouldReject">;
-  /** How much more state the node could hold without coming near its budget. */
+  /** How much more state the node could hold before its budget asks owners to shed. Negative beyond that. */
   spareBytes(): number;
   /** Why the disk takes no more, if its remaining space is reserved. */
   diskProblem(): string | undefined;
@@ -25,15 +24,14 @@ export interface SpillOwner {
   resume(): void;
 }
 
-/** About the most memory that a byte in a scratch file takes when it is resident. */
-const memoryPerSpilledByte = 3;
 /** A collection with no more entries is probably in use, so it spills only when no larger one is left. */
 const busyEntriesMax = 2_048;
+/** Spilling less would free nothing, since a scratch file caches as much. */
+const spilledBytesMin = 16_384;
 
 /**
- * Keeps accepted jobs from filling a node. When its memory budget rejects growth, an owner spills half of its state,
- * and then as much as it adds, until all would fit again. At the edge of the budget, the garbage of spilling would
- * exhaust a small heap. Small owners spill nothing, since each may take `smallQueueBytesMax` anyway.
+ * Keeps accepted jobs and their results from filling a node. An owner spills what the memory budget asks it to shed.
+ * While the budget has nothing to spare it also spills as much as it adds, since a load outruns those requests.
  */
 export class Spiller {
   readonly scratch: Scratch;
@@ -47,6 +45,8 @@ export class Spiller {
   readonly #owner: SpillOwner;
   /** The most spillable state that the owner keeps in memory. */
   #bytesMax = Number.POSITIVE_INFINITY;
+  /** The spillable state at the last `check`. */
+  #checkedBytes = 0;
   #isResuming = false;
   #isClosed = false;
 
@@ -59,8 +59,12 @@ export class Spiller {
   /** Spills one step if that is needed, and continues in later turns. Call between changes of the state. */
   check(): void {
     if (this.#isClosed) return;
+    const bytes = this.#owner.spillableBytes();
+    const keptBytes = Math.max(spilledBytesMin, this.#checkedBytes);
+    this.#checkedBytes = bytes;
+    if (bytes > spilledBytesMin && this.#ports.spareBytes() < 0) this.#bytesMax = Math.min(this.#bytesMax, keptBytes);
+    else if (!this.isCatchingUp) this.#bytesMax = Number.POSITIVE_INFINITY;
     this.problem = this.scratch.flush()?.message;
-    this.#adjustLimit();
     this.isBehind = this.problem !== undefined || this.#isNeeded;
     if (!this.isBehind) return;
     if (!(this.isLoading && this.#ports.isEndangered())) this.problem ??= this.#ports.diskProblem();
@@ -72,17 +76,23 @@ export class Spiller {
     this.problem = this.scratch.flush()?.message;
     if (this.problem !== undefined) return;
     this.isBehind = hasSpilled && this.#isNeeded;
-    if (!this.isBehind || this.#isResuming) return;
-    this.#isResuming = true;
-    this.#ports.clock.defer(() => {
-      this.#isResuming = false;
-      if (!this.#isClosed) this.#owner.resume();
-    });
+    if (this.isBehind) this.#resumeLater();
   }
 
-  /** Whether the owner's state does not fit the memory budget, although spilling may have freed that. */
-  get isLimited(): boolean {
-    return this.#bytesMax < Number.POSITIVE_INFINITY;
+  /** Spills about `bytes` in the next turns, and returns how many it will. Implements `MemorySource.shed`. */
+  shed(bytes: number): number {
+    const residentBytes = this.#owner.spillableBytes();
+    if (this.#isClosed || residentBytes <= spilledBytesMin) return 0;
+    this.#bytesMax = Math.max(spilledBytesMin, residentBytes - bytes);
+    this.isBehind = true;
+    this.problem = this.scratch.flush()?.message ?? this.#ports.diskProblem();
+    this.#resumeLater();
+    return this.problem === undefined ? residentBytes - this.#bytesMax : 0;
+  }
+
+  /** Whether the node's memory does not hold all of the owner's state. */
+  get isShort(): boolean {
+    return this.#bytesMax < Number.POSITIVE_INFINITY || this.scratch.isUsed;
   }
 
   /** Whether more state is about to be spilled, within a few turns. */
@@ -108,16 +118,12 @@ export class Spiller {
     return this.#owner.spillableBytes() > Math.min(this.#bytesMax, queueLimits.residentBytesMax);
   }
 
-  #adjustLimit(): void {
-    const { gate, spareBytes } = this.#ports;
-    const { smallQueueBytesMax } = queueLimits;
-    const bytes = this.#owner.spillableBytes();
-    if (bytes > smallQueueBytesMax && gate.wouldReject("growth")) {
-      if (bytes <= this.#bytesMax) this.#bytesMax = Math.max(smallQueueBytesMax, bytes / 2);
-    } else if (this.isLimited) {
-      const isFreed = bytes <= smallQueueBytesMax && !this.scratch.isUsed;
-      if (isFreed || spareBytes() > memoryPerSpilledByte * this.scratch.bytes)
-        this.#bytesMax = Number.POSITIVE_INFINITY;
-    }
+  #resumeLater(): void {
+    if (this.#isResuming) return;
+    this.#isResuming = true;
+    this.#ports.clock.defer(() => {
+      this.#isResuming = false;
+      if (!this.#isClosed) this.#owner.resume();
+    });
   }
 }

@@ -1,0 +1,79 @@
+// Three nodes with a small memory budget get more results, or more jobs in small queues, than it holds.
+
+import { expect, onTestFinished, test } from "vitest";
+import { Stage } from "../../support/protocols/stage.ts";
+
+const stage = await Stage.start(3, { "share.coordinator.state.topic.num.partitions": 3 }, []);
+const { varve, world } = stage;
+stage.budgetBytes = 1_500_000;
+
+const numbers = (length: number) => Array.from({ length }, (_, at) => at);
+const metrics = (name: `varve_${string}`) => [1, 2, 3].map((at) => world.node(`n${at}`).ports.metrics.value(name));
+const fillRatio = () => Math.max(...metrics("varve_memory_fill_ratio"));
+const spilledBytes = () => Math.max(...metrics("varve_queue_spilled_bytes"));
+const findings = async () => (await stage.run(varve.admin.describeHealth())).findings!;
+
+/** Finishes jobs in a new queue, and returns their handles. A job's result has its index. */
+async function finishJobs(bulks: number, bulk: number, pad = "") {
+  const queue = varve.queue(stage.name("q"));
+  const worker = queue.work({ job: ({ data }) => ({ data, pad }) }, { concurrency: bulk });
+  onTestFinished(async () => {
+    worker.close();
+    await stage.settle();
+    await stage.run(queue.delete());
+    await world.runFor(15_000);
+    expect(spilledBytes()).toBe(0);
+  });
+  const jobs = [];
+  for (const round of numbers(bulks)) {
+    jobs.push(
+      ...(await stage.run(queue.addBulk(numbers(bulk).map((at) => ({ name: "job", data: round * bulk + at }))))),
+    );
+    await world.runFor(500);
+  }
+  await world.runFor(3_000);
+  return jobs;
+}
+
+test("results beyond the budget can be read, also from the successor of each node", async () => {
+  const jobs = await finishJobs(16, 500);
+  expect(spilledBytes()).toBeGreaterThan(0);
+  for (const node of [1, 2, 3]) {
+    expect(fillRatio()).toBeLessThan(1);
+    await stage.run(stage.stop(node));
+    await world.runFor(10_000);
+    for (const data of [0, 4_321, 7_999]) expect(await stage.run(jobs[data].result())).toEqual({ data, pad: "" });
+    await stage.run(stage.boot(node));
+    await world.runFor(10_000);
+  }
+});
+
+test("large results beyond the budget cost another queue nothing", async () => {
+  const bystander = varve.queue("bystander");
+  const delayedJob = (at: number) => ({ name: "job", delayMs: 86_400_000, deduplication: { id: `${at}` } });
+  await stage.run(bystander.addBulk(numbers(500).map(delayedJob)));
+  const pad = "x".repeat(200_000);
+  const jobs = await finishJobs(8, 4, pad);
+  expect(fillRatio()).toBeLessThan(1);
+  await stage.run(bystander.addBulk([delayedJob(500)]));
+  expect(await stage.run(jobs[0].result())).toEqual({ data: 0, pad });
+  expect(JSON.stringify(await findings())).not.toContain("purge");
+  await stage.run(bystander.delete());
+});
+
+test("many small queues without workers stay within the budget", async () => {
+  const queues = numbers(12).map((at) => varve.queue(`tenant-${at}`));
+  for (const queue of queues) await stage.run(queue.ready());
+  const jobs = numbers(1_000).map((at) => ({ name: "job", data: at, deduplication: { id: `${at}` } }));
+  for (const queue of queues) {
+    await stage.run(queue.addBulk(jobs));
+    await world.runFor(1_500);
+    expect(fillRatio()).toBeLessThan(1.15);
+  }
+  expect(spilledBytes()).toBeGreaterThan(0);
+  const ran = new Set<number>();
+  const worker = queues[0]!.work({ job: ({ data }) => void ran.add(data) }, { concurrency: 100 });
+  expect(await stage.until(() => ran.size === jobs.length)).toBe(true);
+  worker.close();
+  await stage.settle();
+});
