@@ -3,15 +3,17 @@
 
 import { randomBytes } from "node:crypto";
 import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Varve } from "@varve/client";
 import { formatTally, nothing } from "../../runner/tally.ts";
 import { countOf, parseFlags, usageError } from "../../support/flags.ts";
 import { brokers } from "../cycles/layout.ts";
 import { whyNoLibrdkafka } from "../cycles/librdkafka.ts";
 import { inOwnNetwork, whyNoNamespaces } from "../cycles/network.ts";
+import { topic } from "./load/steady-load.ts";
 import { Machines } from "./machines/machines.ts";
 import { until } from "./trial.ts";
-import { startVarve } from "./varve-subject.ts";
+import { startVarve, type VarveSubject } from "./varve-subject.ts";
 
 interface Strain {
   /** Changes the machines under the running cluster. */
@@ -19,11 +21,16 @@ interface Strain {
   readonly roundTripMs?: number;
   /** How many partitions are written to at full speed. */
   readonly floodedPartitions?: number;
+  /** Runs beside the load until `isOver`. */
+  readonly run?: (subject: VarveSubject, isOver: () => boolean) => Promise<void>;
+  /** How many demotions the cluster may need to learn that they do not help. Default: 0. */
+  readonly demotionsMax?: number;
 }
 
 const strains: Readonly<Record<string, Strain>> = {
   "full-speed": { floodedPartitions: 6 },
   "hot-partition": { floodedPartitions: 1 },
+  "throttled-leader": { run: throttleLeader, demotionsMax: 1 },
   "slow-disks": {
     apply(machines) {
       for (const nodeId of brokers) machines.set(nodeId, { syncDelayMs: 200 });
@@ -59,8 +66,22 @@ async function flood(varve: Varve, partitions: number, isOver: () => boolean): P
   return bytes;
 }
 
+/** Acts like equal CPU quotas that only the leader of one partition exceeds: it runs for 25 ms in every 100 ms. */
+async function throttleLeader({ observer, processes }: VarveSubject, isOver: () => boolean): Promise<void> {
+  while (!isOver()) {
+    const { leader } = (await observer.admin.describeTopic(topic)).partitions[0]!;
+    for (let count = 0; count < 20; count += 1) {
+      if (leader !== undefined) processes.pause(leader);
+      await sleep(75);
+      if (leader !== undefined) processes.resume(leader);
+      await sleep(25);
+    }
+  }
+}
+
 /** @returns the violations. */
-async function check(name: string, { apply, roundTripMs, floodedPartitions }: Strain): Promise<readonly string[]> {
+async function check(name: string, strain: Strain): Promise<readonly string[]> {
+  const { apply, roundTripMs, floodedPartitions, run, demotionsMax = 0 } = strain;
   const demotions: string[] = [];
   const log = (source: string, text: string) => {
     if (flags.logs) print(`${source}: ${text}`);
@@ -72,9 +93,10 @@ async function check(name: string, { apply, roundTripMs, floodedPartitions }: St
   const { load, observer } = subject;
   apply?.(machines);
   const fromMs = performance.now();
-  const isOver = () => demotions.length > 0 || performance.now() > fromMs + durationMs;
+  const isOver = () => demotions.length > demotionsMax || performance.now() > fromMs + durationMs;
   const [bytes] = await Promise.all([
     floodedPartitions && flood(observer, floodedPartitions, isOver),
+    run?.(subject, isOver),
     until(isOver, durationMs),
   ]);
   const toMs = performance.now();
@@ -85,7 +107,7 @@ async function check(name: string, { apply, roundTripMs, floodedPartitions }: St
   );
   await until(() => load.stalls(toMs).length === 0, 60_000);
   return [
-    ...demotions,
+    ...demotions.slice(demotionsMax),
     ...subject.crashes,
     ...load.stalls(toMs),
     ...load.flows.flatMap(({ errors }) => errors.slice(0, 1)),

@@ -38,6 +38,8 @@ export interface Fault {
 
   /** Health must name the sick node with one of these kinds of finding. `down` stands for a node that it lists as down. */
   readonly findings?: readonly string[];
+  /** Whether the finding is only a warning, which leaves the exit code of `varve cluster health` at 0. */
+  readonly isWarning?: boolean;
   /** Whether the first peer is as much to blame as the sick node. */
   readonly blamesEitherEnd?: boolean;
   /** Whether the sick node must leave the ISRs of the load's topic. */
@@ -51,6 +53,8 @@ export interface Fault {
 
   readonly recordBytes?: number;
   readonly queueCount?: number;
+  /** Makes the cluster quiet: each partition and queue gets one item per client at this interval. */
+  readonly writeIntervalMs?: number;
   /** Whether clients lose connections without an error. */
   readonly silencesClients?: boolean;
   readonly usesHostNames?: boolean;
@@ -110,6 +114,28 @@ export const faults: readonly Fault[] = [
     ...badDisk,
   },
   {
+    name: "hiccuping-disk",
+    about: "fsyncs hang for 2.5 s in every 6 s, which is never a stall",
+    inject: suffer({ syncsHang: true }),
+    rhythm: { onMs: 2_500, everyMs: 6_000 },
+    ...badDisk,
+  },
+  {
+    name: "quiet-slow-disk",
+    about: "each fsync takes 600 ms longer, and clients write only every 5 s",
+    inject: suffer({ syncDelayMs: 600 }),
+    writeIntervalMs: 5_000,
+    ...badDisk,
+  },
+  {
+    name: "distant-node",
+    about: "the node's round trip is 400 ms",
+    inject: ({ machines, sick }) => machines.delayLinks(800, [sick]),
+    heal: ({ machines, sick }) => machines.undelayLink(sick),
+    findings: ["node-link"],
+    isWarning: true,
+  },
+  {
     name: "stalled-disk",
     about: "fsyncs hang",
     inject: suffer({ syncsHang: true }),
@@ -146,6 +172,7 @@ export const faults: readonly Fault[] = [
     inject: ({ machines, sick }) =>
       machines.network.dropMatching(sick, [`INPUT -i eth0 -p tcp --dport ${ports.client}`]),
     findings: ["address-unreachable"],
+    isWarning: true,
     mayStall: true,
   },
   {

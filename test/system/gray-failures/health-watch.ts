@@ -55,8 +55,7 @@ export class HealthWatch implements Disposable {
   async checkCommand(subject: VarveSubject, fault: Fault, scene: Scene): Promise<void> {
     if (fault.findings === undefined) return;
     this.#commandErrors = ["has not ended"];
-    // An unreachable address is only a warning.
-    const expectedCode = fault.findings.includes("address-unreachable") ? 0 : unhealthyCode;
+    const expectedCode = fault.isWarning ? 0 : unhealthyCode;
     for (; !this.#isOver && this.#commandErrors.length > 0; await sleep(intervalMs))
       this.#commandErrors = await subject.runHealthCommand(scene.sick).then(
         ({ exitCode, health }) =>

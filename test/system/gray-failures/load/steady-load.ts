@@ -32,11 +32,19 @@ export class SteadyLoad implements AsyncDisposable {
   readonly #owned = new AsyncDisposableStack();
   readonly #kafka: LoadClients;
   readonly #value: string;
+  /** On a quiet cluster, the functions that start one item in each lane of a flow. */
+  readonly #bursts: (() => void)[] | undefined;
 
-  constructor(kafkaBootstrap: string, { recordBytes = 100, silencesClients }: Partial<Fault>) {
+  constructor(kafkaBootstrap: string, { recordBytes = 100, silencesClients, writeIntervalMs }: Partial<Fault>) {
     // By default librdkafka waits 60 s on a silent connection, whatever the cluster does.
     this.#kafka = librdkafkaClients(kafkaBootstrap, { ...defaultBatching, ...(silencesClients && shortTimeouts) });
     this.#value = "x".repeat(recordBytes);
+    if (writeIntervalMs === undefined) return;
+    this.#bursts = [];
+    const write = () => {
+      for (const burst of this.#bursts!) burst();
+    };
+    this.#timers.push(setInterval(write, writeIntervalMs));
   }
 
   async startKafkaClients(): Promise<void> {
@@ -50,7 +58,9 @@ export class SteadyLoad implements AsyncDisposable {
   addFlow(name: string, laneCount: number, perSecond: number, act: (number: number) => void): Flow {
     const flow = new Flow(name, laneCount);
     this.flows.push(flow);
-    this.#timers.push(setInterval(() => act(flow.start()), 1_000 / perSecond));
+    const start = () => act(flow.start());
+    if (this.#bursts === undefined) this.#timers.push(setInterval(start, 1_000 / perSecond));
+    else this.#bursts.push(...Array.from({ length: laneCount }, () => start));
     return flow;
   }
 

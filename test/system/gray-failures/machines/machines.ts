@@ -40,10 +40,13 @@ export class Machines implements Disposable {
     writeFileSync(file, fields, { flag: existsSync(file) ? "r+" : "w" });
   }
 
-  /** Sets the round trip between any two machines, for good. A client's round trip is half as long. */
-  delayLinks(roundTripMs: number): void {
+  /**
+   * Sets the round trip between any two of `machines`. Between one of them and a client or another machine, it is
+   * half as long. Call it once; `heal` leaves it.
+   */
+  delayLinks(roundTripMs: number, machines: readonly number[] = brokers): void {
     const program = this.#compile("delay-line");
-    for (const machine of brokers) {
+    for (const machine of machines) {
       const [side, near, far] = [`side-${machine}`, `near-${machine}`, `far-${machine}`];
       ip("link", "add", side, "up", "type", "bridge");
       for (const tap of [near, far]) ip("tuntap", "add", tap, "mode", "tap");
@@ -56,6 +59,11 @@ export class Machines implements Disposable {
         for (const device of [side, near, far]) ip("link", "del", device);
       });
     }
+  }
+
+  /** Ends the delay of a machine's link. */
+  undelayLink(machine: number): void {
+    ip("link", "set", `to-${machine}`, "master", bridge);
   }
 
   heal(): void {
