@@ -56,6 +56,7 @@ import { type BrokerMirrors, hostMirrors } from "./mirror/mirror-host.ts";
 import { CommitWaits } from "./observations/commit-waits.ts";
 import { observeNode } from "./observations/observe-node.ts";
 import { PeerMonitor } from "./observations/peer-monitor.ts";
+import { PeerTable } from "./observations/peer-table.ts";
 import { ResourceMonitor } from "./observations/resource-monitor.ts";
 import { StallMonitor } from "./observations/stall-monitor.ts";
 import { Partitions } from "./partitions.ts";
@@ -110,13 +111,14 @@ export function createBroker(
     creating: () => topics.creating(),
     stateOf: (id) => stateOf(topics.image, id),
   });
+  const peerTable = cluster.peerTable ?? (cluster.connect && new PeerTable(clock, cluster.connect));
   const commitWaits = new CommitWaits(clock, (id) => metadata.image.brokers.get(id)?.demotion !== undefined);
   const peerMonitor: PeerMonitor = new PeerMonitor({
     nodeId,
     clock,
     logger,
     metrics,
-    connect: cluster.connect,
+    peerTable,
     timeoutMs: silenceTimeoutMs,
     sessionTimeoutMs: options.settings["broker.session.timeout.ms"],
     image: () => metadata.image,
@@ -219,7 +221,7 @@ export function createBroker(
   });
   const deadlines = new RequestDeadlines(clock);
   const { clusterId } = logs.identity;
-  const remote = { clusterId, cluster, controllers, link, peerMonitor };
+  const remote = { clusterId, cluster, controllers, link, peerMonitor, peerTable };
   const { feed, view, redirects } = brokerView({ ...local, ...remote, metadata, deadlines });
   const { objectStore } = ports;
   const archive =

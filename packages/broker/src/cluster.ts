@@ -3,6 +3,7 @@
 import type { ConnectPeer, ControllerApi } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
+import type { PeerTable } from "./observations/peer-table.ts";
 
 export interface KnownController {
   readonly nodeId: NodeId;
@@ -25,6 +26,8 @@ export interface BrokerCluster {
   readonly hasQuorumLeader: () => boolean;
   /** Opens a connection to another node. Undefined in a cluster of one node. */
   readonly connect: ConnectPeer | undefined;
+  /** The node's table of its peers. By default the broker makes its own, if it has `connect`. */
+  readonly peerTable?: PeerTable | undefined;
   /** The configured controller addresses. */
   readonly voters: readonly { readonly nodeId: NodeId; readonly address: string }[];
 }

@@ -11,5 +11,6 @@ export { type ControllerBudget, startControllerBudget } from "./health/controlle
 export type { LocalFinding } from "./health-sources.ts";
 export type { LogCopy } from "./log-copy.ts";
 export type { MirrorHost, MirrorService } from "./mirror/mirror-host.ts";
+export { type PeerReading, type PeerResponse, PeerTable } from "./observations/peer-table.ts";
 export { recordCacheBytesMax, recordCacheBytesMin } from "./queues/limits.ts";
 export type { NextTick } from "./schedules/ticks.ts";

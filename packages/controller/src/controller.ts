@@ -3,6 +3,7 @@
 import type {
   ConnectPeer,
   ControllerApi,
+  DescribePeer,
   MetadataUpdate,
   PeerIdentity,
   PeerStream,
@@ -46,6 +47,8 @@ export interface ControllerOptions {
   readonly nodeId: NodeId;
   /** Opens a connection to another node. Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
+  /** Probes another node. Absent on a single node. */
+  readonly describePeer?: DescribePeer | undefined;
   readonly localBroker?: GrowthPorts["localBroker"];
   /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
@@ -186,7 +189,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     clock,
     entropy,
     logger,
-    connect,
+    describePeer: options.describePeer,
     loop,
     quorum: log,
     image: () => state.committed,

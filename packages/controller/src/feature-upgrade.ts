@@ -2,7 +2,7 @@
 // node for its range and raises the level once all agree. Ranges are never stored: see
 // docs/decisions/0015-feature-levels.md.
 
-import type { ConnectPeer } from "@varve/api";
+import type { DescribePeer } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import {
   baseFeatureLevels,
@@ -14,7 +14,7 @@ import {
   requireFeatureLevel,
   supportedFeatureLevels,
 } from "@varve/model";
-import type { Clock, Entropy, Logger, Timer } from "@varve/runtime";
+import { anySignal, type Clock, type Entropy, type Logger, type Timer } from "@varve/runtime";
 import { isBelowFloor, type LevelReport, raiseFeatureLevel } from "./decide/raise-feature-level.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
 import { freshUuid } from "./fresh-ids.ts";
@@ -34,7 +34,7 @@ export interface FeatureUpgradeOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly logger: Logger;
-  readonly connect: ConnectPeer | undefined;
+  readonly describePeer: DescribePeer | undefined;
   readonly loop: DecisionLoop;
   readonly quorum: Pick<Quorum, "members" | "resign">;
   /** Returns the committed metadata image. */
@@ -169,18 +169,19 @@ export class FeatureUpgrade {
     { nodeId, address }: Voter,
     signal: AbortSignal,
   ): Promise<{ featureLevels: FeatureLevelRange; incarnation?: string } | undefined> {
-    const { clock, connect } = this.#options;
-    if (connect === undefined || hostOf(address) === undefined) return undefined;
-    const connection = connect(address, nodeId);
-    const timer = clock.setTimer(probeTimeoutMs, () => void connection.close());
+    const { clock, describePeer } = this.#options;
+    if (describePeer === undefined || hostOf(address) === undefined) return undefined;
+    const deadline = new AbortController();
+    const timer = clock.setTimer(probeTimeoutMs, () =>
+      deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "no response")),
+    );
     try {
-      return await connection.node.describeNode(signal);
+      return await describePeer({ nodeId, address }, anySignal([signal, deadline.signal]));
     } catch (error) {
       signal.throwIfAborted();
       return failureOf(error).code === "UNSUPPORTED_VERSION" ? { featureLevels: baseFeatureLevels } : undefined;
     } finally {
       timer.cancel();
-      void connection.close();
     }
   }
 }

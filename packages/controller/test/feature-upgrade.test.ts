@@ -48,12 +48,12 @@ function withPeers(
     };
     const controller = await started(log, ports, {
       featureLevelMax: top,
+      describePeer: ({ nodeId }) => describeNode(nodeId),
       connect(address, nodeId) {
         processes.start(address);
         return {
           ...processes.connect(address, nodeId),
           node: {
-            describeNode: () => describeNode(nodeId),
             logBounds: async () => [],
             producerState: async ({ offset }) => ({ offset }),
             verifyLog: async ({ fromOffset }) => ({ nextOffset: fromOffset, logEnd: fromOffset }),

@@ -27,11 +27,11 @@ async function leadersAfter({ reporter, field, responseMs, silenceTimeoutMs = 1_
   await inProcess(async (ports) => {
     const connect: ConnectPeer = () =>
       ({
-        node: { describeNode: (signal: AbortSignal) => sleep(ports.clock, responseMs, signal) },
         openPresence: () => ({}),
         close: async () => {},
       }) as unknown as PeerConnection;
-    const options = { nodeId: 1, connect, silenceTimeoutMs };
+    const describePeer = (_: unknown, signal: AbortSignal) => sleep(ports.clock, responseMs, signal) as Promise<never>;
+    const options = { nodeId: 1, connect, describePeer, silenceTimeoutMs };
     const controller = await started(new ScriptedLog(), ports, options);
     const { api } = controller;
     for (const broker of [1, 2, 3]) await api.registerBroker(registration(broker, uuidOf(100 + broker)), patient);

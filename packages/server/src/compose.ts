@@ -2,7 +2,7 @@
 // Node's (node.ts) or the simulator's.
 
 import type { NodeDescription, PeerApi, PeerIdentity } from "@varve/api";
-import { type Broker, createBroker } from "@varve/broker";
+import { type Broker, createBroker, PeerTable } from "@varve/broker";
 import { openQuorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, openLogStore } from "@varve/log";
 import { emptyImage, type MetadataImage } from "@varve/metadata";
@@ -139,6 +139,7 @@ async function start(
           }),
           closeComponent,
         );
+  const peerTable = peers && new PeerTable(clock, peers.connect);
   const search = { clock, identity, voters, logCount: [...logs.logs()].length };
   const duplicates = peers
     ? components.add(new DuplicateSearch({ ...search, connect: peers.connect }), closeComponent)
@@ -163,6 +164,7 @@ async function start(
     components.add(
       startController(quorum, ports, {
         ...controllerOptions(config, peers?.connect),
+        describePeer: peerTable?.describe.bind(peerTable),
         localBroker: () => broker,
         clusterId,
         featureLevelMax,
@@ -187,7 +189,7 @@ async function start(
   // Only members of the quorum get its log, so until then the broker follows remote controllers.
   const isMember = voters.length === 0 || [...voters, ...(quorum?.members ?? [])].some((one) => one.nodeId === nodeId);
   const metadataSource = isMember || !config.roles.includes("broker") ? controller : undefined;
-  const cluster = clusterOf(metadataSource, nodeId, voters, peers);
+  const cluster = { ...clusterOf(metadataSource, nodeId, voters, peers), peerTable };
   metadataSource?.follow(onImage);
   const tap = new MetricTap(ports.metrics);
   broker = config.roles.includes("broker")
@@ -235,7 +237,7 @@ async function start(
   const known = controller?.image.clusterId;
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
   if (metadataSource !== undefined) probes.admitScrapes();
-  const clockWiring = { nodeId, voters, connect: peers?.connect, broker, image: () => latestImage };
+  const clockWiring = { nodeId, voters, peerTable, broker, image: () => latestImage };
   if (clocks) startComparingClocks(components.add(clocks, closeComponent), ports.metrics, clockWiring);
   const keyFindings = ports.security?.verifyToken?.findings;
   if (keyFindings !== undefined) broker?.addHealthSource(keyFindings);
@@ -279,7 +281,7 @@ async function start(
   await broker?.start(advertised, joining);
   duplicates?.close();
   probes.admitScrapes();
-  const node = { logs, broker, controller, quorum, connect: peers?.connect };
+  const node = { logs, broker, controller, quorum, peerTable };
   components.add(status, closeComponent).join({ ...node, hasLocalMetadata: metadataSource !== undefined });
   if (broker !== undefined)
     await createSuperUser(

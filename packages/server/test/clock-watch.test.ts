@@ -56,7 +56,8 @@ function watchAmong(peers: Peer[], startOffsetMs = 0) {
       async read({ nodeId }) {
         const peer = peers[nodeId - 1]!;
         if (peer === "down") return { kind: "failed", code: "BROKER_NOT_AVAILABLE" };
-        return { kind: "ok", value: peer === "old" ? undefined : trueMs() + peer };
+        const clockOriginMs = peer === "old" ? undefined : trueMs() + peer - machine.monotonicMs();
+        return { kind: "ok", value: { clockOriginMs, tripMs: 0 } };
       },
     });
     await watch.compare();

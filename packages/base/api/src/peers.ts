@@ -74,6 +74,15 @@ export interface NodeDescription {
   readonly metadataIndex?: number | undefined;
 }
 
+/** A node, and the `host:port` of its cluster listener. */
+export interface PeerAddress {
+  readonly nodeId: NodeId;
+  readonly address: string;
+}
+
+/** Probes another node with `NodeApi.describeNode`, through this node's table of its peers. */
+export type DescribePeer = (peer: PeerAddress, signal: AbortSignal) => Promise<NodeDescription>;
+
 export interface LogBounds {
   readonly id: PartitionId;
   readonly logStart: Offset;

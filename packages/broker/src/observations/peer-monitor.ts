@@ -2,7 +2,7 @@
 // streams the metadata, and the next brokers by id, so that every leader has observers even when idle.
 // It also probes the links to all brokers in turn, so the rate of idle probes does not grow with the cluster.
 
-import type { BrokerHeartbeat, ConnectPeer, FailingLink, NodeObservations } from "@varve/api";
+import type { BrokerHeartbeat, FailingLink, NodeObservations } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { ClusterError, isSameList, type NodeId } from "@varve/model";
 import {
@@ -17,6 +17,7 @@ import {
 } from "@varve/runtime";
 import type { CommitWaits } from "./commit-waits.ts";
 import { LinkProbe } from "./link-probe.ts";
+import type { PeerTable } from "./peer-table.ts";
 
 /**
  * How many of the next brokers by id each broker watches even when idle. It takes two, since the report of the
@@ -37,8 +38,8 @@ export interface PeerMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Opens a connection to another node. Undefined in a cluster of one node. */
-  readonly connect: ConnectPeer | undefined;
+  /** Undefined in a cluster of one node. */
+  readonly peerTable: PeerTable | undefined;
   /**
    * How long a peer may go unheard before it counts as silent (`broker.silence.timeout.ms`). With 0 no peer is
    * silent, and a link may fail for a whole session timeout.
@@ -124,8 +125,9 @@ export class PeerMonitor {
   }
 
   start(): void {
-    const { clock, connect } = this.#options;
-    if (connect === undefined) return;
+    const { clock, peerTable } = this.#options;
+    if (peerTable === undefined) return;
+    peerTable.onResponse = (nodeId) => this.heard(nodeId);
     this.#ticking = tickWhileAwake(clock, this.#timeoutMs, (awakeMs) => this.#tick(awakeMs));
   }
 
@@ -199,10 +201,9 @@ export class PeerMonitor {
     this.#options.commitWaits.forget(nodeId);
     this.#peers.delete(nodeId);
     if (address === "") return undefined;
-    const { clock, connect, timeoutMs, sessionTimeoutMs } = this.#options;
-    const connection = connect!(address, nodeId);
+    const { clock, peerTable, timeoutMs, sessionTimeoutMs } = this.#options;
+    const target = { nodeId, address };
     const closing = new AbortController();
-    const probe = () => connection.node.describeNode(closing.signal);
     const peer: Peer = {
       address,
       brokerEpoch: broker?.epoch,
@@ -212,13 +213,10 @@ export class PeerMonitor {
         timeoutMs: timeoutMs || sessionTimeoutMs,
         timeoutMsMax: sessionTimeoutMs,
         pauses: this.#pauses,
-        probe,
+        probe: () => peerTable!.describe(target, closing.signal),
       }),
-      link: new LinkProbe((padding) => connection.node.probeLink(padding, closing.signal)),
-      close() {
-        closing.abort(new ClusterError("NETWORK_EXCEPTION", `node ${nodeId} is no longer watched`));
-        void connection.close();
-      },
+      link: new LinkProbe((padding) => peerTable!.connectionTo(target).node.probeLink(padding, closing.signal)),
+      close: () => closing.abort(new ClusterError("NETWORK_EXCEPTION", `node ${nodeId} is no longer watched`)),
       state: "responsive",
       isBlocking: false,
     };

@@ -10,7 +10,7 @@ import { ViewMonitor, type ViewMonitorOptions } from "./view-monitor.ts";
 
 export interface BrokerViewOptions
   extends Omit<MetadataFeedOptions, "committedIndex">,
-    Pick<ViewMonitorOptions, "heartbeatIntervalMs" | "metadata" | "metrics"> {
+    Pick<ViewMonitorOptions, "heartbeatIntervalMs" | "metadata" | "metrics" | "peerTable"> {
   readonly cluster: BrokerCluster;
   readonly link: ControllerLink;
   readonly peerMonitor: PeerMonitor;
@@ -29,7 +29,6 @@ export function brokerView(options: BrokerViewOptions): BrokerView {
   const redirects = new ClientRedirects(deadlines);
   const view: ViewMonitor = new ViewMonitor({
     ...options,
-    connect: cluster.connect,
     voters: cluster.voters,
     isOrphaned: () => link.orphaned !== undefined,
     onTick() {

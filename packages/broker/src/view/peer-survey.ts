@@ -1,10 +1,9 @@
 // Tells a broker whose heartbeats fail whether the rest of the cluster may have moved on without it.
 
-import type { ConnectPeer } from "@varve/api";
+import type { PeerAddress } from "@varve/api";
 import type { ControllerEndpoint, MetadataImage } from "@varve/metadata";
-import { failureOf, type NodeId, nodeOfBroker } from "@varve/model";
-import { anySignal, type Clock } from "@varve/runtime";
-import { attempt } from "../calls/attempt.ts";
+import { type NodeId, nodeOfBroker } from "@varve/model";
+import type { PeerTable } from "../observations/peer-table.ts";
 
 const responseMsMax = 1_000;
 /**
@@ -15,8 +14,6 @@ const brokersMax = 4;
 
 export interface SurveyOptions {
   readonly nodeId: NodeId;
-  readonly clock: Clock;
-  readonly connect: ConnectPeer;
   /** The configured controllers. The metadata lists none for a quorum of one. */
   readonly voters: readonly ControllerEndpoint[];
 }
@@ -47,7 +44,7 @@ export interface Separation {
 
 type Response = "silent" | "rejecting" | { readonly metadataIndex?: number | undefined };
 
-export async function surveyPeers(options: SurveyOptions, image: MetadataImage, signal: AbortSignal): Promise<Survey> {
+export async function surveyPeers(table: PeerTable, options: SurveyOptions, image: MetadataImage): Promise<Survey> {
   const isRemote = (id: NodeId) => nodeOfBroker(id) !== nodeOfBroker(options.nodeId);
   const brokers = [...image.brokers.values()].filter(({ id, isFenced }) => isRemote(id) && !isFenced);
   const controllers = image.controllers.length > 0 ? image.controllers : options.voters;
@@ -57,7 +54,7 @@ export async function surveyPeers(options: SurveyOptions, image: MetadataImage, 
     .filter(([node]) => !voters.some(({ nodeId }) => nodeId === node))
     .map(([, [first]]) => ({ nodeId: first!.id, address: first!.clusterAddress }));
   const nodes = [...voters, ...others.slice(0, brokersMax)];
-  const responses = await Promise.all(nodes.map(({ nodeId, address }) => ask(options, nodeId, address, signal)));
+  const responses = await Promise.all(nodes.map((node) => ask(table, node)));
   const indexes = responses.flatMap((response) => (typeof response === "object" ? (response.metadataIndex ?? []) : []));
   if (indexes.length > 0) return { committedIndex: Math.max(...indexes), separation: undefined };
 
@@ -82,20 +79,10 @@ export async function surveyPeers(options: SurveyOptions, image: MetadataImage, 
  * Asks a node about its view of the cluster. It tries twice, because one failure proves nothing: a connection may
  * just have timed out.
  */
-async function ask(
-  { clock, connect }: SurveyOptions,
-  nodeId: NodeId,
-  address: string,
-  signal: AbortSignal,
-): Promise<Response> {
-  const connection = connect(address, nodeId);
-  try {
-    return await attempt(clock, responseMsMax, anySignal([signal]), (within) =>
-      connection.node.describeNode(within).catch(() => connection.node.describeNode(within)),
-    );
-  } catch (error) {
-    return failureOf(error).code === "REQUEST_TIMED_OUT" ? "silent" : "rejecting";
-  } finally {
-    void connection.close();
-  }
+async function ask(table: PeerTable, peer: PeerAddress): Promise<Response> {
+  const response = await table.call(peer, responseMsMax, (_, within) =>
+    table.describe(peer, within).catch(() => table.describe(peer, within)),
+  );
+  if (response.kind === "ok") return response.value;
+  return response.code === "REQUEST_TIMED_OUT" ? "silent" : "rejecting";
 }

@@ -1,11 +1,11 @@
 // Decides whether this broker's view of the cluster is stale: either the controllers have committed metadata
 // that does not arrive, or the broker is cut off from a cluster that may have moved on.
 
-import type { ConnectPeer } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import { type Ports, type Timer, untilTickMs } from "@varve/runtime";
 import type { LocalFinding } from "../health-sources.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import type { PeerTable } from "../observations/peer-table.ts";
 import { type Separation, type SurveyOptions, surveyPeers } from "./peer-survey.ts";
 import { ViewAge } from "./view-age.ts";
 
@@ -22,8 +22,8 @@ const heartbeatLateMs = 750;
 
 export interface ViewMonitorOptions extends Pick<Ports, "clock" | "logger" | "metrics">, Pick<SurveyOptions, "voters"> {
   readonly nodeId: NodeId;
-  /** Opens a connection to another node. Undefined in a cluster of one node, whose metadata is always current. */
-  readonly connect: ConnectPeer | undefined;
+  /** Undefined in a cluster of one node, whose metadata is always current. */
+  readonly peerTable: PeerTable | undefined;
   readonly metadata: Pick<AppliedMetadata, "image" | "committedIndex">;
   readonly heartbeatIntervalMs: number;
   /**
@@ -99,11 +99,11 @@ export class ViewMonitor {
   }
 
   start(): void {
-    const { clock, connect, closeSignal } = this.#options;
-    if (connect === undefined || closeSignal.aborted) return;
+    const { clock, peerTable, closeSignal } = this.#options;
+    if (peerTable === undefined || closeSignal.aborted) return;
     const tick = () => {
       this.#timer = clock.setTimer(untilTickMs(clock, viewTickMs), tick);
-      this.#tick(connect);
+      this.#tick(peerTable);
     };
     this.#timer = clock.setTimer(untilTickMs(clock, viewTickMs), tick);
   }
@@ -138,13 +138,13 @@ export class ViewMonitor {
     return this.#sinceHeartbeatMs > this.#options.heartbeatIntervalMs + heartbeatLateMs;
   }
 
-  #tick(connect: ConnectPeer): void {
+  #tick(peerTable: PeerTable): void {
     const { logger, metadata, isOrphaned, onTick } = this.#options;
     this.#sinceHeartbeatMs += viewTickMs;
     this.#sinceSurveyMs += viewTickMs;
     this.#age.advance(viewTickMs, metadata.committedIndex);
     if (this.#isHeartbeatLate && !this.#isSurveying && this.#sinceSurveyMs >= heartbeatLateMs)
-      void this.#survey(connect);
+      void this.#survey(peerTable);
     const staleness = isOrphaned() ? undefined : this.#judge();
     if (staleness && !this.#staleness) logger.warn("this broker's view is stale", { reason: staleness.message });
     if (!staleness && this.#staleness) logger.info("this broker's view is no longer stale");
@@ -172,15 +172,10 @@ export class ViewMonitor {
     return stale(isQuorumSilent ? "cut-off" : "rejected", `it reaches no majority of the nodes (${causes.join("; ")})`);
   }
 
-  async #survey(connect: ConnectPeer): Promise<void> {
-    const { metadata, closeSignal } = this.#options;
+  async #survey(peerTable: PeerTable): Promise<void> {
     this.#isSurveying = true;
     this.#sinceSurveyMs = 0;
-    const { committedIndex, separation } = await surveyPeers(
-      { ...this.#options, connect },
-      metadata.image,
-      closeSignal,
-    );
+    const { committedIndex, separation } = await surveyPeers(peerTable, this.#options, this.#options.metadata.image);
     this.#isSurveying = false;
     if (committedIndex !== undefined) this.#age.report(committedIndex);
     // A survey that has timed out within fewer ticks was overtaken by a stall of this process.

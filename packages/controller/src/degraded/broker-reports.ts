@@ -1,7 +1,7 @@
 // Keeps each broker's last heartbeat on the active controller, and probes the brokers that those
 // report as overdue, so that no single node's view can depose a leader. The state is in memory.
 
-import type { BrokerHeartbeat, ConnectPeer } from "@varve/api";
+import type { BrokerHeartbeat, DescribePeer } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
 import { type Clock, PauseHistory, SilenceDetector, type Timer, tickWhileAwake } from "@varve/runtime";
@@ -15,8 +15,8 @@ const reportTimeouts = 2;
 
 export interface BrokerReportsOptions {
   readonly nodeId: NodeId;
-  /** Opens a connection to another node. Undefined on a single node. */
-  readonly connect: ConnectPeer | undefined;
+  /** Absent on a single node. */
+  readonly describePeer?: DescribePeer | undefined;
   /**
    * How long a broker may leave probes unanswered before it counts as silent (`broker.silence.timeout.ms`).
    * Reports of silence are ignored if it is 0 or absent.
@@ -60,7 +60,7 @@ export class BrokerReports {
     this.#image = image;
     this.#options = options;
     this.#onProbed = onProbed;
-    this.#timeoutMs = options.connect === undefined ? 0 : (options.silenceTimeoutMs ?? 0);
+    this.#timeoutMs = options.describePeer === undefined ? 0 : (options.silenceTimeoutMs ?? 0);
     this.#pauses = new PauseHistory(clock, this.#timeoutMs);
   }
 
@@ -152,16 +152,14 @@ export class BrokerReports {
   }
 
   #probe({ id, epoch, clusterAddress }: BrokerImage): Probe {
-    const connection = this.#options.connect!(clusterAddress, id);
     const closing = new AbortController();
-    closing.signal.addEventListener("abort", () => void connection.close(), { once: true });
     const detector = new SilenceDetector({
       clock: this.#clock,
       peer: id,
       timeoutMs: this.#timeoutMs,
       timeoutMsMax: this.#options.sessionTimeoutMs,
       pauses: this.#pauses,
-      probe: () => connection.node.describeNode(closing.signal),
+      probe: () => this.#options.describePeer!({ nodeId: id, address: clusterAddress }, closing.signal),
     });
     const probe = { epoch, detector, closing };
     this.#probes.set(id, probe);

@@ -1,10 +1,10 @@
 // Compares this node's wall clock with those of the reference nodes, and keeps the server's clock on the
 // majority's time. docs/decisions/0064-degraded-nodes.md has the reasons.
 
+import type { PeerReading, PeerResponse } from "@varve/broker";
 import type { NodeId } from "@varve/model";
 import type { Clock, Logger, Timer } from "@varve/runtime";
 import type { Voter } from "../config/voters.ts";
-import type { PeerResponse } from "../lifecycle/peer-calls.ts";
 import { CheckedClock } from "./checked-clock.ts";
 import { Doubts } from "./doubts.ts";
 import { judge, majorityOf, type Readings, toleranceMs } from "./majority.ts";
@@ -29,8 +29,8 @@ export interface ClockPeers {
   readonly nodeId: NodeId;
   /** Returns the nodes whose clocks vote on the true time, which may include this one. */
   references(): readonly Voter[];
-  /** Reads the clock of a node's machine. An older release reports none. */
-  read(node: Voter): Promise<PeerResponse<number | undefined>>;
+  /** Reads the clock of a node's machine. Unless `isFresh`, a recent reading from the peer table will do. */
+  read(node: Voter, isFresh: boolean): Promise<PeerResponse<Pick<PeerReading, "clockOriginMs" | "tripMs">>>;
 }
 
 /** One round of reading the clocks of all nodes that vote on the time. */
@@ -168,14 +168,14 @@ export class ClockWatch {
     this.#running = comparison;
     let isDecided = false;
     const read = async (node: Voter) => {
-      const sentMs = clock.monotonicMs();
-      const response = await peers.read(node);
-      const tripMs = clock.monotonicMs() - sentMs;
+      const response = await peers.read(node, !this.#isConfirmed);
       clock.check();
-      if (this.#running !== comparison || response.kind === "failed" || tripMs > roundTripMsMax) return;
+      if (this.#running !== comparison || response.kind === "failed") return;
+      const { clockOriginMs, tripMs } = response.value;
+      if (tripMs > roundTripMsMax) return;
       comparison.silentCount -= 1;
-      if (response.value === undefined) return;
-      comparison.origins.set(node.nodeId, response.value - (sentMs + tripMs / 2));
+      if (clockOriginMs === undefined) return;
+      comparison.origins.set(node.nodeId, clockOriginMs);
       comparison.longestTripMs = Math.max(comparison.longestTripMs, tripMs);
       isDecided ||= this.#followMajority(comparison);
     };

@@ -1,12 +1,10 @@
 // Connects a node's `ClockWatch` to its peers, its health findings and its metrics.
 
-import type { ConnectPeer } from "@varve/api";
-import type { Broker } from "@varve/broker";
+import type { Broker, PeerTable } from "@varve/broker";
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import type { Metrics } from "@varve/runtime";
 import type { Voter } from "../config/voters.ts";
-import { PeerCalls } from "../lifecycle/peer-calls.ts";
 import { clockFindings } from "./clock-findings.ts";
 import { type ClockWatch, roundTripMsMax } from "./clock-watch.ts";
 import { referenceNodes } from "./majority.ts";
@@ -15,14 +13,14 @@ export interface ClockWiring {
   readonly nodeId: NodeId;
   /** The controllers from the node's config, whose clocks count until the metadata lists the controllers. */
   readonly voters: readonly Voter[];
-  /** Opens a connection to another node. Undefined on a node that is a cluster by itself. */
-  readonly connect: ConnectPeer | undefined;
+  /** Undefined on a node that is a cluster by itself. */
+  readonly peerTable: PeerTable | undefined;
   readonly broker: Broker | undefined;
   readonly image: () => MetadataImage;
 }
 
 export function startComparingClocks(watch: ClockWatch, metrics: Metrics, wiring: ClockWiring): void {
-  const { nodeId, voters, connect, broker, image } = wiring;
+  const { nodeId, voters, peerTable, broker, image } = wiring;
   const { clock } = watch;
   broker?.addHealthSource(() => clockFindings(watch.status, nodeId, image()));
   metrics.gauge(
@@ -45,15 +43,13 @@ export function startComparingClocks(watch: ClockWatch, metrics: Metrics, wiring
     },
     () => Math.max(0, clock.wallMs() - clock.deletionMs()) / 1_000,
   );
-  if (connect === undefined) return;
-  const calls = new PeerCalls(clock, connect);
+  if (peerTable === undefined) return;
   watch.start({
     nodeId,
     references() {
       const { controllers, brokers } = image();
       return referenceNodes(controllers.length > 0 ? controllers : voters, brokers.values());
     },
-    read: (peer) =>
-      calls.call(peer, roundTripMsMax, async ({ node }, signal) => (await node.describeNode(signal)).machineTimeMs),
+    read: (peer, isFresh) => (isFresh ? peerTable.probe(peer, roundTripMsMax) : peerTable.read(peer, roundTripMsMax)),
   });
 }

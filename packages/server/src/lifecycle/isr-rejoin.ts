@@ -1,10 +1,10 @@
 // The `replication` readiness check: after a start it fails until the broker is back in its ISRs,
 // and then passes for good, so that a later ISR change does not take a serving node out of use.
 
+import type { PeerTable } from "@varve/broker";
 import { type MetadataImage, unseatedBrokers } from "@varve/metadata";
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { type Ports, sleep } from "@varve/runtime";
-import type { PeerCalls } from "./peer-calls.ts";
 
 const pollIntervalMs = 200;
 /**
@@ -18,7 +18,7 @@ const examinedMax = 1_000;
 
 export interface IsrRejoinOptions extends Pick<Ports, "clock" | "logger"> {
   readonly nodeId: NodeId;
-  readonly calls: Pick<PeerCalls, "call">;
+  readonly peerTable: Pick<PeerTable, "call">;
   /** Returns the current metadata, which includes this incarnation's registration. */
   readonly image: () => MetadataImage;
 }
@@ -106,11 +106,11 @@ export class IsrRejoin {
    * is unreachable: the fault may be this node's, and must halt a rolling restart.
    */
   async #excuseUncopyable({ first }: Behind): Promise<void> {
-    const { calls, image, logger } = this.#options;
+    const { peerTable, image, logger } = this.#options;
     const found = [...Map.groupBy(first, ({ leader }) => leader)].map(async ([nodeId, partitions]) => {
       const address = image().brokers.get(nodeId)?.clusterAddress ?? "";
       const queries = partitions.map(({ id }) => ({ id, epoch: -1 }));
-      const response = await calls.call({ nodeId, address }, leaderTimeoutMs, ({ node }, signal) =>
+      const response = await peerTable.call({ nodeId, address }, leaderTimeoutMs, ({ node }, signal) =>
         node.logPositions(queries, signal),
       );
       // The leader omits a log that is missing, offline or corrupt.

@@ -1,7 +1,7 @@
 // Where a node is between its start and its exit, as its probes and its peers see it.
 
-import type { ConnectPeer, NodePhase } from "@varve/api";
-import type { Broker } from "@varve/broker";
+import type { NodePhase } from "@varve/api";
+import type { Broker, PeerTable } from "@varve/broker";
 import type { Controller, Quorum } from "@varve/controller";
 import type { LogStore } from "@varve/log";
 import { invariant, type NodeId } from "@varve/model";
@@ -9,7 +9,6 @@ import type { Ports } from "@varve/runtime";
 import type { ReadinessCheck } from "../observed.ts";
 import { readinessChecks } from "../readiness.ts";
 import { IsrRejoin } from "./isr-rejoin.ts";
-import { PeerCalls } from "./peer-calls.ts";
 import { catchUpWithQuorum } from "./quorum-catch-up.ts";
 import { StopGuard } from "./stop-guard.ts";
 
@@ -26,8 +25,8 @@ export interface JoinedNode {
   readonly broker: Broker | undefined;
   readonly controller: Controller | undefined;
   readonly quorum: Quorum | undefined;
-  /** Opens a connection to another node. Undefined in a single-node cluster. */
-  readonly connect: ConnectPeer | undefined;
+  /** Undefined in a single-node cluster. */
+  readonly peerTable: PeerTable | undefined;
   /** Whether the broker gets its metadata from the controller in this process. */
   readonly hasLocalMetadata: boolean;
 }
@@ -56,21 +55,20 @@ export class NodeStatus {
 
   /** Records that the node has joined the cluster, and begins to watch it catch up. */
   join(node: JoinedNode): void {
-    const { broker, controller, quorum, connect, hasLocalMetadata } = node;
+    const { broker, controller, quorum, peerTable, hasLocalMetadata } = node;
     const { clock, nodeId } = this.#options;
     const { signal } = this.#lifetime;
-    const calls = connect && new PeerCalls(clock, connect);
     const image = () => (broker ?? controller!).image;
-    const guard = new StopGuard({ ...this.#options, calls, image });
-    const rejoin = broker && calls && new IsrRejoin({ ...this.#options, calls, image });
+    const guard = new StopGuard({ ...this.#options, peerTable, image });
+    const rejoin = broker && peerTable && new IsrRejoin({ ...this.#options, peerTable, image });
     this.#joined = { node, guard, ...(rejoin && { rejoin }) };
     void rejoin?.watch(signal);
-    if (controller === undefined || quorum === undefined || calls === undefined) return;
+    if (controller === undefined || quorum === undefined || peerTable === undefined) return;
     // A broker that has seen its registration in the local controller proves that one caught up.
     if (broker !== undefined && (hasLocalMetadata || !image().controllers.some((voter) => voter.nodeId === nodeId)))
       return;
     this.#isBehindQuorum = true;
-    void catchUpWithQuorum({ clock, calls, controller, quorum }, signal).then(() => {
+    void catchUpWithQuorum({ clock, peerTable, controller, quorum }, signal).then(() => {
       this.#isBehindQuorum = signal.aborted;
     });
   }
@@ -85,18 +83,18 @@ export class NodeStatus {
     if (this.#isStopping) return [{ name: "listener", problem: "shutting down" }];
     if (this.#joined === undefined) return [{ name: "listener", problem: this.#startupProblem }];
     const { node, rejoin } = this.#joined;
-    const { logs, broker, controller, connect, hasLocalMetadata } = node;
+    const { logs, broker, controller, peerTable, hasLocalMetadata } = node;
     const loopDelayMs = this.#options.loopDelayMs?.();
     const checks = [...readinessChecks({ isServing: this.#isServing, logs, loopDelayMs })];
     if (broker !== undefined && !hasLocalMetadata) checks.push({ name: "metadata", problem: broker.orphaned?.message });
-    if (broker !== undefined && connect !== undefined)
+    if (broker !== undefined && peerTable !== undefined)
       checks.push({
         name: "view",
         problem: broker.redirects.unreadiness,
         isCatchUp: true,
       });
     if (rejoin !== undefined) checks.push({ name: "replication", problem: rejoin.problem, isCatchUp: true });
-    if (controller !== undefined && connect !== undefined) {
+    if (controller !== undefined && peerTable !== undefined) {
       const problem = this.#isBehindQuorum ? "this controller has yet to catch up with an active one" : undefined;
       checks.push({ name: "quorum", problem, isCatchUp: true });
     }

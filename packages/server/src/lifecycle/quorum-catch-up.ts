@@ -1,22 +1,22 @@
 // Waits until a restarted controller has the metadata that the quorum has committed.
 
+import type { PeerTable } from "@varve/broker";
 import type { Controller, Quorum } from "@varve/controller";
 import { type Clock, sleep } from "@varve/runtime";
-import type { PeerCalls } from "./peer-calls.ts";
 
 const pollIntervalMs = 50;
 const leaderTimeoutMs = 2_000;
 
 export interface QuorumCatchUpOptions {
   readonly clock: Clock;
-  readonly calls: PeerCalls;
+  readonly peerTable: PeerTable;
   readonly controller: Controller;
   readonly quorum: Pick<Quorum, "members">;
 }
 
 /** Resolves once a restarted controller has the metadata that the quorum has committed, or when `signal` aborts. */
 export async function catchUpWithQuorum(
-  { clock, calls, controller, quorum }: QuorumCatchUpOptions,
+  { clock, peerTable, controller, quorum }: QuorumCatchUpOptions,
   signal: AbortSignal,
 ): Promise<void> {
   let targetIndex = Number.POSITIVE_INFINITY;
@@ -25,7 +25,7 @@ export async function catchUpWithQuorum(
     if (leadership.kind === "leader") return;
     const leader = quorum.members.find(({ nodeId }) => leadership.kind === "follower" && nodeId === leadership.leader);
     if (leader !== undefined && targetIndex === Number.POSITIVE_INFINITY) {
-      const response = await calls.call(leader, leaderTimeoutMs, (peer, within) =>
+      const response = await peerTable.call(leader, leaderTimeoutMs, (peer, within) =>
         peer.controller.committedIndex(within),
       );
       if (response.kind === "ok") targetIndex = response.value;

@@ -3,11 +3,11 @@
 // docs/decisions/0034-safe-restarts.md.
 
 import type { NodePhase } from "@varve/api";
+import type { PeerTable } from "@varve/broker";
 import type { MetadataImage } from "@varve/metadata";
 import { type NodeId, nodeOfBroker } from "@varve/model";
 import { type Ports, sleep } from "@varve/runtime";
 import type { ReadinessCheck } from "../observed.ts";
-import type { PeerCalls } from "./peer-calls.ts";
 import { type OtherNodes, quorumRisk, type ReplicaRisk, replicaPeers, replicaRisk } from "./stop-risks.ts";
 
 const surveyTimeoutMs = 500;
@@ -33,8 +33,8 @@ export interface StopGuardOptions extends Pick<Ports, "clock" | "entropy" | "log
   readonly nodeId: NodeId;
   /** `broker.session.timeout.ms`. For this long, a silent peer may only be pausing. */
   readonly sessionTimeoutMs: number;
-  /** Makes calls to other nodes. Undefined in a single-node cluster. */
-  readonly calls: PeerCalls | undefined;
+  /** Undefined in a single-node cluster. */
+  readonly peerTable: PeerTable | undefined;
   readonly image: () => MetadataImage;
 }
 
@@ -197,16 +197,14 @@ export class StopGuard {
 
   /** Fetches the state of each voter, and of each broker that shares a partition with this node. */
   async #survey(): Promise<Survey> {
-    const { nodeId: ownId, calls, image } = this.#options;
-    if (calls === undefined) return new Map();
+    const { nodeId: ownId, peerTable, image } = this.#options;
+    if (peerTable === undefined) return new Map();
     const { brokers, controllers } = image();
     const addresses = new Map(controllers.map(({ nodeId, address }) => [nodeId, address]));
     for (const id of this.#replicaPeers()) addresses.set(id, brokers.get(id)?.clusterAddress ?? "");
     addresses.delete(ownId);
     const states = [...addresses].map(async ([nodeId, address]): Promise<[NodeId, PeerState]> => {
-      const response = await calls.call({ nodeId, address }, surveyTimeoutMs, ({ node }, signal) =>
-        node.describeNode(signal),
-      );
+      const response = await peerTable.probe({ nodeId, address }, surveyTimeoutMs);
       if (response.kind === "ok") return [nodeId, response.value.phase ?? "running"];
       // Undefined for a node that is only a controller.
       const isFenced = image().brokers.get(nodeId)?.isFenced;
