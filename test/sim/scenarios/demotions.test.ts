@@ -51,6 +51,34 @@ test("one end of a cut link is demoted, so that all leaders and coordinators rea
     expect(cluster.logged("broker demoted")).toBe(1);
   }));
 
+test("two replicas that reach each other take over from a leader that reaches neither", () =>
+  inHangCluster({ shape: Array(5).fill(bothRoles) }, async (cluster) => {
+    const { world, varve, servers, observer } = cluster;
+    const [a, b, c, d] = servers.filter((server) => server !== observer.activeController);
+    const assignments = [
+      [a, c, d],
+      [c, a, b],
+    ].map((replicas) => replicas.map((server) => server!.nodeId));
+    await world.run(varve.admin.createTopic({ name: "split", partitions: 2 }));
+    const moves = assignments.map((replicas, partition) => ({ topic: "split", partition, replicas }));
+    await world.run(varve.admin.reassignPartitions(moves));
+    await world.runFor(5_000);
+    await world.run(varve.admin.electLeaders(moves, "preferred"));
+    const states = () => [...observer.topic("split")!.partitions.values()];
+    expect(states().map(({ leader }) => leader)).toEqual([a!.nodeId, c!.nodeId]);
+    const write = () => Promise.all([0, 1].map((partition) => varve.send("split", { value: "v", partition })));
+    await world.run(write());
+    const heals = [a, b].flatMap((one) => [c, d].map((peer) => degrade(cluster, one!, { kind: "cut-link", peer })));
+    await world.run(write(), 12_000);
+    await world.runFor(3_000);
+    const settled = states();
+    await world.runFor(20_000);
+    await world.run(write(), 100);
+    expect(states()).toEqual(settled);
+    for (const heal of heals) heal();
+    await cluster.awaitHealthy();
+  }));
+
 test("without a silence timeout, a failing link demotes its node once it has outlasted a session", () =>
   inHangCluster({ recordBytes: 3_000, config: { "broker.silence.timeout.ms": 0 } }, async (cluster) => {
     const { bystander } = cluster;

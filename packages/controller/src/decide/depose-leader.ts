@@ -47,3 +47,27 @@ export function* replaceStrandedLeader(
   });
   return { records, response: records.length };
 }
+
+/**
+ * Gives a broker that is demoted for its links each partition whose leader reaches too few replicas for min ISR,
+ * while this broker reaches enough and has every committed record. A demotion judges nodes, and so may keep the
+ * leader on the side with fewer replicas.
+ * @param isCut whether the link between two brokers fails.
+ * @returns the number of partitions changed.
+ */
+export function* replaceCutOffLeaders(
+  image: MetadataImage,
+  brokerId: NodeId,
+  isCut: (one: NodeId, other: NodeId) => boolean,
+): Steps<Decision<number>> {
+  const records = yield* changesOfBroker(image, brokerId, (state, { config }) => {
+    const { leader, replicas, inSyncReplicas, eligibleReplicas } = state;
+    if (leader === undefined || !isCut(leader, brokerId)) return {};
+    const hasMinIsr = (node: NodeId) =>
+      replicas.filter((other) => image.brokers.get(other)?.isFenced === false && !isCut(node, other)).length >=
+      effectiveMinInSync(config["min.insync.replicas"], state);
+    const isComplete = inSyncReplicas.includes(brokerId) || eligibleReplicas.includes(brokerId);
+    return isComplete && hasMinIsr(brokerId) && !hasMinIsr(leader) ? { inSyncReplicas: [brokerId] } : {};
+  });
+  return { records, response: records.length };
+}

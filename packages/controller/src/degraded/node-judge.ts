@@ -3,10 +3,17 @@
 
 import type { BrokerHeartbeat, Suspect, VerdictDescription } from "@varve/api";
 import { effectiveSetting, type MetadataImage } from "@varve/metadata";
-import { countNodes, type Demotion, type NodeId, rethrowInvariantError, roundedDuration } from "@varve/model";
+import {
+  countNodes,
+  type Demotion,
+  type DemotionCause,
+  type NodeId,
+  rethrowInvariantError,
+  roundedDuration,
+} from "@varve/model";
 import type { Counter, Ports } from "@varve/runtime";
 import { changeDemotions } from "../decide/demote-broker.ts";
-import { deposeSilentLeader, replaceStrandedLeader } from "../decide/depose-leader.ts";
+import { deposeSilentLeader, replaceCutOffLeaders, replaceStrandedLeader } from "../decide/depose-leader.ts";
 import type { DecisionLoop } from "../decision-loop.ts";
 import { BrokerReports, type BrokerReportsOptions } from "./broker-reports.ts";
 import { type DemotionPlan, minorityOf, type PlanInput, planDemotions } from "./demotion-plan.ts";
@@ -245,13 +252,21 @@ export class NodeJudge {
         const silent = current.filter((one) => one.cause === "silent").map(({ brokerId }) => brokerId);
         const broker = image.brokers.get(id);
         if (broker?.epoch !== epoch || !ids.includes(id)) return { records: [], response: 0 };
-        if (broker?.demotion !== undefined) return replaceStrandedLeader(image, id, ids);
+        if (broker?.demotion !== undefined) return this.#replaceLeaders(image, id, ids, cause);
         return silent.includes(id) ? deposeSilentLeader(image, id, silent) : { records: [], response: 0 };
       }, signal);
       if (cause === "silent") this.#silentMoves.add(partitions);
       const message = cause === "silent" ? "silent leader deposed" : "leader without followers deposed";
       if (partitions > 0) logger.warn(message, { broker: id, evidence, partitions });
     });
+  }
+
+  *#replaceLeaders(image: MetadataImage, id: NodeId, blocking: readonly NodeId[], cause: DemotionCause) {
+    const stranded = yield* replaceStrandedLeader(image, id, blocking);
+    if (stranded.response > 0 || cause !== "link") return stranded;
+    const fails = (from: NodeId, to: NodeId) =>
+      this.#reports.heartbeatOf(from)?.observations?.failingLinks.some(({ brokerId }) => brokerId === to) === true;
+    return yield* replaceCutOffLeaders(image, id, (one, other) => fails(one, other) || fails(other, one));
   }
 
   #change({ changes }: DemotionPlan, signal: AbortSignal): readonly Promise<void>[] {
