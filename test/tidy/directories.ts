@@ -10,7 +10,7 @@ import { partOf, sources, type Tree } from "./tree.ts";
  */
 export const knownCycles: Readonly<Record<string, number>> = {
   "packages/base/schemas/src": 3,
-  "packages/cluster/coordinators/src/queues": 3,
+  "packages/cluster/coordinators/src/queues": 2,
   "packages/controller/src": 5,
   "packages/gateways/amqp/src/v10": 2,
   "packages/gateways/console/src/page": 16,

@@ -1,7 +1,7 @@
 // Reads the queue headers of a partition's records, without turning the records into jobs.
 
 import { ruleHeaders } from "@varve/coordinators";
-import { ClusterError, failureOf, type JobPredicate, type JobTag, type Offset, type Steps } from "@varve/model";
+import { ClusterError, failureOf, type JobTag, type Offset, type Steps } from "@varve/model";
 import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
 import { releaseAll, runInSteps } from "@varve/runtime";
 import { unreadable } from "../../local-logs/unreadable.ts";
@@ -10,16 +10,8 @@ import type { QueueContext, QueuePlace } from "../queue-context.ts";
 
 const readBytes = 1_048_576;
 
-/**
- * A callback for each record with a header that queues act on, such as a delay or a priority (`ruleHeaders`).
- * @param record decodes the whole record. Neither it nor its result may be used after the call.
- */
-export type HeaderVisitor = (
-  offset: number,
-  headers: readonly RecordHeader[],
-  hasKey: boolean,
-  record: () => Parameters<JobPredicate>[0],
-) => void;
+/** A callback for each record with a header that queues act on, such as a delay or a priority (`ruleHeaders`). */
+type HeaderVisitor = (offset: number, headers: readonly RecordHeader[]) => void;
 
 /**
  * Makes one log read between the offsets `from` and `below`, and calls `visit` for each record with a header that
@@ -37,8 +29,7 @@ export async function scanHeaders(
 ): Promise<number> {
   const tagged = tag && (await context.taggedReads.read(place, from, tag).catch((error) => void failureOf(error)));
   if (tagged !== undefined && tagged.nextOffset > from) {
-    for (const run of tagged.runs)
-      if (run.rules.length > 0) visit(run.offset, run.rules, run.keyHash !== 0, () => run.record());
+    for (const run of tagged.runs) if (run.rules.length > 0) visit(run.offset, run.rules);
     return tagged.nextOffset;
   }
   const { partition } = place;
@@ -58,14 +49,10 @@ export async function scanHeaders(
  * @returns the offset after the last batch.
  */
 function* search(reader: RecordReader, chunks: readonly Uint8Array[], visit: HeaderVisitor): Steps<number> {
-  const record = () => {
-    const { offset, timestamp, key, value } = reader;
-    return { offset, timestamp, key, value, headers: reader.headers() };
-  };
   const visitRecord = () => {
     if (reader.headerCount === 0 || reader.headerCount > jobHeadersMax) return;
     const headers = reader.headers(ruleHeaders);
-    if (headers.length > 0) visit(reader.offset, headers, reader.key !== null, record);
+    if (headers.length > 0) visit(reader.offset, headers);
   };
   let next = 0;
   for (const chunk of chunks) {
