@@ -201,6 +201,7 @@ export const parts: readonly Part[] = [
     budgetSeconds: 3900,
     files: /^test\/system\/ageing\/memory\//,
     paths: [
+      "packages/base/runtime/src/node/heap-gauge.ts",
       "packages/base/runtime/src/node/memory-capacity.ts",
       "packages/base/runtime/src/state-memory.ts",
       "packages/broker/src/budget/",

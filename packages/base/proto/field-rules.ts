@@ -117,6 +117,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "LogPosition.log_end": { range: "offset" },
   "LogPosition.log_start": { range: "offset" },
   "NewTopic.assignments": { isOptional: true },
+  "NewTopic.is_dead_letter": { isOptional: true },
   "NewTopic.partition_count": { zeroIsUndefined: true },
   "NewTopic.replication_factor": { zeroIsUndefined: true },
   "NodeDetailsResponse.memory": { isOptional: true },

@@ -167,6 +167,7 @@ export function createBroker(
     link,
     controllerIds: () => controllers.endpoints.map((one) => one.nodeId),
     capacity: options.memoryCapacity,
+    heapGauge: options.heapGauge,
     isStopping: options.isStopping,
   });
   const replication = new Replication({
@@ -276,7 +277,7 @@ export function createBroker(
       controller: link,
       memory: memory.budget,
       metadata,
-      broker: { partitions, describeQueueConfig: (...call) => queues.api.describeQueueConfig(...call) },
+      partitions,
     }),
     metrics: brokerMetrics(metrics, metadata),
   };

@@ -39,7 +39,7 @@ import type { HighWatermarkCheckpoint } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import type { LimitWatcher, MeasureCapacity, StateMemory } from "@varve/runtime";
+import type { HeapGauge, LimitWatcher, MeasureCapacity, StateMemory } from "@varve/runtime";
 import type { CallGateway } from "./context.ts";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
 import type { HealthSource } from "./health-sources.ts";
@@ -86,6 +86,8 @@ export interface BrokerOptions {
   readonly processUsage?: (() => ProcessUsage) | undefined;
   /** Measures the node's memory, to size the memory budget. Without it, the budget is unlimited. */
   readonly memoryCapacity?: MeasureCapacity | undefined;
+  /** Measures the memory that state takes, if the broker has its own process. Otherwise the budget adds up estimates. */
+  readonly heapGauge?: HeapGauge | undefined;
   /** Whether the node has been told to stop. */
   readonly isStopping?: (() => boolean) | undefined;
   /** Called with each committed metadata image, in order, before it is applied. */

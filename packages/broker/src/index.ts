@@ -2,7 +2,7 @@
 
 export { type OffsetPlace, offsetPlaceOf } from "@varve/coordinators";
 export { createBroker } from "./broker.ts";
-export { exhaustedRatio } from "./budget/pressure.ts";
+export { floodedRatio } from "./budget/pressure.ts";
 export { attempt } from "./calls/attempt.ts";
 export type { BrokerCluster, KnownController, MetadataListener } from "./cluster.ts";
 export type { AdvertisedAddresses, Broker, BrokerOptions } from "./contract.ts";

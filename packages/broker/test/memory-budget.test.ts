@@ -2,7 +2,7 @@
 
 import type { MemoryReport } from "@varve/api";
 import type { NodeId, PartitionId, TopicId } from "@varve/model";
-import { type Clock, type MemoryOwner, type MemoryUse, memoryOwners } from "@varve/runtime";
+import { type Clock, type HeapGauge, type MemoryOwner, type MemoryUse, memoryOwners } from "@varve/runtime";
 import { expect, test } from "vitest";
 import type { AbsentNode } from "../src/budget/forecast.ts";
 import { MemoryBudget } from "../src/budget/memory-budget.ts";
@@ -17,7 +17,7 @@ function smallNode(nodeId: number, more: Partial<AbsentNode>): AbsentNode {
 }
 
 /** Broker 2 leads partition 0, and broker 1 all others. Each succeeds the other. */
-function rig() {
+function rig(heapGauge?: HeapGauge) {
   const state = { nowMs: 0, firstLeader: 2, stored: [] as AbsentNode[] };
   const budget = new MemoryBudget({
     nodeId: 1 as NodeId,
@@ -31,6 +31,8 @@ function rig() {
     roleOf: () => "broker",
     absentNodes: (reporting) => state.stored.filter(({ nodeId }) => !reporting.has(nodeId)),
     onRejection() {},
+    onPressure() {},
+    heapGauge,
   });
   return {
     state,
@@ -56,57 +58,137 @@ function rig() {
   };
 }
 
-test("a full budget stops the largest owner's new entities, then those of all large owners, and then growth", () => {
+test("a full budget stops the largest owner's new entities, and an exhausted one limits every owner's growth", () => {
   const { hold, closedToNew, closedToGrowth } = rig();
   hold("groups", { heapBytes: 700 });
   hold("queues", { heapBytes: 290 });
   expect(closedToNew()).toEqual([]);
   hold("catalog", { heapBytes: 10 });
   expect(closedToNew()).toEqual(["groups"]);
+  hold("queues", { heapBytes: 99 });
+  expect(closedToNew()).toEqual(["groups"]);
+  hold("catalog", { heapBytes: 20 });
+  expect(closedToNew()).toEqual(["groups", "catalog"]);
   expect(closedToGrowth()).toEqual([]);
-  hold("queues", { heapBytes: 50 });
-  expect(closedToNew()).toEqual(["groups", "queues"]);
-  expect(closedToGrowth()).toEqual([]);
-  hold("queues", { heapBytes: 60 });
-  expect(closedToGrowth()).toEqual(["queues"]);
+  hold("catalog", { heapBytes: 20 });
+  expect(closedToGrowth()).toEqual(["catalog"]);
 });
 
-test("each owner's flood leaves a part of the reserve to the others, and all together stay below 115%", () => {
-  const { hold, budget } = rig();
-  const uses = { groups: { heapBytes: 350 }, gateways: { heapBytes: 350 }, catalog: { heapBytes: 350 } };
-  for (const [owner, use] of Object.entries(uses)) hold(owner, use);
-  const taken = Object.entries(uses).map(([owner, use]) => {
-    for (budget.assess(); !budget.gate(owner).wouldReject("growth"); budget.assess()) use.heapBytes += 2;
-    return use.heapBytes - 350;
-  });
-  expect(taken).toEqual([50, 26, 14]);
-});
-
-test("in an overfull budget an owner takes back what it has released, and essential additions are bounded", () => {
+test("in an exhausted budget an owner has its reserve, and takes back what it has released", () => {
   const { hold, budget } = rig();
   const gateways = { heapBytes: 100 };
   const gate = budget.gate("gateways");
   hold("groups", { heapBytes: 1_200 });
   hold("gateways", gateways);
-  expect(gate.wouldReject("growth")).toBe(true);
-  gateways.heapBytes = 80;
-  expect(gate.wouldReject("growth")).toBe(false);
-  gateways.heapBytes = 120;
-  expect(gate.rejectionOfEssential("x")).toBeUndefined();
+  expect(gate.wouldReject("new")).toBe(false);
+  gateways.heapBytes = 140;
+  expect(gate.rejectionOfGrowth("x")).toMatchObject({ code: "POLICY_VIOLATION" });
   gateways.heapBytes = 130;
-  expect(gate.rejectionOfEssential("x")).toMatchObject({ code: "POLICY_VIOLATION" });
+  expect(gate.rejectionOfGrowth("x")).toBeUndefined();
+  expect(gate.wouldReject("new")).toBe(true);
 });
 
 test("state that a failover could not hold may still grow a little, and clients may connect and subscribe", () => {
   const { hold, receive, closedToNew, closedToGrowth } = rig();
   const groups = { heapBytes: 700 };
   hold("groups", groups, 1);
-  hold("gateways", { heapBytes: 100 });
   receive(700);
+  hold("gateways", { heapBytes: 100 });
   expect(closedToNew()).toEqual(["groups"]);
   expect(closedToGrowth()).toEqual([]);
-  groups.heapBytes += 30;
+  groups.heapBytes += 40;
   expect(closedToGrowth()).toEqual(["groups"]);
+});
+
+test("nothing is rejected while the owners shed all that they are asked to", () => {
+  const { budget, closedToNew } = rig();
+  let canSpill = true;
+  budget.add("queues", { use: () => ({ heapBytes: 1_050 }), shed: (bytes) => (canSpill ? bytes : 0) });
+  budget.shed();
+  expect(closedToNew()).toEqual([]);
+  canSpill = false;
+  budget.shed();
+  expect(closedToNew()).toEqual(["queues"]);
+});
+
+test("a bystander's error names the largest owner, and the setting that frees its memory", () => {
+  const { hold, budget } = rig();
+  hold("results", { heapBytes: 1_200 });
+  const message = budget.gate("metadata").rejectionOfNew("x", { heapBytes: 50 })?.message;
+  expect(message).toMatch(/largest owner is results.*share.result.retention.ms/);
+  expect(message).not.toContain("purge");
+});
+
+/** A budget whose process holds what `heap` says. */
+function measuredRig() {
+  const heap = { liveBytes: 0, garbageBytes: 0, bufferBytes: 0, requestedCollections: 0 };
+  const made = rig({
+    read: () => ({ heapBytes: heap.liveBytes + heap.garbageBytes, bufferBytes: heap.bufferBytes }),
+    collect: () => void heap.requestedCollections++,
+    watch: () => ({ [Symbol.dispose]() {} }),
+  });
+  function collect(count = 2): void {
+    heap.garbageBytes = 0;
+    for (let at = 0; at < count; at++) made.budget.noteCollection();
+  }
+  return { ...made, heap, collect, usedBytes: () => made.budget.assess().own.usedBytes };
+}
+
+test("estimates that are too high reject nothing that fits, and do not inflate what a peer would inherit", () => {
+  const { hold, heap, closedToNew, usedBytes, budget } = measuredRig();
+  hold("groups", { heapBytes: 1_500 }, 1);
+  heap.liveBytes = 300;
+  expect(usedBytes()).toBe(300);
+  expect(closedToNew()).toEqual([]);
+  expect(budget.current.report.led).toMatchObject([{ heapBytes: 300 }]);
+});
+
+test("estimates that are too low still fill the budget, and do not stretch an owner's reserve", () => {
+  const { hold, heap, collect, closedToNew, closedToGrowth, budget } = measuredRig();
+  const groups = { heapBytes: 110 };
+  hold("groups", groups);
+  heap.liveBytes = 1_100;
+  collect();
+  expect(closedToNew()).toEqual(["groups"]);
+  expect(budget.gate("groups").rejectionOfNew("x")?.message).toContain("belong to no owner");
+  groups.heapBytes += 5;
+  heap.liveBytes += 50;
+  expect(closedToGrowth()).toEqual(["groups"]);
+});
+
+test("garbage does not count, and a collection is requested only if it could matter", () => {
+  const { hold, heap, collect, usedBytes } = measuredRig();
+  hold("groups", { heapBytes: 400 });
+  heap.liveBytes = 400;
+  collect();
+  heap.garbageBytes = 300;
+  expect(usedBytes()).toBe(400);
+  expect(heap.requestedCollections).toBe(0);
+  heap.garbageBytes = 700;
+  expect(usedBytes()).toBe(400);
+  expect(heap.requestedCollections).toBe(1);
+});
+
+test("between collections the sum follows the estimates, and one collection during a burst does not raise it", () => {
+  const { hold, heap, collect, usedBytes } = measuredRig();
+  const groups = { heapBytes: 400 };
+  hold("groups", groups);
+  heap.liveBytes = 500;
+  collect();
+  groups.heapBytes -= 200;
+  expect(usedBytes()).toBe(300);
+  heap.liveBytes = 900;
+  collect(1);
+  expect(usedBytes()).toBe(300);
+  collect(1);
+  expect(usedBytes()).toBe(900);
+});
+
+test("buffers beyond what caches may hold count as state", () => {
+  const { heap, collect, budget } = measuredRig();
+  heap.bufferBytes = 2_900;
+  collect();
+  expect(budget.current.own).toMatchObject({ bound: "total", usedBytes: 1_900 });
 });
 
 test("another owner's flood does not stop the subscriptions that come from a failed node", () => {
@@ -170,9 +252,9 @@ test("a successor's own connections do not stop those of this broker", () => {
 test("a full peer stops the state that it copies, and no other", () => {
   const { receive, closedToNew } = rig();
   const resident = (owner: string, heapBytes: number) => ({ owner, heapBytes, bufferBytes: 0 });
-  receive(400, { resident: [resident("metadata", 350), resident("catalog", 310)] });
+  receive(300, { resident: [resident("metadata", 350), resident("catalog", 350)] });
   expect(closedToNew()).toEqual(["catalog", "metadata"]);
-  receive(0, { resident: [resident("metadata", 100)], led: [{ id: idOf(0), ...resident("catalog", 960) }] });
+  receive(0, { resident: [resident("metadata", 530)], led: [{ id: idOf(0), ...resident("catalog", 530) }] });
   expect(closedToNew()).toEqual(["metadata"]);
 });
 
@@ -232,6 +314,7 @@ test("a node that went down full of connections stops nothing", () => {
   hold("metadata", { heapBytes: 100 });
   const resident = (owner: string, heapBytes: number) => ({ owner, heapBytes, bufferBytes: 0 });
   receive(0, { resident: [resident("metadata", 100), resident("gateways", 1_000)] });
+  hold("metadata", { heapBytes: 20 });
   expect(closedToNew()).toEqual(["metadata"]);
   state.nowMs += 60_000;
   budget.assess();

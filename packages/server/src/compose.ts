@@ -199,6 +199,7 @@ async function start(
           checkpoint,
           processUsage: hooks.processUsage,
           memoryCapacity: hooks.memoryCapacity,
+          heapGauge: hooks.heapGauge,
           isStopping: () => status.phase === "waiting" || status.phase === "leaving",
           onImage,
           callGateway: (...call) => links!.call(...call),

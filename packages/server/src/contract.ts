@@ -24,6 +24,7 @@ export interface ServerHooks extends ProbeHooks {
   readonly loopDelayMs?: () => number;
   readonly processUsage?: BrokerOptions["processUsage"];
   readonly memoryCapacity?: BrokerOptions["memoryCapacity"];
+  readonly heapGauge?: BrokerOptions["heapGauge"];
   /** Overrides the journal's size thresholds, so that the simulator reaches its bulk paths with small batches. */
   readonly journalTuning?: LogStoreOptions["tuning"];
   /**

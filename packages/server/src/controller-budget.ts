@@ -14,7 +14,7 @@ export function controllerBudgetOf(
   controller: Controller,
   config: ServerConfig,
   { clock, logger, metrics }: ServerPorts,
-  { memoryCapacity }: ServerHooks,
+  { memoryCapacity, heapGauge }: ServerHooks,
   closeSignal: AbortSignal,
 ): ControllerBudget | undefined {
   if (config.roles.includes("broker") || memoryCapacity === undefined) return undefined;
@@ -25,6 +25,7 @@ export function controllerBudgetOf(
     metrics,
     closeSignal,
     capacity: memoryCapacity,
+    heapGauge,
     metadata: controller,
     controller: controller.api,
     settings: config,

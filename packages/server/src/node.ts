@@ -10,6 +10,7 @@ import {
   loopDelayWindowMs,
   nodeCompression,
   nodeHashing,
+  nodeHeapGauge,
   nodeHttpPost,
   nodeLogger,
   nodeMetrics,
@@ -88,7 +89,7 @@ export async function startNodeServer(
     { name: "varve_loop_delay_max_seconds", help: "Longest event loop stall in the last minute." },
     () => loopDelayMs(loopDelayWindowMs) / 1000,
   );
-  const memoryCapacity = measureMemory(metrics, siblings?.brokerCount ?? 1);
+  const memoryCapacity = measureMemory(metrics, siblings?.brokerCount ?? 1, config["memory.bytes"]);
   let network: Promise<MessageNetwork> | undefined;
   const loadNetwork = () => {
     const load = config["controller.quorum.voters"].length === 0 ? loadHttp2Network : loadGrpcNetwork;
@@ -138,6 +139,7 @@ export async function startNodeServer(
     },
     loopDelayMs,
     memoryCapacity,
+    heapGauge: nodeHeapGauge(),
     setLogLevel,
   };
   const serverPorts = {

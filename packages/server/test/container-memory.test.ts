@@ -1,6 +1,6 @@
 // Adds up all that a broker with every protocol may hold by default, and compares it with its container.
 
-import { exhaustedRatio, recordCacheBytesMax, recordCacheBytesMin } from "@varve/broker";
+import { floodedRatio, recordCacheBytesMax, recordCacheBytesMin } from "@varve/broker";
 import { logBytesMin, raftLimits } from "@varve/controller";
 import { deferredBytesMax, indexCacheBytesMax } from "@varve/log";
 import { defaults, type ProtocolName, protocols, serverConfigTable } from "@varve/model";
@@ -33,7 +33,7 @@ test.for([768, 1_024, 1_536, 2_048, 4_096, 16_384])("every limit can be reached 
   for (const each of allowances) each.held = each.max;
   const parts = {
     process: baseTotalBytes,
-    state: exhaustedRatio * capacity.totalBytes,
+    state: floodedRatio * capacity.totalBytes,
     inProgress: sum(allowances.map(({ held }) => held)),
     pool: overdraftFactor * config["memory.pool.bytes"],
     // One group commit is written while the next is collected.

@@ -69,6 +69,8 @@ test("a full broker stops new MQTT sessions on its peers, until it has space aga
   const logIn = async (clientId: string, isPersistent = true) =>
     (await stage.dial(mqtt!, { node: asked })).logIn({ clientId, isPersistent });
   await shrink(small, -0.1 * fillOf(small) * stage.budgetBytes);
+  // The catalog is not the largest owner, so it has a reserve, which one session uses up.
+  await logIn("first");
   expect(await logIn("new")).toBe(false);
   expect(await logIn("known")).toBe(true);
   expect(await logIn("clean", false)).toBe(true);

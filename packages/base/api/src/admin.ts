@@ -275,8 +275,8 @@ export interface NewTopic {
   readonly config: ReadonlyMap<string, string>;
   /** The replicas of each partition. They replace automatic placement, and the defaults of both counts. */
   readonly assignments?: ReplicaAssignments;
-  /** The user who creates the topic, to whom its memory is charged. The broker that receives the request sets it. */
-  readonly user?: string | undefined;
+  /** Whether existing work needs this topic for its dead letters. A node that is short of memory still creates it. */
+  readonly isDeadLetter?: boolean | undefined;
 }
 
 export interface DeletedTopic {

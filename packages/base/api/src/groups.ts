@@ -83,11 +83,6 @@ export interface AssignedTopic extends TopicPartitions {
 
 export interface GroupHeartbeatRequest {
   readonly groupId: string;
-  /**
-   * The user who sends the heartbeat, to whom the group's memory is charged. The broker that receives the request
-   * sets it.
-   */
-  readonly user?: string | undefined;
   /** The member's id, which the client chooses. A retried join keeps its id; a rejoin after fencing takes a new one. */
   readonly memberId: string;
   /** The latest epoch received, or `joinEpoch`, `leaveEpoch` or `staticLeaveEpoch`. */
@@ -171,8 +166,6 @@ export interface CommitOffsetsRequest {
    * and the commit skips each partition in which the group has an offset, or which it reads from its start.
    */
   readonly isStart?: boolean | undefined;
-  /** The user who commits, to whom the group's memory is charged. The broker that receives the request sets it. */
-  readonly user?: string | undefined;
 }
 
 /** A partition to which a redrive, which sends dead letters back to their topic, has copied some. */

@@ -1905,6 +1905,12 @@ export interface NewTopicInput {
    * One per partition; empty for automatic placement.
    */
   assignments?: readonly ReplicaListInput[] | undefined;
+  /**
+   * Whether existing work needs this topic for its dead letters. A node that is short of memory still creates it.
+   * If absent, the topic's settings decide.
+   */
+  isDeadLetter?: boolean | undefined;
+  _isDeadLetter?: "isDeadLetter" | undefined;
 }
 
 export interface NewTopic {
@@ -1922,6 +1928,12 @@ export interface NewTopic {
    * One per partition; empty for automatic placement.
    */
   assignments: readonly ReplicaList[];
+  /**
+   * Whether existing work needs this topic for its dead letters. A node that is short of memory still creates it.
+   * If absent, the topic's settings decide.
+   */
+  isDeadLetter?: boolean | undefined;
+  _isDeadLetter?: "isDeadLetter" | undefined;
 }
 
 export interface PartitionDescriptionInput {

@@ -1940,6 +1940,13 @@ NewTopic.prototype.partitionCount = 0;
 NewTopic.prototype.replicationFactor = 0;
 NewTopic.prototype.config = $util.emptyObject;
 NewTopic.prototype.assignments = $util.emptyArray;
+NewTopic.prototype.isDeadLetter = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(NewTopic.prototype, "_isDeadLetter", {
+get: $util.oneOfGetter($oneOfFields = ["isDeadLetter"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 NewTopic.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -1962,6 +1969,8 @@ if (m.assignments != null && m.assignments.length) {
 for (var i = 0; i < m.assignments.length; ++i)
 $root.varve.v1.ReplicaList.encode(m.assignments[i], w.uint32(42).fork(), q + 1).ldelim();
 }
+if (m.isDeadLetter != null && Object.hasOwnProperty.call(m, "isDeadLetter"))
+w.uint32(48).bool(m.isDeadLetter);
 return w;
 };
 NewTopic.decode = function decode(r, l, e, n) {
@@ -2036,6 +2045,10 @@ m.assignments = [];
 m.assignments.push($root.varve.v1.ReplicaList.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 6: {
+m.isDeadLetter = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -2090,6 +2103,11 @@ d.assignments = [];
 for (var j = 0; j < m.assignments.length; ++j) {
 d.assignments[j] = $root.varve.v1.ReplicaList.toObject(m.assignments[j], o, q + 1);
 }
+}
+if (m.isDeadLetter != null && Object.hasOwnProperty.call(m, "isDeadLetter")) {
+d.isDeadLetter = m.isDeadLetter;
+if (o.oneofs)
+d._isDeadLetter = "isDeadLetter";
 }
 return d;
 };

@@ -14,13 +14,15 @@ export function isLargeShare(held: number, total: number): boolean {
 /**
  * Counts connections per user, so that a node that is short of memory rejects the heaviest users first. A listener
  * accepts a new connection even then, since existing work may need it, such as a consumer whose node has failed.
- * Its login is rejected if the user already has a large share of the connections, and the memory budget allows no
- * more growth.
+ * Its login is rejected if the user already has a large share of the connections, and the memory budget rejects new
+ * entities. Only a new peak counts as such, since clients that reconnect take back what they have released.
  */
 export class ConnectionShares<Connection> {
   readonly #gate: MemoryGate;
   readonly #users = new Map<Connection, string>();
   readonly #counts = new Map<string, number>();
+  /** The most connections that have been counted at once. */
+  #peak = 0;
 
   constructor(gate: MemoryGate) {
     this.#gate = gate;
@@ -40,9 +42,11 @@ export class ConnectionShares<Connection> {
   admit(connection: Connection, user: string): void {
     if (this.#users.has(connection)) return;
     const what = `another connection of user ${user}`;
-    const rejection = this.hasLargeShare(user) ? this.#gate.rejectionOfGrowth(what) : undefined;
+    const isNew = this.hasLargeShare(user) && this.#users.size >= this.#peak;
+    const rejection = isNew ? this.#gate.rejectionOfNew(what) : undefined;
     if (rejection !== undefined) throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", rejection.message);
     this.#users.set(connection, user);
+    this.#peak = Math.max(this.#peak, this.#users.size);
     this.#counts.set(user, (this.#counts.get(user) ?? 0) + 1);
   }
 

@@ -45,6 +45,11 @@ export class RequestMemory {
     this.#spaceBytes = outsideShare * capacity.totalBytes - cacheBytes.fixed - cacheScale(capacity) * cacheBytes.scaled;
   }
 
+  /** The buffers that are not long-lived state: what requests hold now, and about what the caches may hold. */
+  get outsideBytes(): number {
+    return this.#allowances.reduce((sum, { held }) => sum + held, this.#capacity.totalBytes / 2);
+  }
+
   /**
    * Creates a limit on the bytes of requests in progress, between `bytesMin` and `bytesMax` by the node's size. It
    * shrinks while the node's other such limits have the memory in use.

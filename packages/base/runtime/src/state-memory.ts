@@ -69,38 +69,21 @@ export interface MemorySource {
 }
 
 /**
- * Decides whether one component's long-lived state may grow within the node's memory budget. Loads, reads, acks,
+ * Decides whether one owner's long-lived state may grow within the node's memory budget. Loads, reads, acks,
  * deletions and overwrites never ask. `what` names the addition in the error: `group "billing"`. A failure has the
- * code POLICY_VIOLATION.
+ * code POLICY_VIOLATION, and names the largest owner and its remedy.
  */
 export interface MemoryGate {
   /**
-   * Returns a failure if the memory budget has no space for a new entity, such as a group.
+   * Returns a failure if there is no memory for a new entity, such as a group, or for more of something that its
+   * user already has plenty of.
    * @param use the entity's memory, if it can take megabytes.
    */
   rejectionOfNew(what: string, use?: MemoryUse): Failure | undefined;
-  /**
-   * Returns a failure if the memory budget does not let an existing entity grow. This starts only well after new
-   * ones are rejected.
-   */
+  /** Returns a failure if there is no memory even for what existing work needs to go on. */
   rejectionOfGrowth(what: string): Failure | undefined;
-  /**
-   * Returns a failure if the memory budget rejects even an addition without which existing work would stall or
-   * repeat. The component must have grown by a good part of a full budget first, so this stops only a flood of
-   * such additions.
-   */
-  rejectionOfEssential(what: string): Failure | undefined;
-  /**
-   * Returns a failure if the memory budget rejects a new entity that existing work may depend on. Such an entity
-   * cannot be told from one of a flood of new names. So it is checked as by `rejectionOfGrowth`, and if that
-   * fails, as by `rejectionOfEssential` until the user has added a small share of the budget.
-   * @param user may be any name under which such additions are counted together.
-   */
-  rejectionOfDependency(what: string, user: string, use: MemoryUse): Failure | undefined;
   /** Whether the `rejectionOf…` call of that kind would fail. It does not count as a rejection, so it may be polled. */
-  wouldReject(kind: "new" | "growth" | "essential"): boolean;
-  /** Whether even the memory reserve for existing work is used up, here or on a broker that may inherit the state. */
-  isExhausted(): boolean;
+  wouldReject(kind: "new" | "growth"): boolean;
 }
 
 export interface StateMemory {
@@ -128,8 +111,7 @@ export interface StateMemory {
   /**
    * Returns how many more heap bytes this node can spend on state that can be dropped and reloaded. It is negative
    * if the memory budget is full.
-   * @param use "lasting" stops where the budget starts to drop state; "brief" may take half of the reserve for
-   * existing work.
+   * @param use "lasting" stops where the budget starts to drop state; "brief" stops where it limits existing work.
    */
   spareBytes(use: "lasting" | "brief"): number;
 }
@@ -146,6 +128,16 @@ export interface MemoryCapacity {
  * its process then lack.
  */
 export type MeasureCapacity = (use: Required<MemoryUse>) => MemoryCapacity;
+
+/** Measures the memory of a process that runs only one node. */
+export interface HeapGauge {
+  /** The long-lived heap beyond the process's code, and all its buffers. Both include garbage. */
+  read(): Required<MemoryUse>;
+  /** Starts a full garbage collection in the background, unless one was requested a moment ago. */
+  collect(): void;
+  /** Calls `onCollected` after each full garbage collection, until the result is disposed. */
+  watch(onCollected: () => void): Disposable;
+}
 
 /**
  * Asks the largest of `items` to free `bytes`, and each smaller one for what is still missing.

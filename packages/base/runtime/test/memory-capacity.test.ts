@@ -1,7 +1,14 @@
 // How the limits of a process become the memory budgets of its nodes.
 
 import { expect, test } from "vitest";
-import { nodeMemoryCapacity, oldGenerationLimit, stateCapacity } from "../src/node/memory-capacity.ts";
+import { cgroupMemoryBytes } from "../src/node/cgroups.ts";
+import { nodeHeapGauge } from "../src/node/heap-gauge.ts";
+import {
+  nodeMemoryCapacity,
+  oldGenerationLimit,
+  processMemoryLimits,
+  stateCapacity,
+} from "../src/node/memory-capacity.ts";
 
 const mebibyte = 1_048_576;
 
@@ -23,4 +30,40 @@ test("a node lacks what the other nodes of its process use", () => {
     heapBytes: whole.heapBytes - 100,
     totalBytes: whole.totalBytes - 120,
   });
+});
+
+test.for([
+  ["a parent's limit under v2", "0::/slice/app", { "slice/memory.max": "1000", "slice/app/memory.max": "max" }, 1_000],
+  [
+    "a limit under v1, and not a reservation",
+    "4:memory:/task/app",
+    { "memory/task/memory.limit_in_bytes": "4000", "memory/task/app/memory.soft_limit_in_bytes": "256" },
+    4_000,
+  ],
+  ["the root's limit inside a container", "4:memory:/docker/abc", { "memory/memory.limit_in_bytes": "512" }, 512],
+  ["no limit", "", {}, Number.POSITIVE_INFINITY],
+] as const)("the cgroups' memory is %s", ([, membership, files, bytes]) => {
+  const read = (path: string) =>
+    path === "/proc/self/cgroup" ? membership : (files[path.replace("/sys/fs/cgroup/", "")] ?? "");
+  expect(cgroupMemoryBytes(read)).toBe(bytes);
+});
+
+test("the setting replaces the container's limit, and a node's processes divide it", () => {
+  expect(processMemoryLimits(2, 1_024 * mebibyte).totalBytes).toBe(512 * mebibyte);
+});
+
+test("the heap gauge reports a collection that it has started, after which garbage is gone", async () => {
+  const gauge = nodeHeapGauge()!;
+  const collect = () =>
+    new Promise<number>((resolve) => {
+      const watch = gauge.watch(() => {
+        watch[Symbol.dispose]();
+        resolve(gauge.read().heapBytes);
+      });
+      nodeHeapGauge()!.collect();
+    });
+  const kept = Array.from({ length: 10 }, () => new Array(1_000_000).fill(0));
+  const fullBytes = await collect();
+  kept.length = 0;
+  await expect.poll(collect, { timeout: 30_000 }).toBeLessThan(fullBytes - 30 * mebibyte);
 });

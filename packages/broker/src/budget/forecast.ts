@@ -3,37 +3,37 @@
 import type { CopiedMemory, MemoryReport, OwnedMemory } from "@varve/api";
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
-import { type MemoryUse, totalUse } from "@varve/runtime";
+import { type MemoryUse, memoryOwners, totalUse } from "@varve/runtime";
 
 /** The role by which warnings and errors name a node. A node with both roles has the memory budget of a broker. */
 export type NodeRole = "broker" | "controller";
 
-/** The kinds of state (memory owners) of which every node may hold a copy. */
-export const copiedOwners: readonly string[] = ["metadata", "catalog"];
+/** The name under which a report lists the measured memory that no owner's estimate explains. */
+export const unowned = "other";
+/** The owners of which every node may hold a copy. */
+const copiedOwners: readonly string[] = ["metadata", "catalog"];
+/** The owners that must leave space for a failover. Connections need not: a restarted node's clients must get back in. */
+const storedOwners: ReadonlySet<string> = new Set(
+  memoryOwners.filter((one) => one !== "gateways" && one !== "clients"),
+);
 
 /** How full one node's memory budget is, now or after one broker fails. Each node has two budgets: heap and total. */
 export interface Forecast {
   readonly nodeId: NodeId;
   /** The role of the node. It is set only for a peer whose role may differ from that of the local node. */
   readonly role?: NodeRole;
-  /**
-   * Set if the node has stopped reporting its memory. The forecast then estimates what the node would load on its
-   * return.
-   */
+  /** Set if the node has stopped reporting. The forecast is then what it would load on its return. */
   readonly isAbsent?: true;
   /** The broker whose failure the forecast assumes, if any. */
   readonly failedId: NodeId | undefined;
   readonly bound: "heap" | "total";
   readonly budgetBytes: number;
-  /**
-   * The memory that the node's state takes, including what it would inherit from the failed broker
-   * (`inheritedBytes`).
-   */
+  /** The memory that the node's state takes, including `inheritedBytes`. */
   readonly usedBytes: number;
   readonly inheritedBytes: number;
-  /** `usedBytes` broken down by the kind of state that owns the memory, such as "queues". */
+  /** `usedBytes` by owner. */
   readonly owners: ReadonlyMap<string, number>;
-  /** The kinds of state whose growth on the local broker adds to this forecast. Undefined means all. */
+  /** The owners whose growth on the local broker this forecast limits. Undefined means all. */
   readonly localOwners: ReadonlySet<string> | undefined;
 }
 
@@ -50,6 +50,9 @@ export interface AbsentNode extends Pick<MemoryReport, "nodeId" | "heapBudgetByt
   /** The catalog tables that the node copies, with their sizes when it last ran. */
   readonly tables: readonly CopiedMemory[];
 }
+
+/** A failed broker, and what a node inherits from it. */
+type Failover = readonly [failedId: NodeId | undefined, inherited: readonly OwnedMemory[]];
 
 export interface Succession {
   readonly leader: NodeId | undefined;
@@ -97,18 +100,17 @@ export function forecasts(
 ): Forecast[] {
   const { held, bySuccessor } = reportReaders(succession);
   const own = held(local);
-  const all = measure(local, own, undefined, []);
+  const all = measure(local, own);
   for (const peer of peers.values()) {
     const inherited = bySuccessor(peer).get(local.nodeId);
-    if (inherited !== undefined) all.push(...measure(local, own, peer.nodeId, inherited));
+    if (inherited !== undefined) all.push(...measure(local, own, [peer.nodeId, inherited], storedOwners));
   }
   for (const [nodeId, inherited] of bySuccessor(local)) {
     if (nodeId === undefined) continue;
     // A peer that has not reported yet is presumed to be as large and as full as this broker.
     const report = peers.get(nodeId) ?? local;
     const localOwners = new Set(inherited.map(({ owner }) => owner));
-    for (const forecast of measure(report, held(report), local.nodeId, inherited))
-      all.push({ ...forecast, nodeId, localOwners });
+    all.push(...measure({ ...report, nodeId }, held(report), [local.nodeId, inherited], localOwners));
   }
   return all.sort((one, other) => fillRatio(other) - fillRatio(one));
 }
@@ -125,11 +127,12 @@ export function copyForecasts(
   roleOf: (nodeId: NodeId) => NodeRole,
 ): Forecast[] {
   const { held, bySuccessor } = reportReaders(succession);
-  const largest = new Map<NodeId | undefined, { failedId: NodeId; inherited: OwnedMemory[]; bytes: number }>();
+  const largest = new Map<NodeId | undefined, { failover: Failover; bytes: number }>();
   for (const report of [local, ...peers.values()]) {
     for (const [nodeId, inherited] of bySuccessor(report)) {
       const bytes = inherited.reduce((sum, entry) => sum + bytesOf("total", entry), 0);
-      if (bytes > (largest.get(nodeId)?.bytes ?? 0)) largest.set(nodeId, { failedId: report.nodeId, inherited, bytes });
+      if (bytes > (largest.get(nodeId)?.bytes ?? 0))
+        largest.set(nodeId, { failover: [report.nodeId, inherited], bytes });
     }
   }
   const all = [...peers.values()].flatMap((peer) => {
@@ -139,9 +142,8 @@ export function copyForecasts(
     // A broker's copies have grown since its report by as much as the local ones.
     const unreported = role === "broker" ? growthOf(localOwners, peer.localResident, local.resident) : [];
     const own = [...held(peer), ...unreported];
-    const failover = largest.get(peer.nodeId);
-    const cases = measure(peer, own, undefined, []);
-    if (failover !== undefined) cases.push(...measure(peer, own, failover.failedId, failover.inherited));
+    const failover = largest.get(peer.nodeId)?.failover;
+    const cases = [...measure(peer, own), ...(failover === undefined ? [] : measure(peer, own, failover))];
     return cases.map((forecast) => ({ ...forecast, role, localOwners }));
   });
   return all.sort((one, other) => fillRatio(other) - fillRatio(one));
@@ -164,7 +166,7 @@ export function absentForecasts(
   return absent.flatMap((node) => {
     const tables = node.tables.map(({ name }) => running.get(name) ?? stored.get(name)!);
     const localOwners = new Set(tables.length > 0 ? copiedOwners : ["metadata"]);
-    const cases = measure(node, [...image, ...tables, ...node.logs], undefined, []);
+    const cases = measure(node, [...image, ...tables, ...node.logs]);
     return cases.map((forecast): Forecast => ({ ...forecast, role: node.role, localOwners, isAbsent: true }));
   });
 }
@@ -207,8 +209,8 @@ function reportReaders(succession: (id: PartitionId) => Succession) {
 function measure(
   { nodeId, heapBudgetBytes, totalBudgetBytes }: Pick<MemoryReport, "nodeId" | "heapBudgetBytes" | "totalBudgetBytes">,
   held: readonly OwnedMemory[],
-  failedId: NodeId | undefined,
-  inherited: readonly OwnedMemory[],
+  [failedId, inherited]: Failover = [undefined, []],
+  localOwners?: ReadonlySet<string>,
 ): Forecast[] {
   return (["heap", "total"] as const).map((bound) => {
     const owners = new Map<string, number>();
@@ -220,6 +222,6 @@ function measure(
     const inheritedBytes = inherited.reduce(add, 0);
     const usedBytes = held.reduce(add, inheritedBytes);
     const budgetBytes = bound === "heap" ? heapBudgetBytes : totalBudgetBytes;
-    return { nodeId, failedId, bound, budgetBytes, usedBytes, inheritedBytes, owners, localOwners: undefined };
+    return { nodeId, failedId, bound, budgetBytes, usedBytes, inheritedBytes, owners, localOwners };
   });
 }

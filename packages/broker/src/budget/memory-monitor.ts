@@ -8,10 +8,12 @@ import {
   alignedDelayMs,
   anySignal,
   type Clock,
+  type HeapGauge,
   type Logger,
   limitWarningRatio,
   type MeasureCapacity,
   type Metrics,
+  memoryOwners,
   memoryReporting,
   sleep,
   ThrottledLogger,
@@ -23,11 +25,12 @@ import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { bytesOf, fillRatio, type NodeRole, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import { closedRatio, forecastText, largestOwner, remedyText, sizeText } from "./pressure.ts";
+import { exhaustedRatio, forecastText, largestOwner, remedyText, sizeText } from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
 import { FigureTracker, readAbsentNodes, roleOf } from "./stored-figures.ts";
 
 const assessmentIntervalMs = 1_000;
+const sheddingIntervalMs = 100;
 const exchangeTimeoutMs = 3_000;
 /** While nothing changes, a broker exchanges memory reports with all nodes once per this many checks of its budget. */
 const assessmentsPerRound = 10;
@@ -56,6 +59,7 @@ export interface MemoryMonitorOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly capacity: MeasureCapacity | undefined;
+  readonly heapGauge?: HeapGauge | undefined;
   readonly closeSignal: AbortSignal;
 }
 
@@ -73,6 +77,7 @@ export class MemoryMonitor {
    * use and budget at that exchange.
    */
   #round = { age: assessmentsPerRound, usedBytes: 0, budgetBytes: 0 };
+  #isShedding = false;
   /** The nodes whose memory figures this broker is storing. */
   readonly #storing = new Set<NodeId>();
   readonly #figures = new Map<NodeId, FigureTracker>();
@@ -92,6 +97,7 @@ export class MemoryMonitor {
       absentNodes: (reporting) =>
         role === "broker" ? readAbsentNodes(metadata.image, (id) => id !== nodeId && !reporting.has(id)) : [],
       onRejection: (owner) => rejections.add(1, { owner }),
+      onPressure: () => void (this.#isShedding || this.#shed().catch(failureOf)),
     });
     this.#options = options;
     this.budget = budget;
@@ -107,14 +113,18 @@ export class MemoryMonitor {
     );
     metrics.gauge(
       { name: "varve_memory_state_bytes", help: "Estimated memory of long-lived state, by owner.", labels: ["owner"] },
-      () => budget.summary().owners.map(({ owner, usedBytes }) => ({ labels: { owner }, value: usedBytes })),
+      () =>
+        memoryOwners.map((owner) => ({
+          labels: { owner },
+          value: bytesOf(budget.current.own.bound, budget.use(owner)),
+        })),
     );
     metrics.gauge(
       { name: "varve_memory_failover_bytes", help: "The most state that this broker would inherit from one peer." },
       () => budget.current.own.inheritedBytes,
     );
     metrics.gauge(
-      { name: "varve_memory_fill_ratio", help: "Own and inheritable state, as a fraction of the memory budget." },
+      { name: "varve_memory_fill_ratio", help: "Measured and inheritable state, as a fraction of the memory budget." },
       () => fillRatio(budget.current.own),
     );
   }
@@ -132,11 +142,13 @@ export class MemoryMonitor {
   async findings(): Promise<LocalFinding[]> {
     const { nodeId, role, clock } = this.#options;
     // A failover target's budget is this broker's concern only if this broker adds to the largest kind of state there.
-    const forecast = this.budget.assess().forecasts.find((one) => one.localOwners?.has(largestOwner(one)) ?? true)!;
+    const { forecasts } = this.budget.assess();
+    const forecast = forecasts.find((one) => one.nodeId === nodeId || one.localOwners!.has(largestOwner(one)))!;
     const ratio = fillRatio(forecast);
     if (ratio < limitWarningRatio) return [];
     const owner = largestOwner(forecast);
-    const rejected = ratio < closedRatio ? "that owner's new state" : "new state of every large owner";
+    const rejected =
+      ratio < exhaustedRatio ? "that owner's new state" : "that owner's new state, and limits all growth";
     const what = `${forecastText(forecast, role)}; ${ratio < 1 ? "at 100%, " : ""}${role} ${nodeId} rejects ${rejected}`;
     const remedy = remedyText(forecast, role);
     const subject = { text: `the memory for ${owner} on ${role} ${nodeId}`, remedy };
@@ -148,7 +160,8 @@ export class MemoryMonitor {
   }
 
   async #run(): Promise<void> {
-    const { role, clock, closeSignal } = this.#options;
+    const { role, clock, heapGauge, closeSignal } = this.#options;
+    using _collections = heapGauge?.watch(() => this.budget.noteCollection());
     const warnings = new ThrottledLogger(this.#options, { intervalMs: warningIntervalMs });
     for (;;) {
       await sleep(clock, alignedDelayMs(clock, assessmentIntervalMs), closeSignal);
@@ -159,9 +172,22 @@ export class MemoryMonitor {
         const message = ratio < 1 ? "the memory budget is nearly full" : "the memory budget is full";
         warnings.warn(message, { use: forecastText(own, role), remedy: remedyText(own, role) }, message);
       }
-      this.budget.shed();
       this.#report(assessment);
       this.#storeFigures(assessment.report);
+    }
+  }
+
+  /** Has the owners shed until they have freed enough, or have nothing left. */
+  async #shed(): Promise<void> {
+    const { clock, closeSignal } = this.#options;
+    this.#isShedding = true;
+    try {
+      // The check that found the pressure may be in the middle of an owner's change.
+      await sleep(clock, 0, closeSignal);
+      for (let isFreeing = true; isFreeing; await sleep(clock, sheddingIntervalMs, closeSignal))
+        isFreeing = this.budget.shed();
+    } finally {
+      this.#isShedding = false;
     }
   }
 

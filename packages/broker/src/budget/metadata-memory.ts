@@ -20,12 +20,8 @@ const replicaBytes = { heap: 12_000, buffers: 4_000 };
  * a broker loads one beside its old image.
  */
 const imageCopies = 2;
-/**
- * A change of settings up to this size is allowed when memory is short, so that a queue can be paused or a
- * retention lowered.
- */
-const essentialSettingsBytes = 8_192;
-const deadLetterPrefix = "dlq.";
+/** A change of settings up to this size serves existing work, such as pausing a queue or lowering a retention. */
+const shortSettingsBytes = 8_192;
 
 /**
  * The client calls that can enlarge the metadata, and so are checked against the memory budget. Quota changes are
@@ -42,12 +38,8 @@ export interface MetadataMemoryOptions {
   readonly memory: StateMemory;
   readonly metadata: { readonly image: MetadataImage };
   readonly settings: Parameters<typeof effectiveSetting>[1];
-  /** The broker's partition count and queue settings. Undefined on a node that is only a controller. */
-  readonly broker?: {
-    readonly partitions: { readonly count: number };
-    /** Returns a queue's settings, or an empty map for an unknown queue. */
-    describeQueueConfig(groupId: string, signal: AbortSignal): Promise<ReadonlyMap<string, string>>;
-  };
+  /** The local replicas. Undefined on a node that is only a controller. */
+  readonly partitions?: { readonly count: number };
 }
 
 interface Addition {
@@ -68,11 +60,11 @@ export class MetadataMemory implements MetadataChanges {
   readonly #pending = new Set<Addition>();
 
   constructor(options: MetadataMemoryOptions) {
-    const { memory, metadata, broker } = options;
+    const { memory, metadata, partitions } = options;
     this.#options = options;
     this.#gate = memory.gate("metadata");
     memory.add("metadata", {
-      use: () => useOf(this.#imageSize.heapBytesOf(metadata.image), broker?.partitions.count ?? 0),
+      use: () => useOf(this.#imageSize.heapBytesOf(metadata.image), partitions?.count ?? 0),
       copies: () => [["image", useOf(this.#imageSize.heapBytesOf(metadata.image), 0)]],
       holders: () => this.#holders(),
     });
@@ -88,10 +80,7 @@ export class MetadataMemory implements MetadataChanges {
     return this.#options.controller.alterSettings(change, signal);
   };
 
-  /**
-   * Alters users if the memory budget allows. Users and ACLs count as growth and not as new entities, so that a
-   * flood of other state does not lock an operator out.
-   */
+  /** Users and ACLs count as existing work, so that a flood of topics does not lock an operator out. */
   readonly alterUsers: MetadataChanges["alterUsers"] = async (changes, signal) => {
     const { controller, metadata } = this.#options;
     const adds = changes.some(
@@ -112,18 +101,7 @@ export class MetadataMemory implements MetadataChanges {
     validateOnly: boolean,
     signal: AbortSignal,
   ): ReturnType<MetadataChanges["createTopics"]> {
-    const { controller, metadata, broker } = this.#options;
-    // An existing queue or group needs its dead-letter topic to go on. Clients create each one by itself.
-    const deadLetters = topics.length === 1 && isDeadLetterTopic(topics[0]!) ? topics[0] : undefined;
-    // A user's flood of `dlq.` topics must not stop that user's real queues, so the two are counted separately.
-    const isOfQueue =
-      deadLetters && this.#gate.wouldReject("growth") && (await this.#isNamedByQueue(deadLetters, signal));
-    const rejectionOf = (what: string, own: MemoryUse, total: MemoryUse) => {
-      if (deadLetters === undefined) return this.#gate.rejectionOfNew(what, total);
-      // A controller knows no users or queues. The broker that forwards the request has asked its own budget.
-      if (broker === undefined) return this.#gate.rejectionOfEssential(what);
-      return this.#gate.rejectionOfDependency(what, `${isOfQueue ? "queues" : "names"} of ${deadLetters.user}`, own);
-    };
+    const { controller, metadata } = this.#options;
     const admitted: Addition[] = [];
     const rejections = new Map<NewTopic, Failure>();
     let promised = this.#promised();
@@ -131,11 +109,10 @@ export class MetadataMemory implements MetadataChanges {
       if (metadata.image.topicIds.has(topic.name)) continue;
       const addition = this.#creation(topic);
       const use = totalUse([promised, addition.use], (part) => part);
-      const rejection = rejectionOf(
-        `topic ${topic.name} with ${addition.partitionCount} partitions`,
-        addition.use,
-        use,
-      );
+      const what = `topic ${topic.name} with ${addition.partitionCount} partitions`;
+      // An existing queue or group needs its dead-letter topic to go on. Clients create each one by itself.
+      const isNeeded = topics.length === 1 && isDeadLetterTopic(topic);
+      const rejection = isNeeded ? this.#gate.rejectionOfGrowth(what) : this.#gate.rejectionOfNew(what, use);
       if (rejection !== undefined) rejections.set(topic, rejection);
       else {
         admitted.push(addition);
@@ -175,17 +152,6 @@ export class MetadataMemory implements MetadataChanges {
     throwIfFailed(rejection);
   }
 
-  /**
-   * Whether a new topic `dlq.GROUP` is the dead-letter topic in that queue's settings. A worker also creates such
-   * a topic for a new queue, so trusting the name alone would let a flood of queues through.
-   */
-  async #isNamedByQueue({ name }: NewTopic, signal: AbortSignal): Promise<boolean> {
-    const { broker } = this.#options;
-    if (broker === undefined || !name.startsWith(deadLetterPrefix) || name === deadLetterPrefix) return false;
-    const config = await broker.describeQueueConfig(name.slice(deadLetterPrefix.length), signal);
-    return config.get("errors.deadletterqueue.topic.name") === name;
-  }
-
   async #whilePending<Result>(additions: readonly Addition[], work: () => Promise<Result>): Promise<Result> {
     for (const addition of additions) this.#pending.add(addition);
     try {
@@ -222,14 +188,14 @@ export class MetadataMemory implements MetadataChanges {
    * brokers.
    */
   #expectedUse(partitionCount: number, replicationFactor: number, otherBytes = 0): MemoryUse {
-    const { metadata, broker } = this.#options;
-    const share = broker === undefined ? 0 : Math.min(1, replicationFactor / metadata.image.brokers.size);
+    const { metadata, partitions } = this.#options;
+    const share = partitions === undefined ? 0 : Math.min(1, replicationFactor / metadata.image.brokers.size);
     return useOf(otherBytes + partitionCount * partitionBytes, share * partitionCount);
   }
 
   #admitSettings(texts: ReadonlyMap<string, string>): void {
-    if (textsBytes(texts) > essentialSettingsBytes) throwIfFailed(this.#gate.rejectionOfGrowth("long settings"));
-    else if (texts.size > 0) throwIfFailed(this.#gate.rejectionOfEssential("more settings"));
+    if (textsBytes(texts) > shortSettingsBytes) throwIfFailed(this.#gate.rejectionOfNew("long settings"));
+    else if (texts.size > 0) throwIfFailed(this.#gate.rejectionOfGrowth("more settings"));
   }
 
   *#holders(): Iterable<Holder> {
@@ -246,11 +212,11 @@ export class MetadataMemory implements MetadataChanges {
   }
 }
 
-/** Whether the topic has one partition or the default count, and a dead-letter topic's usual name or settings. */
-function isDeadLetterTopic({ name, partitionCount, assignments, config }: NewTopic): boolean {
-  if ((assignments?.length ?? partitionCount ?? 1) !== 1) return false;
-  // Clients send `deadLetterTopicConfig`, but a worker lowers the size to its producer's limit.
-  return name.startsWith(deadLetterPrefix) || (config.get("retention.ms") === "-1" && config.has("max.message.bytes"));
+/** Whether the request is for a dead-letter topic, with one partition or the default count. */
+function isDeadLetterTopic({ isDeadLetter, partitionCount, assignments, config }: NewTopic): boolean {
+  // Clients of release 0.5.0 do not say so, but send `deadLetterTopicConfig`, whose size a worker lowers.
+  const isMeant = isDeadLetter ?? (config.get("retention.ms") === "-1" && config.has("max.message.bytes"));
+  return isMeant && (assignments?.length ?? partitionCount ?? 1) === 1;
 }
 
 /** Estimates the memory that a broker takes for its replicas. */

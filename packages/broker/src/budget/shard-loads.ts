@@ -8,13 +8,15 @@ import { type Clock, sleep } from "@varve/runtime";
 import type { LocalFinding } from "../health-sources.ts";
 import { bytesOf, type Forecast, fillRatio } from "./forecast.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
-import { exhaustedRatio, harmlessShare } from "./pressure.ts";
+import { floodedRatio } from "./pressure.ts";
 
 /**
  * A generous estimate of the memory that a coordinator's state takes for each byte of its log. It only limits how
  * many partitions of an internal topic load at once.
  */
 const memoryPerLogByte = 8;
+/** A load below this fraction of the budget does not wait. */
+const smallShare = 0.02;
 const pollMs = 100;
 
 export interface ShardLoadsOptions {
@@ -63,7 +65,7 @@ export class ShardLoads {
 
   #mayLoad(id: PartitionId, bytes: number): boolean {
     const present = this.#present();
-    if (present.every(({ budgetBytes }) => bytes < harmlessShare * budgetBytes)) return true;
+    if (present.every(({ budgetBytes }) => bytes < smallShare * budgetBytes)) return true;
     if (this.#isDeferred(id)) return false;
     const fits = ({ usedBytes, budgetBytes }: Forecast) => usedBytes + this.#loadingBytes + bytes < budgetBytes;
     return this.#loadingBytes === 0 || present.every(fits);
@@ -77,12 +79,12 @@ export class ShardLoads {
   #isDeferred(id: PartitionId): boolean {
     const { nodeId, budget, preferredLeaderOf } = this.#options;
     const fullest = this.#present()[0]!;
-    // Growth stops below this ratio, so the failure of one peer defers nothing.
-    if (fillRatio(fullest) < exhaustedRatio) return false;
+    // Growth stops at this ratio, so the failure of one peer defers nothing.
+    if (fillRatio(fullest) < floodedRatio) return false;
     if (preferredLeaderOf(id) !== nodeId) return true;
     const inherited = budget.current.report.led.filter((entry) => preferredLeaderOf(entry.id) !== nodeId);
     const inheritedBytes = inherited.reduce((sum, entry) => sum + bytesOf(fullest.bound, entry), 0);
-    return inheritedBytes >= harmlessShare * fullest.budgetBytes;
+    return inheritedBytes >= smallShare * fullest.budgetBytes;
   }
 
   /** The memory forecasts that assume no broker's failure, fullest first. */

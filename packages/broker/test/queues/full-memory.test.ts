@@ -145,6 +145,8 @@ test.each(["more memory", "free disk space", "a purge"])(
       await sendBacklog(rig);
       const noSpace = vi.spyOn(rig.logs, "writeRejection", "get");
       noSpace.mockReturnValue({ code: "KAFKA_STORAGE_ERROR", message: "the disk is nearly full" });
+      // An owner's growth counts from the last assessment in which it loaded a partition.
+      rig.broker.memory.assess();
       let heapBytes = 2 * rig.broker.memory.summary().budgetBytes;
       rig.broker.memory.add("queues", { use: () => ({ heapBytes }) });
       await rig.sleep(6_000);

@@ -21,7 +21,6 @@ test("the only user can subscribe again, but no further, while the budget reject
   const gate = {
     rejectionOfNew: () => ({ code: "POLICY_VIOLATION", message: "full" }) as const,
     rejectionOfGrowth: () => undefined,
-    rejectionOfEssential: () => undefined,
     wouldReject: (kind: string) => kind === "new",
   };
   pool.chargeTo({ add() {}, gate: () => gate }, "subscriptions", 1);

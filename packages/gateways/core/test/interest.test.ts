@@ -141,7 +141,7 @@ test("a peer without memory for its copy stops large users first, until it has r
     await pass(1_000);
     return { forLarge: one.fullPeer(false), forSmall: one.fullPeer(true) };
   }
-  expect(await fullPeersWhen(["growth"])).toEqual({ forLarge: 2, forSmall: undefined });
-  expect(await fullPeersWhen(["growth", "essential"])).toEqual({ forLarge: 2, forSmall: 2 });
+  expect(await fullPeersWhen(["new"])).toEqual({ forLarge: 2, forSmall: undefined });
+  expect(await fullPeersWhen(["new", "growth"])).toEqual({ forLarge: 2, forSmall: 2 });
   expect(await fullPeersWhen([])).toEqual({ forLarge: undefined, forSmall: undefined });
 });

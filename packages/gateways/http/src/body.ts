@@ -45,7 +45,7 @@ export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): v
 }
 
 /**
- * Reads a request's body.
+ * Reads a request's body, once there is memory for its declared length.
  * @param reservation grows as bytes arrive, so that a slow client holds only what it has sent.
  * @returns valid UTF-8 without a byte order mark.
  */
@@ -57,6 +57,7 @@ export async function readBody(request: IncomingMessage, bytesMax: number, reser
       advice: "Use gzip, or no compression.",
     });
   }
+  await reservation.waitToUpload(Number(length ?? 0));
   const source = /gzip/i.test(encoding) ? request.pipe(createGunzip()) : request;
   return toUtf8(await collect(request, source, bytesMax, reservation));
 }

@@ -170,8 +170,8 @@ export class Connections {
 
   #add(socket: Socket, security: ConnectionSecurity): boolean {
     const isAtLimit = this.size >= httpConnectionsMax;
-    const hasReplaced = (isAtLimit || this.#memory?.wouldReject("growth")) && this.#evict();
-    if (!hasReplaced && (isAtLimit || this.#memory?.rejectionOfEssential("a connection") !== undefined)) return false;
+    const hasReplaced = (isAtLimit || this.#memory?.wouldReject("new")) && this.#evict();
+    if (!hasReplaced && (isAtLimit || this.#memory?.rejectionOfGrowth("a connection") !== undefined)) return false;
     this.#open.set(socket, { security, gate: undefined, requests: 0 });
     setSocketIdle(socket, true);
     // Each request in progress listens for the close, and `track` bounds their number.

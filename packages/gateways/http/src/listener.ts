@@ -32,7 +32,7 @@ export async function serveGateway(options: HttpGatewayOptions): Promise<HttpGat
   connections.chargeTo(gateway.memory);
   const logins = new BrowserLogins(gateway.ports);
   const tickets = new StreamTickets(gateway.ports);
-  const memory = new MemoryBudget(gateway.memory.allowance(httpMemoryBytesMax));
+  const memory = new MemoryBudget(gateway.memory.allowance(httpMemoryBytesMax), gateway.ports.clock);
   const app = await createApp({ options, gateway, connections, logins, tickets, memory, draining: draining.signal });
   const { server } = app;
   const sockets = connections.attach(server);

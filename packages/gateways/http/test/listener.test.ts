@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import { DeliveryError, type Settled, toOffset } from "@varve/client";
 import type { Gateway } from "@varve/gateway";
 import { defaults, topicConfigTable } from "@varve/model";
-import { Allowance, splitAddress } from "@varve/runtime";
+import { Allowance, sleep, splitAddress } from "@varve/runtime";
 import { nodeClock, nodeEntropy, nodeMetrics } from "@varve/runtime/node";
 import { openGatekeeper } from "@varve/security";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -42,7 +42,7 @@ beforeAll(async () => {
     cluster: {},
     memory: {
       add() {},
-      gate: () => ({ wouldReject: () => false, rejectionOfEssential() {} }),
+      gate: () => ({ wouldReject: () => false, rejectionOfGrowth() {} }),
       allowance: (bytesMax: number) => new Allowance(bytesMax),
     },
     topic: async () => ({ partitionCount: 1, config: defaults(topicConfigTable) }),
@@ -158,7 +158,7 @@ test("a connection that pipelines too many requests is closed", async () => {
 });
 
 test("large requests cannot use the part of the memory that is kept for small ones", () => {
-  const budget = new MemoryBudget(new Allowance(1_000_000));
+  const budget = new MemoryBudget(new Allowance(1_000_000), nodeClock);
   const large = budget.reserve("ann");
   large.grow(900_000);
   expect(() => large.grow(1)).toThrow("memory for HTTP requests");
@@ -167,8 +167,26 @@ test("large requests cannot use the part of the memory that is kept for small on
   expect(budget.heldBytes).toBe(1_000);
 });
 
+test("large uploads that do not fit together take turns, while small ones do not wait", async () => {
+  const budget = new MemoryBudget(new Allowance(15_000_000), nodeClock);
+  let mostBytes = 0;
+  const upload = async (bytes: number) => {
+    using reservation = budget.reserve("ann");
+    await reservation.waitToUpload(bytes);
+    reservation.grow(bytes);
+    mostBytes = Math.max(mostBytes, budget.heldBytes);
+    await sleep(nodeClock, 5);
+    return bytes;
+  };
+  const large = Array.from({ length: 8 }, () => upload(5_000_000));
+  expect(await Promise.race([large.at(-1), upload(1_000)])).toBe(1_000);
+  await Promise.all(large);
+  expect(mostBytes).toBe(10_001_000);
+  expect(budget.heldBytes).toBe(0);
+});
+
 test("a user who holds all the memory leaves some for another's large request", () => {
-  const budget = new MemoryBudget(new Allowance(1_000_000));
+  const budget = new MemoryBudget(new Allowance(1_000_000), nodeClock);
   budget.reserve("ann").grow(900_000);
   expect(() => budget.reserve("ann").grow(200_000)).toThrow("ann has used up its share");
   budget.reserve("bo").grow(200_000);

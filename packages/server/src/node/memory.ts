@@ -6,9 +6,10 @@ import { nodeMemoryCapacity, processMemoryLimits } from "@varve/runtime/node";
 /**
  * Exports the heap's limit as a metric, and returns a function that measures the memory that a broker may use.
  * @param brokerCount the broker processes that share this node's container.
+ * @param settingBytes the setting `memory.bytes`.
  */
-export function measureMemory(metrics: Metrics, brokerCount: number): MeasureCapacity {
-  const limits = processMemoryLimits(brokerCount);
+export function measureMemory(metrics: Metrics, brokerCount: number, settingBytes: number): MeasureCapacity {
+  const limits = processMemoryLimits(brokerCount, settingBytes);
   metrics.gauge(
     { name: "varve_heap_limit_bytes", help: "Limit of the JavaScript heap's old generation." },
     () => limits.heapBytes,

@@ -216,7 +216,7 @@ class KafkaServer implements KafkaListener {
 
   #accept(socket: TcpSocket, host: ConnectionHost<Connection>): TcpEvents {
     this.#options.onAccept?.();
-    const isFull = this.#isFull || this.#memory?.rejectionOfEssential("another connection") !== undefined;
+    const isFull = this.#isFull || this.#memory?.rejectionOfGrowth("another connection") !== undefined;
     if (isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
     if (isFull || !this.#options.isServing()) {
       // After a normal close, kafkajs retries this broker instead of trying another.

@@ -27,6 +27,6 @@ export class ConnectionBudget<Connection> extends ConnectionShares<Connection> {
 
   /** Whether a new socket has to be rejected before its user is known. */
   get isFull(): boolean {
-    return this.#gate.rejectionOfEssential("another connection") !== undefined;
+    return this.#gate.rejectionOfGrowth("another connection") !== undefined;
   }
 }

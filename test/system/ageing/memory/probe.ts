@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 const parameters = new URL(import.meta.url).searchParams;
 
 const isController = process.argv.some((argument) => /^(--roles=)?controller$/.test(argument));
-process.constrainedMemory = () => Number(parameters.get(isController ? "controllerBytes" : "containerBytes"));
+process.env.VARVE_MEMORY_BYTES = parameters.get(isController ? "controllerBytes" : "containerBytes")!;
 
 process.on("SIGUSR2", () => {
   // The second collection waits until the first has freed its buffers.

@@ -361,6 +361,15 @@ const generalConfigTable = {
     restart: true,
     about: "Rate at which old segments are checked for corruption in the background. 0 disables the check.",
   },
+  "memory.bytes": {
+    type: "bytes",
+    default: 0,
+    min: 0,
+    max: Number.MAX_SAFE_INTEGER,
+    restart: true,
+    about:
+      "Memory for all of this node's processes, which sizes its budget and caches. 0 takes the lowest limit of its cgroups, or else the machine's memory.",
+  },
   "memory.pool.bytes": {
     type: "bytes",
     default: 67_108_864,

@@ -1,6 +1,7 @@
 // The Node implementations of the ports. Optional libraries load on first use.
 
 export { nodeAsyncScope } from "./async-scope.ts";
+export { cgroupCores, cgroupMemoryBytes, readSystemFile } from "./cgroups.ts";
 export { nodeClock, repeatInBackground } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";
 export { terminalDevicePath, usableFileName, userConfigDirectory, usualShell } from "./conventions.ts";
@@ -10,6 +11,7 @@ export { canServeHttp2, isNode } from "./engine.ts";
 export { nodeEntropy } from "./entropy.ts";
 export { blockingHashing, nodeHashing } from "./hashing.ts";
 export { nodeHeap } from "./heap.ts";
+export { nodeHeapGauge } from "./heap-gauge.ts";
 export { retryWhileHeld } from "./held-files.ts";
 export { hostAddresses, lookUpHost } from "./host-lookup.ts";
 export { type HttpRequest, type HttpResponse, nodeHttpPost, nodeHttpRequest } from "./http-request.ts";

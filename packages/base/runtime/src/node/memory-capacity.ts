@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import type { MeasureCapacity, MemoryCapacity, MemoryUse } from "../state-memory.ts";
-import { isNode } from "./engine.ts";
+import { cgroupMemoryBytes, readSystemFile } from "./cgroups.ts";
 
 const mebibyte = 1_048_576;
 /** The heap that a node without any state needs for its code. */
@@ -13,6 +13,8 @@ export const baseTotalBytes: number = 128 * mebibyte;
  * on a heap that stays above 80% of its limit.
  */
 const heapShare = 0.7;
+/** The live heap that does not count as state. With it, a full budget takes exactly `heapShare` of the heap's limit. */
+export const unbudgetedHeapBytes: number = Math.floor(heapShare * baseHeapBytes);
 /**
  * The fraction of a container's memory that long-lived state may fill. The rest is for caches and requests in
  * progress; see request-memory.ts.
@@ -52,16 +54,15 @@ export function oldGenerationLimit(heapLimitBytes: number, flags: string): numbe
 /**
  * The limits of this process's old generation, and of its container or else its machine.
  * @param processCount the processes that divide the container evenly.
+ * @param settingBytes the setting `memory.bytes`, which replaces the container's limit unless it is 0.
  */
-export function processMemoryLimits(processCount = 1): MemoryCapacity {
+export function processMemoryLimits(processCount = 1, settingBytes = 0): MemoryCapacity {
   const machineBytes = process.getBuiltinModule("node:os").totalmem();
+  const totalBytes = (settingBytes || Math.min(machineBytes, cgroupMemoryBytes(readSystemFile))) / processCount;
   // Bun's heap has no fixed limit.
-  if ("bun" in process.versions) return { heapBytes: machineBytes, totalBytes: machineBytes / processCount };
+  if ("bun" in process.versions) return { heapBytes: machineBytes, totalBytes };
   const heapLimit = process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
-  return {
-    heapBytes: oldGenerationLimit(heapLimit, `${process.env.NODE_OPTIONS} ${process.execArgv}`),
-    totalBytes: Math.min(machineBytes, (isNode() && process.constrainedMemory()) || machineBytes) / processCount,
-  };
+  return { heapBytes: oldGenerationLimit(heapLimit, `${process.env.NODE_OPTIONS} ${process.execArgv}`), totalBytes };
 }
 
 /**

@@ -49,7 +49,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     if (environment.has(supervisedVariable) && process.send !== undefined) return await runSupervised(invocation);
     const { config, isSet } = await loadConfig(invocation);
     const sizedFor = (brokerCount: number) =>
-      withMemoryDefaults(config, isSet, stateCapacity(processMemoryLimits(brokerCount)));
+      withMemoryDefaults(config, isSet, stateCapacity(processMemoryLimits(brokerCount, config["memory.bytes"])));
     const hasExtraBrokers = holdsExtraBrokers(config["data.dir"]);
     if (config.brokers === "1" && !hasExtraBrokers) return await runBroker(invocation, sizedFor(1));
     const { brokerCountOf, runBrokers } = await import("@varve/local-cluster");

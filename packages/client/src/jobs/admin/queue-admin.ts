@@ -1,6 +1,6 @@
 // `varve.admin.queues`: inspects, configures, pauses, redrives, purges and deletes queues.
 
-import type { QueueSummary } from "@varve/api";
+import { type QueueSummary, unwrap } from "@varve/api";
 import { ClusterError, deadLetterTopicConfig, toFailure, validateGroupId } from "@varve/model";
 import { inParallel } from "../../base/async/in-parallel.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
@@ -9,7 +9,8 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { describeTopics } from "../../connection/routing/partition-ranges.ts";
 import type { ChangeOptions, ConfigChanges } from "../../log/admin/admin-options.ts";
 import { fetchOffsets, listGroups } from "../../log/group-admin/queries.ts";
-import type { TopicSpec } from "../../log/topic-setup/topic-spec.ts";
+import { sendNewTopics } from "../../log/topic-setup/create-topic.ts";
+import { configMap, type TopicSpec } from "../../log/topic-setup/topic-spec.ts";
 import type { TopicRefs } from "../../log/typed/inference.ts";
 import { type WithTopicRef, type WithTopicRefs, withTopicName, withTopicNames } from "../../log/typed/topic.ts";
 import { topicNames } from "../../log/typed/topic-reader.ts";
@@ -203,9 +204,17 @@ export class QueueAdmin {
     const deadLetterTopic = set.get(deadLetterTopicKey);
     if (deadLetterTopic && !validateOnly) {
       await alter(true);
-      const spec = { name: deadLetterTopic, config: deadLetterTopicConfig };
       const existing = await describeTopics(this.#context, [deadLetterTopic], "skip", signal);
-      if (existing.length === 0) await this.#topics.createTopic(spec, { signal });
+      if (existing.length === 0) {
+        const counts = { partitionCount: undefined, replicationFactor: undefined };
+        const topic = {
+          name: deadLetterTopic,
+          ...counts,
+          config: configMap(deadLetterTopicConfig),
+          isDeadLetter: true,
+        };
+        unwrap((await sendNewTopics(this.#context, [topic], false, signal))[0]!);
+      }
     }
     await alter(validateOnly);
   }

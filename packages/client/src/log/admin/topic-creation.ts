@@ -34,6 +34,7 @@ export async function createTopics(
     partitionCount: partitions,
     replicationFactor,
     config: configMap(config),
+    isDeadLetter: false,
   }));
   const { ifNotExists, ...changeOptions } = options;
   context.unknownOptions.check("admin", changeOptions);

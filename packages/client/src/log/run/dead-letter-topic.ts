@@ -53,7 +53,8 @@ export class DeadLetterTopic {
   }
 
   async createIfMissing(signal: AbortSignal): Promise<void> {
-    const spec = { name: this.name, config: { ...deadLetterTopicConfig, "max.message.bytes": batchBytesMax } };
+    const config = { ...deadLetterTopicConfig, "max.message.bytes": batchBytesMax };
+    const spec = { name: this.name, config, isDeadLetter: true };
     await createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
   }
 

@@ -15,12 +15,12 @@ import type { TopicSpec } from "./topic-spec.ts";
  */
 export async function createTopicIfMissing(
   context: ClientContext,
-  spec: TopicSpec,
+  spec: TopicSpec & Pick<NewTopic, "isDeadLetter">,
   need: string,
   signal: AbortSignal,
 ): Promise<TopicId | undefined> {
   const { brokers } = context;
-  const { name, partitions: partitionCount, replicationFactor } = spec;
+  const { name, partitions: partitionCount, replicationFactor, isDeadLetter = false } = spec;
   const [described] = await brokers.lookUp(
     "describing topics",
     ({ admin }, within) => admin.describeTopics([{ name }], within),
@@ -36,7 +36,7 @@ export async function createTopicIfMissing(
   await retryIndefinitely(context, backoff, signal, async () => {
     const [created] = await sendNewTopics(
       context,
-      [{ name, partitionCount, replicationFactor, config }],
+      [{ name, partitionCount, replicationFactor, config, isDeadLetter }],
       false,
       signal,
     );

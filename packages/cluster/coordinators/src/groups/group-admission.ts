@@ -14,9 +14,9 @@ const evictionsMax = 1_000;
  * Prepares for a join that may create a group: makes a place for it, and checks the node's memory budget.
  * @throws {ClusterError} if the group is new and the node has no memory for it.
  */
-export function admitGroup(shard: ShardContext, groupId: string, user?: string): void {
+export function admitGroup(shard: ShardContext, groupId: string): void {
   evictIfFull(shard, groupId);
-  if (!shard.store.state.has(groupId)) requireMemoryForGroup(shard.memory, groupId, user);
+  if (!shard.store.state.has(groupId)) requireMemoryForGroup(shard.memory, groupId);
 }
 
 /**

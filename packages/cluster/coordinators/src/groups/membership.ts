@@ -233,7 +233,7 @@ export class Membership {
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
     if (request.memberEpoch === joinEpoch) {
-      admitGroup(this.#shard, groupId, request.user);
+      admitGroup(this.#shard, groupId);
       const stored = store.state.get(groupId);
       if (stored !== undefined && hasClassicMembers(stored)) this.#upgrade(stored, request);
     }

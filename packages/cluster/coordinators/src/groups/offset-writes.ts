@@ -40,12 +40,12 @@ export class OffsetWrites {
 
   commitOffsets(request: CommitOffsetsRequest, transaction?: CommitTransaction): Promise<readonly Outcome<void>[]> {
     const { store, context } = this.#shard;
-    const { groupId, member, history, user } = request;
+    const { groupId, member, history } = request;
     const isAdministrative = member === undefined && transaction === undefined;
     if (isAdministrative && request.offsets[0]?.repair !== undefined)
       return store.execute((groups) => commitRepairs(groups, request, context()));
     const commit = request.isStart && member === undefined ? commitStarts : commitOffsets;
-    const decide = this.#withinBudget(groupId, (groups) => commit(groups, request, context()), transaction, user);
+    const decide = this.#withinBudget(groupId, (groups) => commit(groups, request, context()), transaction);
     return this.commit(groupId, decide, transaction, isAdministrative ? history : undefined);
   }
 
@@ -95,11 +95,11 @@ export class OffsetWrites {
     return this.#delete(groupId, deleteGroup);
   }
 
-  #withinBudget(groupId: string, decide: Decide, transaction: CommitTransaction | undefined, user?: string): Decide {
+  #withinBudget(groupId: string, decide: Decide, transaction: CommitTransaction | undefined): Decide {
     const { memory } = this.#shard;
     return (groups) => {
       const decision = decide(groups);
-      requireMemoryForCommit(memory, groups.get(groupId), decision.records, transaction !== undefined, user);
+      requireMemoryForCommit(memory, groups.get(groupId), decision.records, transaction !== undefined);
       return decision;
     };
   }

@@ -71,7 +71,7 @@ test(
 );
 
 test(
-  "a full budget rejects new groups and then growth, while existing groups keep working",
+  "a full budget rejects new groups and surplus state, while existing groups keep working",
   withShard(async (rig) => {
     await commit(rig, "manual", 1);
     const member = await rig.join("a");
@@ -83,13 +83,16 @@ test(
     expect(await commit(rig, "new", 1, { transaction })).toBe("POLICY_VIOLATION");
     expect(await codeOf(rig.join("a", {}, "new"))).toBe("POLICY_VIOLATION");
     expect(await codeOf(new ClassicClient(rig, "a", { groupId: "new" }).join())).toBe("POLICY_VIOLATION");
-    for (const memberId of "bcde") expect(await codeOf(rig.join(memberId))).toBe("ok");
+    expect(await commit(rig, "manual", 1, { metadata: () => "x".repeat(1_000) })).toBe("POLICY_VIOLATION");
+    expect(await codeOf(new ClassicClient(rig, "c", { groupId: "pair" }).join())).toBe("POLICY_VIOLATION");
+    expect(await codeOf(rig.join("b"))).toBe("ok");
+    expect(await commit(rig, "manual", 2)).toBe("ok");
+    expect(await member.commit(0, 4)).toBe("ok");
+    expect(await classic.commit(4)).toBe("ok");
 
     rig.memory.rejectionOfGrowth = full;
-    expect(await commit(rig, "manual", 2)).toBe("POLICY_VIOLATION");
     expect(await commit(rig, "manual", 1, { metadata: () => "longer" })).toBe("POLICY_VIOLATION");
     expect(await codeOf(rig.join("f"))).toBe("POLICY_VIOLATION");
-    expect(await codeOf(new ClassicClient(rig, "c", { groupId: "pair" }).join())).toBe("POLICY_VIOLATION");
 
     await rig.failOver();
     expect(await commit(rig, "manual", 1)).toBe("ok");
@@ -105,7 +108,7 @@ test(
   withShard(async (rig) => {
     await commit(rig, "g", 2);
     await commit(rig, "classic", 2);
-    Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full });
+    rig.memory.rejectionOfNew = full;
     const expected = ["ok", "ok", "ok", "ok", "POLICY_VIOLATION"];
     const joinAll = (join) => Promise.all([..."abcde"].map((id) => codeOf(join(id))));
     expect(await joinAll((id) => rig.join(id))).toEqual(expected);
@@ -114,10 +117,10 @@ test(
 );
 
 test(
-  "a full budget stores a mirror's offsets, and counts a redrive's progress as a dependency",
+  "a full budget stores a mirror's offsets, and counts a redrive's progress as existing work",
   withShard(async (rig) => {
     await stableGroup(rig, { groupId: "active" });
-    Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full, rejectionOfDependency: full });
+    Object.assign(rig.memory, { rejectionOfNew: full, rejectionOfGrowth: full });
     const offsets = [{ topicName: "t", partition: 0, offset: 7, metadata: "" }];
     for (const method of ["commitOffsets", "commitUnreadOffsets", "resetOffsets"]) {
       await rig.shard.mirror[method](method, offsets);
@@ -125,7 +128,7 @@ test(
     }
     expect(await codeOf(rig.shard.mirror.commitOffsets("active", offsets))).toBe("UNKNOWN_MEMBER_ID");
     expect(await commit(rig, "emails.redrive", 1)).toBe("POLICY_VIOLATION");
-    rig.memory.rejectionOfDependency = () => undefined;
+    rig.memory.rejectionOfGrowth = () => undefined;
     expect(await commit(rig, "emails.redrive", 1)).toBe("ok");
   }),
 );

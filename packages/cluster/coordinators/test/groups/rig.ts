@@ -59,8 +59,6 @@ class Rig {
     wouldReject() {},
     rejectionOfNew() {},
     rejectionOfGrowth() {},
-    rejectionOfEssential() {},
-    rejectionOfDependency() {},
   };
   topicsCreated = 0;
   idsIssued = 0;

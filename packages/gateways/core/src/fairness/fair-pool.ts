@@ -1,6 +1,6 @@
 // Shares a node-wide limit between callers, so that none of them can use it up.
 
-import { addCount, anonymousUser, ClusterError, type Failure } from "@varve/model";
+import { addCount, anonymousUser, ClusterError } from "@varve/model";
 import { Allowance, type Holder, isLargeShare, type LimitUse, type MemoryGate, type StateMemory } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
@@ -100,9 +100,8 @@ export class FairPool {
    */
   #requireMemory(gate: MemoryGate, holder: string, amount: number): void {
     const what = `more ${this.#what} of ${holder}`;
-    let rejection: Failure | undefined;
-    if (this.holdsLittle(holder)) rejection = gate.rejectionOfEssential(what);
-    else rejection = this.total + amount <= this.#peak ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
+    const isNeeded = this.holdsLittle(holder) || this.total + amount <= this.#peak;
+    const rejection = isNeeded ? gate.rejectionOfGrowth(what) : gate.rejectionOfNew(what);
     if (rejection !== undefined)
       throw new PoolError(rejection.message, "Close unused subscriptions, or use another node.");
   }

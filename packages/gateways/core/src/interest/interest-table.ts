@@ -130,7 +130,7 @@ export class InterestTable {
    * @param isEssential whether the subscription's user holds little memory, and so is rejected last.
    */
   fullPeer(isEssential: boolean): NodeId | undefined {
-    const pressureMin = isEssential ? peerPressures.rejectsEssential : peerPressures.rejectsGrowth;
+    const pressureMin = isEssential ? peerPressures.rejectsGrowth : peerPressures.rejectsNew;
     for (const [peer, { pressure }] of this.#updaters) if (pressure >= pressureMin) return peer;
     return undefined;
   }
@@ -156,8 +156,8 @@ export class InterestTable {
   }
 
   #pressure(): number {
-    if (this.#gate.wouldReject("essential")) return peerPressures.rejectsEssential;
-    return this.#gate.wouldReject("growth") ? peerPressures.rejectsGrowth : peerPressures.none;
+    if (this.#gate.wouldReject("growth")) return peerPressures.rejectsGrowth;
+    return this.#gate.wouldReject("new") ? peerPressures.rejectsNew : peerPressures.none;
   }
 
   #change(key: string, change: number): void {

@@ -4,7 +4,7 @@ import { ClusterError } from "@varve/model";
 import { type Clock, withTimeout } from "@varve/runtime";
 
 /** The levels of memory pressure that a peer reports: which gateway allocations its memory budget rejects. */
-export const peerPressures = { none: 0, rejectsGrowth: 1, rejectsEssential: 2 } as const;
+export const peerPressures = { none: 0, rejectsNew: 1, rejectsGrowth: 2 } as const;
 
 /**
  * A message, sent as JSON, that tells a peer about changes in this node's subscriptions. The first byte of the

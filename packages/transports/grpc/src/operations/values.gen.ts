@@ -939,6 +939,7 @@ export type NewTopic = {
   readonly replicationFactor: number | undefined;
   readonly config: ReadonlyMap<string, string>;
   readonly assignments?: readonly ReplicaList[];
+  readonly isDeadLetter?: boolean;
 };
 export type NewTopicInput = {
   readonly name?: string | undefined;
@@ -946,6 +947,7 @@ export type NewTopicInput = {
   readonly replicationFactor?: number | undefined;
   readonly config?: ReadonlyMap<string, string> | undefined;
   readonly assignments?: readonly ReplicaListInput[] | undefined;
+  readonly isDeadLetter?: boolean | undefined;
 };
 export function toNewTopic(message: contract.NewTopic, bounds: Bounds): NewTopic {
 return {
@@ -954,6 +956,7 @@ return {
   replicationFactor: Boolean(message.replicationFactor) ? message.replicationFactor : undefined,
   config: toConfig(message.config),
   ...(message.assignments.length > 0 && { assignments: withinBound(message.assignments, "assignments", bounds.assignments).map((item) => toReplicaList(item, bounds)) }),
+  ...(message.isDeadLetter != null && { isDeadLetter: message.isDeadLetter }),
 };
 }
 export function fromNewTopic(value: NewTopicInput): contract.NewTopicInput {
@@ -963,6 +966,7 @@ return {
   replicationFactor: value.replicationFactor ?? 0,
   config: value.config === undefined ? undefined : Object.fromEntries(value.config),
   assignments: value.assignments === undefined ? undefined : value.assignments.map((item) => fromReplicaList(item)),
+  isDeadLetter: value.isDeadLetter,
 };
 }
 

@@ -352,7 +352,7 @@ class GrpcServer implements GrpcProtocolListener {
 
   /** Counts a connection in the memory budget. @returns what ends that, or why there is no memory for it. */
   #count(): (() => void) | string {
-    const rejection = this.#memory?.rejectionOfEssential("another connection");
+    const rejection = this.#memory?.rejectionOfGrowth("another connection");
     if (rejection !== undefined) return rejection.message;
     this.#connectionCount += 1;
     return () => {

@@ -58,7 +58,7 @@ export class StreamCounts {
     if (!isData || this.#memory === undefined) return undefined;
     const isEssential = counts.data < essentialStreamCount && !gate.hasLargeShare;
     const what = "another stream";
-    return (isEssential ? this.#memory.rejectionOfEssential(what) : this.#memory.rejectionOfGrowth(what))?.message;
+    return (isEssential ? this.#memory.rejectionOfGrowth(what) : this.#memory.rejectionOfNew(what))?.message;
   }
 
   add(peer: string, isData: boolean, change: 1 | -1): void {

@@ -132,11 +132,7 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
             caller,
             "create-topic",
             validateOnly ? [] : allowed.map(({ name }) => name),
-            api.createTopics(
-              allowed.map((topic) => ({ ...topic, user: caller.user })),
-              validateOnly,
-              signal,
-            ),
+            api.createTopics(allowed, validateOnly, signal),
           ),
       );
     },

@@ -1,14 +1,13 @@
 // The permission that each group operation needs. A topic pattern matches on the coordinator without
 // regard to ACLs, so hidden topics are removed from every response that could name them.
 
-import {
-  type CommitOffsetsRequest,
-  type CoordinatorApi,
-  type GroupDescription,
-  type GroupHistory,
-  type GroupSummary,
-  joinEpoch,
-  type TopicPartitions,
+import type {
+  CommitOffsetsRequest,
+  CoordinatorApi,
+  GroupDescription,
+  GroupHistory,
+  GroupSummary,
+  TopicPartitions,
 } from "@varve/api";
 import { type AclOperation, clusterResource, throwIfFailed } from "@varve/model";
 import type { Caller } from "../acl/caller.ts";
@@ -42,7 +41,7 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     );
     for (const { id } of request.offsets) throwIfFailed(topics.check("read", id));
     const history = request.history && visibleHistory(request.history);
-    const committing = groups.commitOffsets({ ...request, history, user: caller.user }, signal);
+    const committing = groups.commitOffsets({ ...request, history }, signal);
     // A group's start moves no offset, and is a part of joining.
     if (request.isStart) return committing;
     const moves = request.offsets.map(
@@ -96,8 +95,7 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     },
     async heartbeat(request, signal) {
       requireMember(request.groupId, request.settings?.topicNames);
-      const isJoin = request.memberEpoch === joinEpoch;
-      const response = await groups.heartbeat(isJoin ? { ...request, user: caller.user } : request, signal);
+      const response = await groups.heartbeat(request, signal);
       return { ...response, assignment: response.assignment && visible(response.assignment) };
     },
     async consumerHeartbeat(request, connection) {

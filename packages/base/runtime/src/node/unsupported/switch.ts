@@ -13,6 +13,7 @@ export const internalNames = [
   "buffer-collector",
   "direct-reads",
   "heap-growth",
+  "incremental-collection",
   "malloc-trim",
   "partial-trust",
   "pretenuring",
