@@ -108,7 +108,7 @@ export function degrade({ world, servers }: Cluster, victim: SupervisedServer, f
 }
 
 /** Holds a fault for the first `durationMs` of each period. Its `Heal` must be idempotent. */
-function intermittently(world: World, durationMs: number, periodMs: number, inject: () => Heal): Heal {
+export function intermittently(world: World, durationMs: number, periodMs: number, inject: () => Heal): Heal {
   let endCurrent: Heal;
   const stop = repeat(world, periodMs, () => {
     const heal = inject();

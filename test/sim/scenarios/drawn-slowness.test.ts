@@ -1,0 +1,13 @@
+// VARVE_SLOWNESS_SEEDS=FIRST-LAST chooses other seeds.
+
+import process from "node:process";
+import { expect, test } from "vitest";
+import { runDrawnSlowness } from "../liveness/drawn-slowness.ts";
+
+const [first, last = first] = (process.env.VARVE_SLOWNESS_SEEDS ?? "1-12").split("-").map(Number);
+const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+
+test.for(seeds)("health names the node that makes acks slow, and no other, seed %i", async (seed) => {
+  const { plan, problem } = await runDrawnSlowness(seed);
+  expect(problem, JSON.stringify(plan)).toBeUndefined();
+});
