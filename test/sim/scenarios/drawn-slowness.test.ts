@@ -4,10 +4,16 @@ import process from "node:process";
 import { expect, test } from "vitest";
 import { runDrawnSlowness } from "../liveness/drawn-slowness.ts";
 
-const [first, last = first] = (process.env.VARVE_SLOWNESS_SEEDS ?? "1-12").split("-").map(Number);
+const [first, last = first] = (process.env.VARVE_SLOWNESS_SEEDS ?? "1-8").split("-").map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
-test.for(seeds)("health names the node that makes acks slow, and no other, seed %i", async (seed) => {
-  const { plan, problem } = await runDrawnSlowness(seed);
-  expect(problem, JSON.stringify(plan)).toBeUndefined();
-});
+/** These have found a leader with a slow network, a late verdict, and a dial that failed at the caller's end. */
+const regressions = [49, 74, 147];
+
+test.for([...seeds, ...regressions])(
+  "health names the node that makes acks slow, and no other, seed %i",
+  async (seed) => {
+    const { plan, problem } = await runDrawnSlowness(seed);
+    expect(problem, JSON.stringify(plan)).toBeUndefined();
+  },
+);

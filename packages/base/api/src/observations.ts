@@ -47,6 +47,8 @@ export interface NodeObservations {
   readonly stall?: string | undefined;
   /** How late the event loop's timers have recently fired. */
   readonly loopDelay?: RecentLatency | undefined;
+  /** The round trip of the broker's link probes, as far as two other nodes share it. */
+  readonly roundTrip?: RecentLatency | undefined;
   /** The recent use of the CPU, in percent of one core. */
   readonly cpuPercent: number;
   /** The recent reads and writes of the disk. */

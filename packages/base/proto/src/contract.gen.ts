@@ -4548,6 +4548,10 @@ export interface NodeObservationsInput {
    * For each replica of the partitions that the broker leads.
    */
   commitWaits?: readonly ReplicaWaitInput[] | undefined;
+  /**
+   * Of the broker's link probes, as far as two other nodes share it.
+   */
+  roundTrip?: RecentLatencyInput | null | undefined;
   _stall?: "stall" | undefined;
   _clockErrorMs?: "clockErrorMs" | undefined;
 }
@@ -4586,6 +4590,10 @@ export interface NodeObservations {
    * For each replica of the partitions that the broker leads.
    */
   commitWaits: readonly ReplicaWait[];
+  /**
+   * Of the broker's link probes, as far as two other nodes share it.
+   */
+  roundTrip: RecentLatency | null;
   _stall?: "stall" | undefined;
   _clockErrorMs?: "clockErrorMs" | undefined;
 }

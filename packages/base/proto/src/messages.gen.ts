@@ -18639,6 +18639,7 @@ NodeObservations.prototype.failingLinks = $util.emptyArray;
 NodeObservations.prototype.clockErrorMs = null;
 NodeObservations.prototype.loopDelay = null;
 NodeObservations.prototype.commitWaits = $util.emptyArray;
+NodeObservations.prototype.roundTrip = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(NodeObservations.prototype, "_stall", {
@@ -18679,6 +18680,8 @@ if (m.commitWaits != null && m.commitWaits.length) {
 for (var i = 0; i < m.commitWaits.length; ++i)
 $root.varve.v1.ReplicaWait.encode(m.commitWaits[i], w.uint32(90).fork(), q + 1).ldelim();
 }
+if (m.roundTrip != null && Object.hasOwnProperty.call(m, "roundTrip"))
+$root.varve.v1.RecentLatency.encode(m.roundTrip, w.uint32(98).fork(), q + 1).ldelim();
 return w;
 };
 NodeObservations.decode = function decode(r, l, e, n) {
@@ -18744,6 +18747,10 @@ m.commitWaits = [];
 m.commitWaits.push($root.varve.v1.ReplicaWait.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 12: {
+m.roundTrip = $root.varve.v1.RecentLatency.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -18782,6 +18789,7 @@ d.diskBytesPerSecond = o.longs === String ? n.toString() : o.longs === Number ? 
 } else
 d.diskBytesPerSecond = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.loopDelay = null;
+d.roundTrip = null;
 }
 if (m.commit != null && Object.hasOwnProperty.call(m, "commit")) {
 d.commit = $root.varve.v1.RecentLatency.toObject(m.commit, o, q + 1);
@@ -18834,6 +18842,9 @@ d.commitWaits = [];
 for (var j = 0; j < m.commitWaits.length; ++j) {
 d.commitWaits[j] = $root.varve.v1.ReplicaWait.toObject(m.commitWaits[j], o, q + 1);
 }
+}
+if (m.roundTrip != null && Object.hasOwnProperty.call(m, "roundTrip")) {
+d.roundTrip = $root.varve.v1.RecentLatency.toObject(m.roundTrip, o, q + 1);
 }
 return d;
 };

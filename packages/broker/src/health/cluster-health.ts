@@ -107,7 +107,7 @@ async function clusterFindings(
   const { clock, health, metadata, nodeId, peers } = context;
   const live = [...metadata.image.brokers.values()].filter(({ id, isFenced }) => id === nodeId || !isFenced);
   const found = await Promise.all([
-    nodeFindings(context, signal),
+    nodeFindings(context, findingsWaitMsMax, signal),
     context.remoteHealth.findings(signal),
     gather(
       clock,

@@ -39,11 +39,13 @@ const obstacles: Readonly<Record<DemotionObstacle, string>> = {
   inconclusive: "the delay is small, or its load, its distance or a shared cause may explain it",
 };
 
+/** @param waitMs the longest wait for the active controller, whose link may be the slow one. */
 export async function nodeFindings(
   { clock, link, metadata }: Pick<BrokerContext, "clock" | "link" | "metadata">,
+  waitMs: number,
   signal: AbortSignal,
 ): Promise<readonly HealthFinding[]> {
-  const [verdict] = await gather(clock, sourceMsMax, signal, [link], async (_, within) => [
+  const [verdict] = await gather(clock, waitMs, signal, [link], async (_, within) => [
     await link.describeVerdict(within),
   ]);
   const { image } = metadata;

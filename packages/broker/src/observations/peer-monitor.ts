@@ -4,7 +4,7 @@
 
 import type { BrokerHeartbeat, FailingLink, NodeObservations } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
-import { ClusterError, isSameList, type NodeId } from "@varve/model";
+import { ClusterError, isSameList, type NodeId, nodeOfBroker } from "@varve/model";
 import {
   type Clock,
   type Logger,
@@ -16,6 +16,7 @@ import {
   tickWhileAwake,
 } from "@varve/runtime";
 import type { CommitWaits } from "./commit-waits.ts";
+import { LatencyWindow } from "./latency-window.ts";
 import { LinkProbe } from "./link-probe.ts";
 import type { PeerTable } from "./peer-table.ts";
 
@@ -90,6 +91,9 @@ export class PeerMonitor {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pauses: PauseHistory;
   readonly #timeoutMs: number;
+  readonly #roundTrips = new LatencyWindow();
+  /** The round trips of the latest link probes to two other nodes. The shorter one tells of this node's own network. */
+  #latestTrips: readonly { readonly node: NodeId; readonly tripMs: number }[] = [];
   #brokers: MetadataImage["brokers"] | undefined;
   /** The other unfenced brokers, starting with the next by id. */
   #ring: readonly NodeId[] = [];
@@ -120,8 +124,8 @@ export class PeerMonitor {
     };
   }
 
-  get observations(): Pick<NodeObservations, "failingLinks"> {
-    return { failingLinks: this.#failingLinks };
+  get observations(): Pick<NodeObservations, "failingLinks" | "roundTrip"> {
+    return { failingLinks: this.#failingLinks, roundTrip: this.#roundTrips.summary(this.#options.clock.monotonicMs()) };
   }
 
   start(): void {
@@ -215,13 +219,25 @@ export class PeerMonitor {
         pauses: this.#pauses,
         probe: () => peerTable!.describe(target, closing.signal),
       }),
-      link: new LinkProbe((padding) => peerTable!.connectionTo(target).node.probeLink(padding, closing.signal)),
+      link: new LinkProbe(async (padding) => {
+        const sentMs = clock.monotonicMs();
+        await peerTable!.connectionTo(target).node.probeLink(padding, closing.signal);
+        this.#noteTrip(nodeOfBroker(nodeId), clock.monotonicMs() - sentMs);
+      }),
       close: () => closing.abort(new ClusterError("NETWORK_EXCEPTION", `node ${nodeId} is no longer watched`)),
       state: "responsive",
       isBlocking: false,
     };
     this.#peers.set(nodeId, peer);
     return peer;
+  }
+
+  #noteTrip(node: NodeId, tripMs: number): void {
+    const { clock, nodeId } = this.#options;
+    if (node === nodeOfBroker(nodeId)) return;
+    const other = this.#latestTrips.find((trip) => trip.node !== node);
+    this.#latestTrips = other === undefined ? [{ node, tripMs }] : [{ node, tripMs }, other];
+    if (other !== undefined) this.#roundTrips.add(clock.monotonicMs(), Math.min(tripMs, other.tripMs));
   }
 
   #updateState(node: NodeId, peer: Peer): void {

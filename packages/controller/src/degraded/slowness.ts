@@ -85,8 +85,8 @@ function awaitedBrokers(brokers: readonly ObservedBroker[]): Map<NodeId, Wait> {
       (observations?.commitWaits ?? []).map((wait) => ({
         ...wait,
         leader,
-        // A leader that pauses reads its followers' responses late.
-        baseMs: Math.max(wait.baseMs, observations?.loopDelay?.sustainedMs ?? 0),
+        // A leader that pauses, or whose own network is slow, gets its followers' responses late.
+        baseMs: Math.max(wait.baseMs, observations?.loopDelay?.sustainedMs ?? 0, observations?.roundTrip?.peakMs ?? 0),
       })),
     ),
     ({ brokerId }) => brokerId,
@@ -124,12 +124,13 @@ function judgeBroker(
   const peers = brokers.flatMap((peer) =>
     nodeOfBroker(peer.id) === nodeOfBroker(id) ? [] : (peer.observations ?? []),
   );
-  const [cpu, disk] = [delayOf("cpu", observations, peers), delayOf("disk", observations, peers)];
+  const cpu = delayOf(resources.cpu.latency, observations, peers);
+  const disk = delayOf(resources.disk.latency, observations, peers);
   // A late event loop delays a replica twice: before its fsync, and after it.
   const explainedMs = Math.max(2 * cpu.sustainedMs, disk.sustainedMs);
   const [cause, delay] = explainedMs > disk.sustainedMs ? (["cpu", cpu] as const) : (["disk", disk] as const);
   const isDemoted = demotedFor === cause;
-  if (wait === undefined && !isSevere(delay, isDemoted)) return undefined;
+  if (wait === undefined && !isSevere(delay, isDemoted)) return distantLeader(observations, peers, explainedMs);
   const waitText = wait && `commits wait ${typical(wait)} for it, and take ${roundedDuration(wait.baseMs)} without it`;
   if (wait !== undefined && explainedMs < causeShare * wait.sustainedMs) {
     // A distant replica may be deliberate, so an operator decides.
@@ -148,9 +149,25 @@ function judgeBroker(
   };
 }
 
-/** How much slower a broker's disk or event loop is than that of its fastest peer. Zero if either is unknown. */
-function delayOf(resource: Resource, own: NodeObservations | undefined, peers: readonly NodeObservations[]): Wait {
-  const { latency } = resources[resource];
+/** A leader whose own network is slow waits for all its followers alike, so no replica stands out. */
+function distantLeader(
+  own: NodeObservations | undefined,
+  peers: readonly NodeObservations[],
+  explainedMs: number,
+): SlowBroker | undefined {
+  const delay = delayOf(({ roundTrip }) => roundTrip, own, peers);
+  const wait = { ...delay, baseMs: delay.baseMs + (own?.commit?.sustainedMs ?? 0) };
+  if (!own?.commitWaits.length || !isNotable(wait) || explainedMs >= causeShare * wait.sustainedMs) return undefined;
+  const evidence = `its commits wait for round trips of ${typical(own.roundTrip!)}, against ${roundedDuration(delay.baseMs)} between other nodes`;
+  return { cause: "link", evidence, isSevere: isSevere(wait), isCurable: false };
+}
+
+/** How much slower a broker's disk, event loop or network is than that of its fastest peer. Zero if either is unknown. */
+function delayOf(
+  latency: (observations: NodeObservations) => RecentLatency | undefined,
+  own: NodeObservations | undefined,
+  peers: readonly NodeObservations[],
+): Wait {
   const baseMs = Math.min(...peers.flatMap((peer) => latency(peer)?.sustainedMs ?? []));
   const { sustainedMs = 0, peakMs = 0 } = (own && latency(own)) ?? {};
   return { sustainedMs: Math.max(0, sustainedMs - baseMs), peakMs: Math.max(0, peakMs - baseMs), baseMs };

@@ -80,12 +80,14 @@ export class AddressMonitor {
   }
 
   async #dial(watched: BrokerImage, address: string): Promise<void> {
-    const failure = await dialFailure(this.#ports, address, this.#closing.signal);
     const known = this.#known.get(address);
+    const dial = (target: string) => dialFailure(this.#ports, target, this.#closing.signal);
+    // If the cluster listener fails too, the fault is the link's, and may be at this end.
+    const [failure, linkFailure] = await Promise.all([dial(address), known?.failures && dial(watched.clusterAddress)]);
     if (failure === undefined) this.#known.set(address, { failures: 0 });
     else if (known !== undefined)
       this.#known.set(address, {
-        failures: this.#isExplained(watched) ? 0 : known.failures + 1,
+        failures: linkFailure || this.#isExplained(watched) ? 0 : known.failures + 1,
         message: failure.message,
       });
   }

@@ -10024,6 +10024,7 @@ export type NodeObservations = {
   readonly clockErrorMs: number | undefined;
   readonly loopDelay: RecentLatency | undefined;
   readonly commitWaits: readonly ReplicaWait[];
+  readonly roundTrip: RecentLatency | undefined;
 };
 export type NodeObservationsInput = {
   readonly commit?: RecentLatencyInput | undefined;
@@ -10035,6 +10036,7 @@ export type NodeObservationsInput = {
   readonly clockErrorMs?: number | undefined;
   readonly loopDelay?: RecentLatencyInput | undefined;
   readonly commitWaits?: readonly ReplicaWaitInput[] | undefined;
+  readonly roundTrip?: RecentLatencyInput | undefined;
 };
 export function toNodeObservations(message: contract.NodeObservations, bounds: Bounds): NodeObservations {
 return {
@@ -10047,6 +10049,7 @@ return {
   clockErrorMs: message.clockErrorMs != null ? message.clockErrorMs : undefined,
   loopDelay: message.loopDelay != null ? toRecentLatency(message.loopDelay, bounds) : undefined,
   commitWaits: withinBound(message.commitWaits, "commit_waits", bounds.commitWaits).map((item) => toReplicaWait(item, bounds)),
+  roundTrip: message.roundTrip != null ? toRecentLatency(message.roundTrip, bounds) : undefined,
 };
 }
 export function fromNodeObservations(value: NodeObservationsInput): contract.NodeObservationsInput {
@@ -10060,6 +10063,7 @@ return {
   clockErrorMs: value.clockErrorMs,
   loopDelay: value.loopDelay === undefined ? undefined : fromRecentLatency(value.loopDelay),
   commitWaits: value.commitWaits === undefined ? undefined : value.commitWaits.map((item) => fromReplicaWait(item)),
+  roundTrip: value.roundTrip === undefined ? undefined : fromRecentLatency(value.roundTrip),
 };
 }
 
