@@ -13,6 +13,8 @@ const clusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
 const neverAborted = new AbortController().signal;
 
 export interface ClusterOptions {
+  /** Default: three. */
+  readonly brokers?: readonly NodeId[];
   /** By default the brokers are also the controllers. */
   readonly controllers?: readonly NodeId[];
   /** The script of a node's `varve` command; by default this checkout's. */
@@ -28,7 +30,7 @@ export interface ClusterOptions {
 }
 
 export class NamespacedCluster {
-  readonly brokers: readonly NodeId[] = brokers;
+  readonly brokers: readonly NodeId[];
   readonly controllers: readonly NodeId[];
   readonly supervisor: Supervisor;
   /** Describes each exit that neither `stop` nor `kill` caused. The supervisor may have restarted the node. */
@@ -39,7 +41,8 @@ export class NamespacedCluster {
 
   /** @param network has a machine for each node. The caller closes it. */
   constructor(network: Network, options: ClusterOptions) {
-    this.controllers = options.controllers ?? brokers;
+    this.brokers = options.brokers ?? brokers;
+    this.controllers = options.controllers ?? this.brokers;
     this.#network = network;
     this.#hostOf = options.hostOf ?? ((nodeId) => network.addressOf(nodeId));
     const nodes = this.nodes.map((nodeId) => ({

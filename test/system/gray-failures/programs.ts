@@ -9,9 +9,10 @@ import { faults, type Role } from "./faults.ts";
 /** By fault, the nodes that run the latest release. Node 1 is sick, and node 3 is the active controller. */
 const olderNodes = { "one-way": "1,2", "cut-off": "2", "stalled-disk": "3" };
 
-/** Each fault in its harder role, and three of them in the middle of an upgrade. */
+/** Each fault in its harder role, the stories of several steps, and three faults in the middle of an upgrade. */
 export const grayFailurePrograms: readonly Program[] = [
   ...faults.map(({ name }) => trial(name, rolesOf(name)[0])),
+  program("gray stories", "stories.ts"),
   ...Object.entries(olderNodes).map(([name, ids]) =>
     program(`gray ${name} in an upgrade`, "main.ts", name, "--older", ids),
   ),

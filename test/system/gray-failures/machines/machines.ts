@@ -1,4 +1,4 @@
-// Three machines whose network, DNS, disks and clocks can half work. They can run any server.
+// Machines whose network, DNS, disks and clocks can half work. They can run any server.
 
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
@@ -19,12 +19,16 @@ export interface Condition {
 export class Machines implements Disposable {
   readonly #owned = new DisposableStack();
   readonly directory: string = this.#owned.use(new ScratchDirectory()).path;
-  readonly network: Network = this.#owned.adopt(new Network(brokers), (network) => network.close());
-  readonly names: NameServer = this.#owned.use(new NameServer(this.network, this.directory));
+  readonly network: Network;
+  readonly names: NameServer;
+  readonly #ids: readonly number[];
   readonly #library = this.#compile("preload", "-shared", "-fPIC", "-ldl");
 
-  constructor() {
-    for (const machine of brokers) this.set(machine, {});
+  constructor(ids: readonly number[] = brokers) {
+    this.#ids = ids;
+    this.network = this.#owned.adopt(new Network(ids), (network) => network.close());
+    this.names = this.#owned.use(new NameServer(this.network, this.directory));
+    for (const machine of ids) this.set(machine, {});
   }
 
   /** The environment variables, as `NAME=value`, that put a process under the machine's condition. */
@@ -69,7 +73,7 @@ export class Machines implements Disposable {
   heal(): void {
     this.network.heal();
     this.names.isSilent = false;
-    for (const machine of brokers) this.set(machine, {});
+    for (const machine of this.#ids) this.set(machine, {});
   }
 
   [Symbol.dispose](): void {
