@@ -3,11 +3,8 @@
 import type { SpillPorts } from "@varve/coordinators";
 import { DiskError } from "@varve/runtime";
 import { fillRatio } from "../../budget/forecast.ts";
-import { sheddingRatio } from "../../budget/pressure.ts";
+import { floodedRatio, sheddingRatio } from "../../budget/pressure.ts";
 import type { BrokerContext } from "../../context.ts";
-
-/** The fill ratio of the memory budget at which state takes about nine tenths of the heap. */
-const endangeredRatio = 1.3;
 
 export function spillPorts({ clock, compression, disk, logs, memory, nodeId }: BrokerContext): SpillPorts {
   return {
@@ -19,7 +16,7 @@ export function spillPorts({ clock, compression, disk, logs, memory, nodeId }: B
     isEndangered: () =>
       memory.current.forecasts.some(
         (forecast) =>
-          forecast.nodeId === nodeId && forecast.failedId === undefined && fillRatio(forecast) >= endangeredRatio,
+          forecast.nodeId === nodeId && forecast.failedId === undefined && fillRatio(forecast) >= floodedRatio,
       ),
     openFile() {
       if (disk.openScratch === undefined) throw new DiskError("io", "scratch", "this disk has no scratch files");
