@@ -83,7 +83,10 @@ test("many small queues without workers spill their jobs, and run them after a k
   await expectWithinBudget(cluster);
   await cluster.kill(1);
   await restart(cluster, 1);
-  for (const queue of queues) expect(await cluster.retry(() => queue.counts())).toMatchObject({ waiting: 3_000 });
+  for (const queue of queues) {
+    await expect.poll(() => queue.counts(), patiently).toMatchObject({ isComplete: true });
+    expect(await queue.counts()).toMatchObject({ waiting: 3_000 });
+  }
   await expectWithinBudget(cluster);
   const ran = new Set<number>();
   const worker = queues[0]!.work({ job: ({ data }) => void ran.add(data) }, { concurrency: 100 });
