@@ -139,10 +139,12 @@ export function expireOffsets(
     group,
     ({ id, commitTimeMs }) => topics.get(id.topicId) === undefined || (isAbandoned(id.topicId) && isOld(commitTimeMs)),
   );
+  // A redrive's group is nothing but its offsets, which go with the dead-letter topic.
+  const mayGo = !isKept(group, context) || group.groupId.endsWith(redriveProgressSuffix);
   // A copy of a group has topics, but no rebalances.
   const isUnused =
     isEmpty(group) &&
-    !isKept(group, context) &&
+    mayGo &&
     expired.length === group.offsets.size &&
     isOld(group.metadata?.rebalances.at(-1)?.timeMs) &&
     [...group.topics.values()].every((topic) => isOld(topic.unsubscribedAtMs));
