@@ -16,6 +16,7 @@ import { type Census, findLeaks, takeCensus } from "./census.ts";
 import { CollectionTracker } from "./collections.ts";
 import { Estimates } from "./estimates.ts";
 import { scaleLimitsDown, smallNodes } from "./limits.ts";
+import { storeMix } from "./stored-mix.ts";
 
 const generationsPerYear = 6;
 /** The last three run only while something still grows. Connections and metric labels can take a year to level off. */
@@ -79,6 +80,7 @@ async function runYear(product: Product, resident: SimNode, tracker: CollectionT
   const forgotten = generations.slice(0, censuses.length - 2);
   const isForgotten = (name: string) => forgotten.some((old) => name.includes(nameIn(old, "")));
   for (const leak of findLeaks(censuses, isForgotten)) product.report(leak);
+  await world.run(storeMix(product, "mix", smallNodes.budgetBytes!));
   const health = await world.run(product.administer("reading the health", (admin) => admin.describeHealth()));
   for (const { what } of healthProblems(health)) product.report(`after a year: ${what}`);
 }
