@@ -184,6 +184,14 @@ test("between collections the sum follows the estimates, and one collection duri
   expect(usedBytes()).toBe(900);
 });
 
+test("the space for a second copy of the metadata counts, although it is not allocated", () => {
+  const { heap, collect, budget, usedBytes } = measuredRig();
+  budget.add("metadata", { use: () => ({ heapBytes: 600 }), reservedBytes: () => 300 });
+  heap.liveBytes = 300;
+  collect();
+  expect(usedBytes()).toBe(600);
+});
+
 test("buffers beyond what caches may hold count as state", () => {
   const { heap, collect, budget } = measuredRig();
   heap.bufferBytes = 2_900;

@@ -47,6 +47,8 @@ export interface MemorySource {
    * counters.
    */
   use(): MemoryUse;
+  /** The heap within `use` that is needed only at times, and so is kept free although no measurement shows it. */
+  reservedBytes?(): number;
   /** The memory that moves to the next leader of each partition that this broker leads. Read about once a second. */
   led?(): Iterable<readonly [PartitionId, MemoryUse]>;
   /**

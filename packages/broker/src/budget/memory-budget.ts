@@ -140,7 +140,7 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
     for (const [peerId, { atMs }] of peers) if (clock.monotonicMs() - atMs > reportAgeMsMax) peers.delete(peerId);
     const estimate = this.use();
     const { heapBytes, totalBytes } = capacity?.(estimate) ?? unlimited;
-    const measured = heapGauge && this.#live.measure(heapGauge.read(), estimate, this.outsideBytes);
+    const measured = heapGauge && this.#live.measure(this.#read(heapGauge), estimate, this.outsideBytes);
     const entries = reportEntries(this.#sources, estimate, measured?.live ?? estimate, succession);
     const report = { nodeId, heapBudgetBytes: heapBytes, totalBudgetBytes: totalBytes, ...entries };
     const all = forecasts(report, peers, succession);
@@ -194,6 +194,11 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
     );
     this.#isRelieved = bytes > 0 && freedBytes >= bytes;
     return freedBytes > 0;
+  }
+
+  #read(gauge: HeapGauge): Required<MemoryUse> {
+    const reserved = this.#sources.map(({ source }) => ({ heapBytes: source.reservedBytes?.() ?? 0 }));
+    return totalUse([gauge.read(), ...reserved], (use) => use);
   }
 
   /** Whether a collection could change what the budget does. V8 does not collect an idle heap by itself. */

@@ -65,6 +65,7 @@ export class MetadataMemory implements MetadataChanges {
     this.#gate = memory.gate("metadata");
     memory.add("metadata", {
       use: () => useOf(this.#imageSize.heapBytesOf(metadata.image), partitions?.count ?? 0),
+      reservedBytes: () => (imageCopies - 1) * this.#imageSize.heapBytesOf(metadata.image),
       copies: () => [["image", useOf(this.#imageSize.heapBytesOf(metadata.image), 0)]],
       holders: () => this.#holders(),
     });
