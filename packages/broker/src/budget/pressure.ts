@@ -8,17 +8,20 @@ export const sheddingRatio = 0.9;
 /** The fill from which every owner's growth is limited. The first threshold of `rules` is a fill of 1. */
 export const exhaustedRatio = 1.1;
 
+/** Reads, acks and deletions; what existing work needs to go on; and new entities. */
+type WorkClass = "free" | "growth" | "new";
+
 /**
  * What each class of work may do at the two thresholds. A full budget that shedding cannot relieve stops only the
  * largest owner, so that one flood does not stop the others. In an exhausted one, each owner may still grow by
  * `reserve`, a fraction of the budget: an upgrade or an election can exhaust it at once, and clients must then get
  * back in. Free work never asks the budget.
  */
-const rules = {
+const rules: Readonly<Record<WorkClass, { stopsLargestWhenFull: boolean; reserve: number }>> = {
   free: { stopsLargestWhenFull: false, reserve: Number.POSITIVE_INFINITY },
   growth: { stopsLargestWhenFull: false, reserve: 0.04 },
   new: { stopsLargestWhenFull: true, reserve: 0.02 },
-} as const;
+};
 
 /** The highest fill that one owner's flood reaches. */
 export const floodedRatio: number = exhaustedRatio + rules.growth.reserve;
@@ -38,7 +41,7 @@ const remedies: Readonly<Record<MemoryOwner, string>> = {
 
 export interface Addition {
   readonly owner: MemoryOwner;
-  readonly kind: keyof typeof rules;
+  readonly kind: WorkClass;
   /** The estimated memory of the entity to add, if it can take megabytes, as a topic can. */
   readonly use: MemoryUse | undefined;
   /** By how much the owner has grown since the budget became exhausted. */
