@@ -365,7 +365,7 @@ const generalConfigTable = {
     type: "bytes",
     default: 0,
     min: 0,
-    max: Number.MAX_SAFE_INTEGER,
+    max: 9_007_199_254_740_991,
     restart: true,
     about:
       "Memory for all of this node's processes, which sizes its budget and caches. 0 takes the lowest limit of its cgroups, or else the machine's memory.",
