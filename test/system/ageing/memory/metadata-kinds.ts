@@ -70,7 +70,7 @@ export const segments: Kind = {
 const batchLength = 100;
 /** The names of one addition's users or ACLs. */
 const namesOf = (name: string, isLarge: boolean) =>
-  numbers(batchLength).map((at) => `${at}-${name}`.slice(0, 36).padEnd(isLarge ? 255 : 0, "x"));
+  numbers(batchLength).map((at) => `${at}-${name}`.slice(0, 36).padEnd(isLarge ? 249 : 0, "x"));
 
 export const users: Kind = {
   ...metadata,
