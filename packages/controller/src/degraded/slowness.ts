@@ -31,7 +31,7 @@ const resources = {
     describe: (own: string) => `its fsyncs take ${own}`,
   },
 };
-type Resource = keyof typeof resources;
+type Resource = "cpu" | "disk";
 
 type Wait = Omit<ReplicaWait, "brokerId" | "seconds">;
 
