@@ -118,7 +118,7 @@ describe("a verdict", () => {
     ],
     [
       "a late event loop that does more work",
-      { 1: waitsFor({ 2: 70 }), 2: { loopDelay: steady(65), cpuPercent: 40 } },
+      { 1: waitsFor({ 2: 70 }), 2: { loopDelay: steady(65), cpuPercent: 20 } },
       "cpu",
     ],
   ])("only warns of %s", (_, changes, cause) => {

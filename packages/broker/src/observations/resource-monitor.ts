@@ -12,8 +12,12 @@ import { LatencyWindow } from "./latency-window.ts";
  * since a regular timer would fall into step with the period of a CPU quota, and never be late.
  */
 const sampleDelaysMs = [131, 94, 156, 119, 81, 144, 106, 169];
-/** The number of seconds over which the use of the CPU and the disk is averaged. */
+/**
+ * The use of the CPU and the disk is the highest mean of `usageSeconds` among the last `keptSeconds`. A burst of work
+ * must excuse its delays for as long as a {@link LatencyWindow} shows them.
+ */
 const usageSeconds = 10;
+const keptSeconds = 30;
 
 /** The CPU time and disk I/O that the process has used since it started. */
 export interface ProcessUsage {
@@ -101,7 +105,7 @@ export class ResourceMonitor {
     const totals = this.#readTotals();
     const { durationMs, count } = totals.commits;
     if (count > before.count) this.#commit.add(totals.atMs, (durationMs - before.durationMs) / (count - before.count));
-    if (this.#totals.push(totals) > usageSeconds + 1) this.#totals.shift();
+    if (this.#totals.push(totals) > keptSeconds + 1) this.#totals.shift();
   }
 
   #readTotals(): Totals {
@@ -110,8 +114,9 @@ export class ResourceMonitor {
   }
 
   #perSecond(totalOf: (totals: Totals) => number): number {
-    if (this.#totals.length < 2) return 0;
-    const [first, last] = [this.#totals[0]!, this.#totals.at(-1)!];
-    return (1_000 * (totalOf(last) - totalOf(first))) / (last.atMs - first.atMs);
+    const all = this.#totals;
+    const lasts = all.slice(Math.max(1, Math.min(usageSeconds, all.length - 1)));
+    const rates = lasts.map((last, at) => (1_000 * (totalOf(last) - totalOf(all[at]!))) / (last.atMs - all[at]!.atMs));
+    return Math.max(0, ...rates);
   }
 }

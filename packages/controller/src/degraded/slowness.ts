@@ -18,7 +18,7 @@ const resources = {
   cpu: {
     latency: ({ loopDelay }: NodeObservations) => loopDelay,
     work: ({ cpuPercent }: NodeObservations) => cpuPercent,
-    workMargin: 10,
+    workMargin: 3,
     /** In a saturated cluster, all waiting can occur at one of several equally busy nodes. */
     busyWork: 50,
     describe: (own: string) => `its event loop runs ${own} late`,
