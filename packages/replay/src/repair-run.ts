@@ -3,7 +3,7 @@
 
 import type { GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, isForeignCopy, remainingRepeats } from "@varve/client/tooling";
-import { failureOf, invariant, uuidToText } from "@varve/model";
+import { failureOf, invariant, queueHeaders, uuidToText } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type Progress, type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
@@ -56,7 +56,8 @@ export class Repair {
     // The group may have mishandled its own redriven copy of a deleted record, but has never had another's copy.
     const retained = { ...range, originals: undefined };
     const selects: IsSelected = (record, readMs) =>
-      (queue !== undefined || !isForeignCopy(record, reader)) && isSelected(replay, retained, record, readMs);
+      (queue === undefined ? !isForeignCopy(record, reader) : record.header(queueHeaders.cancel) === undefined) &&
+      isSelected(replay, retained, record, readMs);
     this.#scan = new RepairScan(replay, range, selects, queue?.isOrdered ?? true);
     this.#state = saved ?? { id: uuidToText(varve.raw.ports.entropy.bytes(16)), counts: { selected: 0, later: 0 } };
   }

@@ -241,6 +241,8 @@ test("a job that never ran does not run in a repair, also after many other jobs 
       await queue.add("send", "purged by state", { delayMs: 1_000 });
       await queue.purge({ states: ["delayed"] });
       await (await queue.add("send", "cancelled")).cancel();
+      await queue.add("send", "cancelled in a transaction", { id: "late" });
+      await stage.varve.transaction((tx) => queue.job("late").cancel({ tx }));
       await queue.add("send", "expired", { expiresInMs: 100 });
       await queue.add("send", "original", { id: "one" });
       await queue.add("send", "repeated id", { id: "one" });

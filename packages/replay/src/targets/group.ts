@@ -9,7 +9,7 @@ import type { GroupTarget, ReplaySpec } from "../spec.ts";
 import type { Target } from "./target.ts";
 
 const queueNotes = [
-  "Deploy the fix first. The jobs run ahead of all others, and without their flows.",
+  "Deploy the fix first. The jobs run ahead of all others, and without their flows: a parent that waits for a failed child needs a redrive of that child's letter.",
   "They keep their idempotency keys, so a handler that deduplicates skips them, unless you delete their keys from its store.",
 ];
 
