@@ -104,7 +104,7 @@ export interface BrokerContext {
    */
   readonly remoteHealth: HealthSources;
   readonly waits: WaitRegistry;
-  readonly memory: StateMemory & Pick<MemoryBudget, "current">;
+  readonly memory: StateMemory & Pick<MemoryBudget, "current" | "bytesUntilShedding">;
   readonly limits: LimitWatcher;
   readonly shardLoads: Pick<ShardLoads, "begin">;
   /** The controller calls that enlarge the metadata, wrapped so that this broker's memory budget can reject them. */

@@ -38,6 +38,8 @@ import { type Addition, exhaustedRatio, forbids, forecastText, remedyText, shedd
 
 /** The forecasts are computed again once the estimates have changed by this fraction of the budget. */
 const reassessmentShare = 0.002;
+/** The same fraction for `bytesUntilShedding`, which adds smaller changes to the latest forecasts. */
+const extrapolatedShare = 0.02;
 /** The fill down to which owners shed. */
 const shedToRatio = 0.85;
 /** Near the budget, a collection is requested if the garbage is this fraction of it, or the last one is this old. */
@@ -77,6 +79,8 @@ export interface Assessment {
 }
 
 export class MemoryBudget extends RequestMemory implements StateMemory {
+  /** Whether the owners are shedding all that the latest `shed` has asked them to. */
+  isRelieved = false;
   readonly #options: MemoryBudgetOptions;
   readonly #sources: OwnedSource[] = [];
   readonly #peers = new Map<NodeId, PeerReport & { readonly atMs: number }>();
@@ -85,7 +89,6 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
   readonly #live = new LiveMemory();
   #collectedAtMs = Number.NEGATIVE_INFINITY;
   #latest: Assessment | undefined;
-  #isRelieved = false;
 
   constructor(options: MemoryBudgetOptions) {
     super(options.capacity?.({ heapBytes: 0, bufferBytes: 0 }) ?? unlimited);
@@ -110,6 +113,14 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
     return Math.min(...own.map(({ budgetBytes, usedBytes }) => ratio * budgetBytes - usedBytes));
   }
 
+  /** How much state may grow until any forecast reaches `sheddingRatio`. Cheap enough to call for each record. */
+  bytesUntilShedding(): number {
+    const use = this.use();
+    const { estimate, forecasts: all } = this.#assessedWithin(extrapolatedShare, use);
+    const grownBytes = ({ bound }: Forecast) => bytesOf(bound, use) - bytesOf(bound, estimate);
+    return Math.min(...all.map((one) => sheddingRatio * one.budgetBytes - one.usedBytes - grownBytes(one)));
+  }
+
   /** Stores a peer's report, which takes effect at the next assessment. */
   receive(report: MemoryReport): void {
     const localResident = this.current.report.resident;
@@ -125,12 +136,15 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
 
   /** The latest assessment, or a new one if the estimates have changed by `reassessmentShare`. */
   get current(): Assessment {
+    return this.#assessedWithin(reassessmentShare, this.use());
+  }
+
+  #assessedWithin(share: number, { heapBytes, bufferBytes }: Required<MemoryUse>): Assessment {
     if (this.#latest === undefined) return this.assess();
     const { estimate, report, copies } = this.#latest;
-    const { heapBytes, bufferBytes } = this.use();
     const changedBytes = Math.abs(heapBytes - estimate.heapBytes) + Math.abs(bufferBytes - estimate.bufferBytes);
     const budgetBytes = Math.min(report.heapBudgetBytes, report.totalBudgetBytes, copies[0]?.budgetBytes ?? Infinity);
-    return changedBytes > reassessmentShare * budgetBytes ? this.assess() : this.#latest;
+    return changedBytes > share * budgetBytes ? this.assess() : this.#latest;
   }
 
   /** Measures the sum and computes the forecasts. The cost is in proportion to the led partitions that have state. */
@@ -192,7 +206,7 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
       ({ source }) => ({ heapBytes: bytesOf(short[0]!.bound, source.use()) }),
       ({ source }, missingBytes) => source.shed?.(missingBytes) ?? 0,
     );
-    this.#isRelieved = bytes > 0 && freedBytes >= bytes;
+    this.isRelieved = bytes > 0 && freedBytes >= bytes;
     return freedBytes > 0;
   }
 
@@ -219,7 +233,7 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
 
   #forbidding(owner: MemoryOwner, kind: Addition["kind"], use?: MemoryUse): Forecast | undefined {
     const { forecasts: all, copies, grown } = this.current;
-    const addition = { owner, kind, use, grown: grown.get(owner)!, isRelieved: this.#isRelieved };
+    const addition = { owner, kind, use, grown: grown.get(owner)!, isRelieved: this.isRelieved };
     // Local shedding does not relieve a peer's copy.
     const isCopyFull = (copy: Forecast) => forbids(copy, { ...addition, isRelieved: false });
     return all.find((forecast) => forbids(forecast, addition)) ?? copies.find(isCopyFull);

@@ -12,6 +12,7 @@ import {
   type Logger,
   limitWarningRatio,
   type MeasureCapacity,
+  type MemoryOwner,
   type Metrics,
   memoryOwners,
   memoryReporting,
@@ -22,10 +23,19 @@ import { attempt } from "../calls/attempt.ts";
 import type { PeerLinks } from "../calls/peer-links.ts";
 import type { LocalFinding } from "../health-sources.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
-import { bytesOf, fillRatio, type NodeRole, successionOf } from "./forecast.ts";
+import { bytesOf, type Forecast, fillRatio, type NodeRole, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import { exhaustedRatio, forecastText, largestOwner, remedyText, sizeText } from "./pressure.ts";
+import {
+  exhaustedRatio,
+  forecastText,
+  largestOwner,
+  remedies,
+  remedyText,
+  sheddingRatio,
+  sizeText,
+  spillingOwners,
+} from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
 import { FigureTracker, readAbsentNodes, roleOf } from "./stored-figures.ts";
 
@@ -141,22 +151,41 @@ export class MemoryMonitor {
 
   async findings(): Promise<LocalFinding[]> {
     const { nodeId, role, clock } = this.#options;
-    // A failover target's budget is this broker's concern only if this broker adds to the largest kind of state there.
-    const { forecasts } = this.budget.assess();
-    const forecast = forecasts.find((one) => one.nodeId === nodeId || one.localOwners!.has(largestOwner(one)))!;
+    const forecast = this.budget.assess().forecasts.find((one) => this.#isOwnConcern(one))!;
     const ratio = fillRatio(forecast);
     if (ratio < limitWarningRatio) return [];
     const owner = largestOwner(forecast);
+    const remedy = remedyText(forecast, role);
+    if (spillingOwners.has(owner) && (ratio < sheddingRatio || this.budget.isRelieved)) {
+      const what = `${forecastText(forecast, role)}; ${role} ${nodeId} keeps what exceeds ${100 * sheddingRatio}% on disk`;
+      const next = `nothing is needed while the disk has space; to shorten the load after a failover, ${remedies[owner as MemoryOwner]}`;
+      return [...this.loads.findings(), { kind: "memory-budget", severity: "warning", what, next, resources: [] }];
+    }
     const rejected =
       ratio < exhaustedRatio ? "that owner's new state" : "that owner's new state, and limits all growth";
     const what = `${forecastText(forecast, role)}; ${ratio < 1 ? "at 100%, " : ""}${role} ${nodeId} rejects ${rejected}`;
-    const remedy = remedyText(forecast, role);
+    const holders = this.#holdsLargestOwner(forecast) ? this.budget.holders(owner) : [];
     const subject = { text: `the memory for ${owner} on ${role} ${nodeId}`, remedy };
     return [
       ...this.loads.findings(),
       { kind: "memory-budget", severity: ratio < 1 ? "warning" : "problem", what, next: remedy, resources: [] },
-      ...(await new HolderSearch(clock).findings(subject, this.budget.holders(owner), sizeText)),
+      ...(await new HolderSearch(clock).findings(subject, holders, sizeText)),
     ];
+  }
+
+  /** Whether this node reports a forecast. Both brokers of a failover have it, but only one may be able to act. */
+  #isOwnConcern(forecast: Forecast): boolean {
+    const owner = largestOwner(forecast);
+    if (forecast.failedId === undefined) return true;
+    if (forecast.nodeId !== this.#options.nodeId && !forecast.localOwners!.has(owner)) return false;
+    // The broker that holds such state spills it before the other one would reject anything.
+    return !spillingOwners.has(owner) || fillRatio(forecast) >= 1 || this.#holdsLargestOwner(forecast);
+  }
+
+  /** Whether this node holds a good part of the forecast's largest owner, rather than the other broker of a failover. */
+  #holdsLargestOwner(forecast: Forecast): boolean {
+    const owner = largestOwner(forecast) as MemoryOwner;
+    return bytesOf(forecast.bound, this.budget.use(owner)) >= (forecast.owners.get(owner) ?? 0) / 3;
   }
 
   async #run(): Promise<void> {

@@ -26,7 +26,10 @@ const rules: Readonly<Record<WorkClass, { stopsLargestWhenFull: boolean; reserve
 /** The highest fill that one owner's flood reaches. */
 export const floodedRatio: number = exhaustedRatio + rules.growth.reserve;
 
-const remedies: Readonly<Record<MemoryOwner, string>> = {
+/** The owners that shed by moving their state to disk. */
+export const spillingOwners: ReadonlySet<string> = new Set<MemoryOwner>(["queues", "results"]);
+
+export const remedies: Readonly<Record<MemoryOwner, string>> = {
   groups: "delete unused groups with `varve group rm`, or set offsets.retention.minutes",
   transactions: "reuse transactional ids, or lower transactional.id.expiration.ms",
   producers: "reuse producers, or lower producer.id.expiration.ms",

@@ -3,15 +3,14 @@
 import type { SpillPorts } from "@varve/coordinators";
 import { DiskError } from "@varve/runtime";
 import { fillRatio } from "../../budget/forecast.ts";
-import { floodedRatio, sheddingRatio } from "../../budget/pressure.ts";
+import { floodedRatio } from "../../budget/pressure.ts";
 import type { BrokerContext } from "../../context.ts";
 
 export function spillPorts({ clock, compression, disk, logs, memory, nodeId }: BrokerContext): SpillPorts {
   return {
     clock,
     checksum: (bytes) => compression.crc32c(bytes),
-    spareBytes: () =>
-      Math.min(...memory.current.forecasts.map((node) => sheddingRatio * node.budgetBytes - node.usedBytes)),
+    spareBytes: () => memory.bytesUntilShedding(),
     diskProblem: () => logs.writeRejection?.message,
     isEndangered: () =>
       memory.current.forecasts.some(
