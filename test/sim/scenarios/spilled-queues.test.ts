@@ -61,6 +61,43 @@ test("large results beyond the budget cost another queue nothing", async () => {
   await stage.run(bystander.delete());
 });
 
+test("health has one warning for spilled results, from the node that holds them", async () => {
+  await finishJobs(24, 4, "x".repeat(40_000));
+  expect(spilledBytes()).toBeGreaterThan(0);
+  const brokerId = 1 + metrics("varve_queue_spilled_bytes").indexOf(spilledBytes());
+  expect((await findings()).filter(({ kind }) => kind === "memory-budget" || kind === "largest-holders")).toMatchObject(
+    [{ brokerId, severity: "warning", what: expect.stringContaining("keeps what exceeds 90% on disk") }],
+  );
+});
+
+test("health reports a coordinator that takes long to load as a problem, until it has loaded", async () => {
+  await finishJobs(8, 4, "x".repeat(200_000));
+  const holder = 1 + metrics("varve_queue_spilled_bytes").indexOf(spilledBytes());
+  const disks = [1, 2, 3].filter((node) => node !== holder).map((node) => world.node(`n${node}`).disk.degradation);
+  const loading = async () => (await findings()).filter(({ kind }) => kind === "state-loading");
+  // A restart empties the cache of recent batches, so the successor must read its disk.
+  for (const node of [1, 2, 3].filter((node) => node !== holder)) {
+    await stage.run(stage.stop(node));
+    await stage.run(stage.boot(node));
+    await world.runFor(10_000);
+  }
+  for (const disk of disks) disk.block("read");
+  await stage.run(stage.stop(holder));
+  expect(await loading()).toEqual([]);
+  await world.runFor(6_000);
+  expect(await loading()).toContainEqual(
+    expect.objectContaining({
+      severity: "problem",
+      what: expect.stringMatching(/^__share_group_state-\d has been loading its \d+ KiB for \d+ s/),
+      next: expect.stringContaining("share.result.retention.ms"),
+    }),
+  );
+  for (const disk of disks) disk.unblock("read");
+  await stage.run(stage.boot(holder));
+  await world.runFor(10_000);
+  expect(await loading()).toEqual([]);
+});
+
 test("many small queues without workers stay within the budget", async () => {
   const queues = numbers(12).map((at) => varve.queue(`tenant-${at}`));
   for (const queue of queues) await stage.run(queue.ready());

@@ -6,7 +6,8 @@ import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "../local-logs/unreadable.ts";
 
-const readBytes = 1_048_576;
+/** Each read waits for a turn of the event loop, which is long while many clients wait for the load. */
+const readBytes = 4_194_304;
 
 /**
  * Presents a partition that this broker leads as the log in which a coordinator stores its state.

@@ -23,7 +23,7 @@ import type { LocalFinding } from "../health-sources.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { closedFailure } from "../partitions.ts";
 import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
-import { unloadableFinding } from "./state-findings.ts";
+import { slowLoadFinding, unloadableFinding } from "./state-findings.ts";
 import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";
 
 export interface HostedShard {
@@ -63,10 +63,22 @@ export interface ShardSource<Shard> {
  * partition.
  */
 const retryBackoffMs = 2_000;
+/** Health reports a load that has been reading its log for this long. */
+const slowLoadMs = 5_000;
+
+interface Load {
+  readonly kind: "loading";
+  readonly partition: Partition;
+  readonly leadership: Leadership;
+  /** The error for all calls during the load. Their retries would spend more time on stack traces than it gets. */
+  error?: ClusterError;
+  /** Since when the log is being read. Before that, the load waits for the ISR or for memory. */
+  readingSinceMs?: number;
+}
 
 type Slot<Shard> =
   | { readonly kind: "loaded"; readonly shard: Shard; readonly log: CoordinatorLog }
-  | { readonly kind: "loading"; readonly partition: Partition; readonly leadership: Leadership }
+  | Load
   | { readonly kind: "failed"; readonly reason: string };
 
 export class ShardHost<Shard extends HostedShard> {
@@ -152,7 +164,10 @@ export class ShardHost<Shard extends HostedShard> {
       throw new ClusterError("NOT_COORDINATOR", problem);
     }
     const reason = slot.kind === "failed" ? slot.reason : belowMinInSync(slot.partition, slot.leadership)?.message;
-    if (reason === undefined) throw new ClusterError("COORDINATOR_LOAD_IN_PROGRESS", `${name} is loading`);
+    if (slot.kind === "loading" && reason === undefined) {
+      slot.error ??= new ClusterError("COORDINATOR_LOAD_IN_PROGRESS", `${name} is loading`);
+      throw slot.error;
+    }
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
   }
 
@@ -229,6 +244,11 @@ export class ShardHost<Shard extends HostedShard> {
       const led = this.#context.partitions.led({ topicId: topic.topicId, partition }, undefined);
       const failure = led.kind === "failed" ? undefined : this.#failures.get(led.leadership);
       if (failure !== undefined) yield unloadableFinding(topic.name, this.#source.topic.feature, partition, failure);
+    }
+    for (const [{ id, log }, slot] of this.#slots) {
+      if (slot.kind !== "loading" || slot.readingSinceMs === undefined) continue;
+      const ageMs = this.#context.clock.monotonicMs() - slot.readingSinceMs;
+      if (ageMs >= slowLoadMs) yield slowLoadFinding(this.#source.topic, id.partition, log.byteLength, ageMs);
     }
   }
 
@@ -315,10 +335,12 @@ export class ShardHost<Shard extends HostedShard> {
       shard?.close(reason);
     };
     const stopListening = leadership.listen({ appended() {}, watermarksMoved() {}, ended });
-    this.#slots.set(partition, { kind: "loading", partition, leadership });
+    const load: Load = { kind: "loading", partition, leadership };
+    this.#slots.set(partition, load);
     let endLoad: (() => void) | undefined;
     const beginLoad = async () => {
       endLoad ??= await this.#context.shardLoads.begin(partition.id, partition.log.byteLength, signal);
+      load.readingSinceMs ??= this.#context.clock.monotonicMs();
     };
     try {
       const log = coordinatorLog(this.#context, partition, leadership, signal, undefined, beginLoad);

@@ -9,6 +9,8 @@ export const earlyCompactionLimits = {
    * itself.
    */
   quietBytesMax: 65_536,
+  /** The garbage from which a log need not be quiet. Loading it would stall the coordinator for about a second. */
+  busyGarbageBytesMin: 67_108_864,
 } as const;
 
 /**
@@ -32,12 +34,13 @@ export class CompactionAdvice {
    * @param liveBytes the approximate size of the coordinator's state.
    */
   shouldCompact(logBytes: number, liveBytes: number): boolean {
-    const { logBytesMin, quietBytesMax } = earlyCompactionLimits;
+    const { logBytesMin, quietBytesMax, busyGarbageBytesMin } = earlyCompactionLimits;
     const isQuiet = logBytes - this.#checkedLogBytes < quietBytesMax;
     this.#checkedLogBytes = logBytes;
     this.#logBytesLow = Math.min(this.#logBytesLow, logBytes);
     this.#liveBytesHigh = Math.max(this.#liveBytesHigh, liveBytes);
-    if (!isQuiet || logBytes < Math.max(logBytesMin, 2 * liveBytes)) return false;
+    if (!isQuiet && logBytes - liveBytes < busyGarbageBytesMin) return false;
+    if (logBytes < Math.max(logBytesMin, 2 * liveBytes)) return false;
     const freedBytes = this.#liveBytesHigh - liveBytes;
     if (logBytes < 2 * this.#logBytesLow && freedBytes < Math.max(logBytesMin, liveBytes)) return false;
     this.#logBytesLow = logBytes;

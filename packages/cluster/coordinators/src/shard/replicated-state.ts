@@ -6,7 +6,7 @@
 
 import { ClusterError, failureOf, invariant } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes, batchSize, RecordReader, recordBytesBound } from "@varve/record";
-import { Fifo, type Ports, type Timer, TimeSlicer } from "@varve/runtime";
+import { Fifo, type Ports, stepBudgetMs, type Timer, turn } from "@varve/runtime";
 import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
 
 export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
@@ -23,6 +23,8 @@ export const uncommittedBytesMax = 16_777_216;
  */
 export const commitTimeoutMs = 30_000;
 const recordsPerClockCheck = 128;
+/** The longest step of a load on a busy event loop. */
+const loadStepMsMax = 50;
 
 interface PendingBatch {
   readonly outcome: PromiseWithResolvers<void>;
@@ -60,7 +62,8 @@ export class ReplicatedState<State, Record> {
   }
 
   /**
-   * Rebuilds a coordinator's state by replaying its log in short steps.
+   * Rebuilds a coordinator's state by replaying its log in steps. Each lasts as long as the other work that ran
+   * before it. Clients retry until the load ends, so with steps of a fixed length their calls would starve it.
    * @throws {ClusterError} if the log cannot be read or decoded.
    */
   static async load<State, Record>(
@@ -71,7 +74,14 @@ export class ReplicatedState<State, Record> {
     const { clock, compression } = ports;
     const state = machine.initial();
     const reader = new RecordReader(compression);
-    const slicer = new TimeSlicer(clock);
+    let stepEndMs = clock.monotonicMs() + stepBudgetMs;
+    const isStepOver = () => clock.monotonicMs() >= stepEndMs;
+    async function nextStep(): Promise<void> {
+      const pausedAtMs = clock.monotonicMs();
+      await turn(clock);
+      const nowMs = clock.monotonicMs();
+      stepEndMs = nowMs + Math.min(loadStepMsMax, Math.max(stepBudgetMs, nowMs - pausedAtMs));
+    }
     for await (const chunk of log.readAll()) {
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         reader.open(chunk, at);
@@ -80,9 +90,9 @@ export class ReplicatedState<State, Record> {
           if (key === null)
             throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
           machine.replay(state, machine.decode({ key, value }));
-          if (count % recordsPerClockCheck === 0 && slicer.shouldYield) await slicer.yieldNow();
+          if (count % recordsPerClockCheck === 0 && isStepOver()) await nextStep();
         }
-        if (slicer.shouldYield) await slicer.yieldNow();
+        if (isStepOver()) await nextStep();
       }
     }
     return new ReplicatedState(ports, log, machine, state);

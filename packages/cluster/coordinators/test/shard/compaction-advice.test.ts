@@ -20,6 +20,10 @@ test("a burst is compacted when it ends, and again when its state has expired", 
   ]);
 });
 
+test("a busy log is compacted once when most of a large state has expired", () => {
+  expect(adviceAt([250, 240], [270, 260], [280, 15], [290, 15])).toEqual([false, false, true, false]);
+});
+
 test("a small log, and one that is mostly live, are left alone", () => {
   expect(adviceAt([0.2, 0], [0.2, 0], [100, 60], [100, 60])).not.toContain(true);
 });

@@ -118,3 +118,27 @@ test(
     expect(() => store.accept(["a"])).toThrow("too many writes");
   }),
 );
+
+test(
+  "a load's steps grow with the other work between them, up to a bound",
+  withStore(async ({ log, write, pass }) => {
+    write(Array.from({ length: 25_600 }, (_, at) => `${at}`));
+    await pass();
+    /** Loads 200 ms of records, and returns the longest time between two turns that each take `turnMs`. */
+    async function longestStepMs(turnMs: number) {
+      let [nowMs, resumedMs, longestMs] = [0, 0, 0];
+      const defer = (resume) => {
+        longestMs = Math.max(longestMs, nowMs - resumedMs);
+        nowMs += turnMs;
+        resumedMs = nowMs;
+        resume();
+      };
+      const clock = { monotonicMs: () => nowMs, defer };
+      await ReplicatedState.load({ clock, compression }, log, { ...machine, replay: () => (nowMs += 1 / 128) });
+      return longestMs;
+    }
+    expect(await longestStepMs(0)).toBe(2);
+    expect(await longestStepMs(20)).toBe(20);
+    expect(await longestStepMs(1_000)).toBe(50);
+  }),
+);

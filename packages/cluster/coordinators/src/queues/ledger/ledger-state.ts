@@ -3,7 +3,7 @@
 
 import type { JobIdHash } from "@varve/api";
 import { invariant, partitionKey } from "@varve/model";
-import type { Note, NoteKind, PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import type { NoteKind, PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import { KeyTable } from "../partition/key-table.ts";
 import { numbersCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
@@ -163,10 +163,10 @@ export class LedgerState {
       () => partition,
       (bytes, sign) => this.#countResident(bytes, -sign),
     );
-    const countNote = (note: Note, sign: number) => {
+    const countNote = (length: number, sign: number) => {
       this.residentNotes.count += sign;
-      this.residentNotes.bytes += sign * note.bytes.length;
-      group.residentNoteBytes += sign * noteCost(note);
+      this.residentNotes.bytes += sign * length;
+      group.residentNoteBytes += sign * noteCost(length);
     };
     const partition: LedgerPartition = {
       key: { groupId, topicId, partition: index },
@@ -191,7 +191,7 @@ export class LedgerState {
   }
 
   #setNote(group: LedgerGroup, notes: NoteMap, offset: number, note: StoredNote | null): void {
-    const growth = noteCost(note) - noteCost(notes.replace(offset, note));
+    const growth = noteCost(note?.bytes.length) - noteCost(notes.replace(offset, note));
     group.noteBytes += growth;
     this.noteBytes += growth;
     invariant(this.noteBytes >= 0, "a job note's memory was freed twice");
@@ -276,8 +276,8 @@ export function entryAt(partition: LedgerPartition | undefined, offset: number):
   return at < 0 ? undefined : readEntry(block!.bytes, at, block!.index);
 }
 
-function noteCost(note: Note | null | undefined): number {
-  return note ? overheadBytes.note + note.bytes.length : 0;
+function noteCost(length: number | undefined): number {
+  return length === undefined ? 0 : overheadBytes.note + length;
 }
 
 function hasFailed({ ending }: Entry): boolean {

@@ -11,11 +11,14 @@ export interface StoredNote extends Note {
   readonly slot?: number | undefined;
 }
 
-/** A note as it is read from disk. */
-interface SpilledNote extends StoredNote {
-  /** The pages that hold its bytes, if it is large. */
+/** A large note as it is read from disk. Its bytes stay in their pages, since deleting the note does not need them. */
+interface PagedNote extends Omit<StoredNote, "bytes"> {
+  readonly length: number;
   readonly pageIds: readonly number[];
+  readonly pages: ScratchPages;
 }
+
+type HeldNote = StoredNote | PagedNote;
 
 /** The start of an encoded note. Its format follows, and from `bodyAt` its bytes or the ids of their pages. */
 type Header = [timeMs: number, slot: number, length: number, bodyAt: number];
@@ -26,15 +29,15 @@ const inlineBytesMax = 768;
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 /** Notes by their job's offset. Each is either resident or spilled, and the oldest spill first. */
-export class NoteMap implements SpillCodec<StoredNote> {
+export class NoteMap implements SpillCodec<HeldNote> {
   readonly chunkBytes = 56;
-  readonly #notes: SpillMap<StoredNote> = new SpillMap(this);
-  readonly #onResident: (note: Note, sign: 1 | -1) => void;
+  readonly #notes: SpillMap<HeldNote> = new SpillMap(this);
+  readonly #onResident: (length: number, sign: 1 | -1) => void;
   /** The spilled notes, by `timeMs` and offset. */
   #byTime: PageTree | undefined;
 
-  /** @param onResident is called with a `sign` of 1 when a note enters memory, and of -1 when it leaves. */
-  constructor(onResident: (note: Note, sign: 1 | -1) => void) {
+  /** @param onResident gets a note's length, and a `sign` of 1 when the note enters memory or -1 when it leaves. */
+  constructor(onResident: (length: number, sign: 1 | -1) => void) {
     this.#onResident = onResident;
   }
 
@@ -48,19 +51,27 @@ export class NoteMap implements SpillCodec<StoredNote> {
 
   /** Returns a note. A spilled one stays spilled. */
   get(offset: number): StoredNote | undefined {
-    return this.#notes.peek(offset);
+    const note = this.#notes.peek(offset);
+    if (note === undefined || "bytes" in note) return note;
+    return { format: note.format, timeMs: note.timeMs, slot: note.slot, bytes: readPages(note) };
   }
 
-  /** Stores or deletes a job's note, and returns the former one. */
-  replace(offset: number, note: StoredNote | null): StoredNote | undefined {
+  /** Returns a note's slot, without reading its bytes. */
+  slotOf(offset: number): number | undefined {
+    return this.#notes.peek(offset)?.slot;
+  }
+
+  /** Stores or deletes a job's note, and returns the length of the former one. */
+  replace(offset: number, note: StoredNote | null): number | undefined {
     const former = this.#notes.get(offset);
+    const formerLength = former && this.sizeOf(former);
     // A resident map is in the order of insertion, which must be that of age.
     this.#notes.resident.delete(offset);
-    if (former !== undefined) this.#onResident(former, -1);
-    if (note === null) return former;
+    if (formerLength !== undefined) this.#onResident(formerLength, -1);
+    if (note === null) return formerLength;
     this.#notes.resident.set(offset, note);
-    this.#onResident(note, 1);
-    return former;
+    this.#onResident(note.bytes.length, 1);
+    return formerLength;
   }
 
   /** Yields the notes' offsets and times. The caller may change notes meanwhile, and may miss those that spill. */
@@ -74,6 +85,7 @@ export class NoteMap implements SpillCodec<StoredNote> {
     return this.#notes.spill(pages);
   }
 
+  /** Only `replace` makes a `PagedNote` resident, and deletes it at once. */
   encode({ timeMs, slot = -1, format, bytes }: StoredNote, pages: ScratchPages): Uint8Array {
     const body = bytes.length <= inlineBytesMax ? bytes : bytesOfNumbers(writePages(bytes, pages));
     const name = encoder.encode(format);
@@ -85,27 +97,27 @@ export class NoteMap implements SpillCodec<StoredNote> {
     return encoded;
   }
 
-  decode(encoded: Uint8Array, _offset: number, pages: ScratchPages): SpilledNote {
+  decode(encoded: Uint8Array, _offset: number, pages: ScratchPages): HeldNote {
     const [timeMs, slot, length, bodyAt] = numbersIn(encoded.subarray(0, headerBytes)) as Header;
     const format = decoder.decode(encoded.subarray(headerBytes, bodyAt)) as Note["format"];
     const body = encoded.subarray(bodyAt);
-    const pageIds = length <= inlineBytesMax ? [] : numbersIn(body);
-    const bytes = length <= inlineBytesMax ? body : readPages(pageIds, length, pages);
-    return { format, timeMs, bytes, slot: slot < 0 ? undefined : slot, pageIds };
+    const ownSlot = slot < 0 ? undefined : slot;
+    if (length <= inlineBytesMax) return { format, timeMs, bytes: body, slot: ownSlot };
+    return { format, timeMs, slot: ownSlot, length, pageIds: numbersIn(body), pages };
   }
 
-  moved(note: StoredNote, sign: 1 | -1, pages: ScratchPages, offset: number): void {
+  moved(note: HeldNote, sign: 1 | -1, pages: ScratchPages, offset: number): void {
     this.#byTime ??= new PageTree(pages);
     if (sign > 0) this.#byTime.add(note.timeMs, offset);
     else {
       this.#byTime.delete(note.timeMs, offset);
-      for (const id of (note as SpilledNote).pageIds) pages.free({ id });
+      if ("pageIds" in note) for (const id of note.pageIds) pages.free({ id });
     }
-    this.#onResident(note, sign > 0 ? -1 : 1);
+    this.#onResident(this.sizeOf(note), sign > 0 ? -1 : 1);
   }
 
-  sizeOf({ bytes }: StoredNote): number {
-    return bytes.length;
+  sizeOf(note: HeldNote): number {
+    return "bytes" in note ? note.bytes.length : note.length;
   }
 }
 
@@ -120,9 +132,9 @@ function writePages(bytes: Uint8Array, pages: ScratchPages): number[] {
   return ids;
 }
 
-function readPages(ids: readonly number[], length: number, pages: ScratchPages): Uint8Array {
+function readPages({ pageIds, length, pages }: PagedNote): Uint8Array {
   const bytes = new Uint8Array(length);
-  for (const [at, id] of ids.entries()) {
+  for (const [at, id] of pageIds.entries()) {
     bytes.set(pages.get(id).bytes.subarray(0, length - at * pageBytes), at * pageBytes);
     pages.release();
   }

@@ -85,7 +85,7 @@ export class NoteSlots {
     const partition = this.#ledger.numbered(Math.floor(place / noteKinds.length));
     const kind = noteKinds[place % noteKinds.length]!;
     // A copy that has skipped compacted records may have seen the job's next note already, in another slot.
-    if (partition?.[kind].get(offset)?.slot === slot)
+    if (partition?.[kind].slotOf(offset) === slot)
       this.#ledger.replay({ kind, key: { ...partition.key, offset }, value: null });
     this.#notes.resident.delete(slot);
     this.#used[slot >> 3]! &= ~(1 << (slot & 7));

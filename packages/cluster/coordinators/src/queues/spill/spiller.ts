@@ -67,7 +67,8 @@ export class Spiller {
     this.problem = this.scratch.flush()?.message;
     this.isBehind = this.problem !== undefined || this.#isNeeded;
     if (!this.isBehind) return;
-    if (!(this.isLoading && this.#ports.isEndangered())) this.problem ??= this.#ports.diskProblem();
+    const diskProblem = this.#ports.diskProblem();
+    if (diskProblem !== undefined && !(this.isLoading && this.#ports.isEndangered())) this.problem ??= diskProblem;
     if (this.problem !== undefined) return;
     const hasSpilled = [busyEntriesMax, 0].some((keptEntries) => {
       this.scratch.keptEntries = keptEntries;
