@@ -30,6 +30,10 @@ function problems(sources: Parameters<typeof load>[0]): readonly string[] {
   return loaded.kind === "problems" ? loaded.problems : [];
 }
 
+test("memory.bytes without its unit is rejected", () => {
+  expect(problems({ flags: { "memory.bytes": "512" } })).toEqual([expect.stringContaining("at least 64MiB")]);
+});
+
 test("without any source every setting has its default", () => {
   expect(config({})).toEqual(
     Object.fromEntries(Object.entries(serverConfigTable).map(([key, row]) => [key, row.default])),

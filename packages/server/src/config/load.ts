@@ -127,7 +127,11 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
 /** Checks a parsed server config for invalid or conflicting settings, and returns a message for each. */
 export function configProblems(config: ServerConfig): readonly string[] {
   const checks = [listenerProblems, clusterProblems, brokersProblems, securityProblems, objectStoreProblems];
-  return checks.flatMap((check) => check(config));
+  return [...checks, memoryProblems].flatMap((check) => check(config));
+}
+
+function memoryProblems({ "memory.bytes": bytes }: ServerConfig): readonly string[] {
+  return bytes === 0 || bytes >= 64 * 2 ** 20 ? [] : [`memory.bytes must be 0 or at least 64MiB, not ${bytes} bytes`];
 }
 
 function brokersProblems({ brokers }: ServerConfig): readonly string[] {
