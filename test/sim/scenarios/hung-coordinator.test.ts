@@ -47,6 +47,19 @@ test.each(Object.keys(workloads))("the leader of %s is replaced, and its clients
   }),
 );
 
+test("an add with an id and a wait for a result follow a queue's coordinator that hangs", () =>
+  inHangCluster({ config }, async ({ world, varve, observer }) => {
+    const queue = varve.queue("mails");
+    void queue.work({ send: (job) => job.data });
+    await world.run(queue.add("send", 0, { id: "first" }).then((job) => job.result()));
+    const delayed = await world.run(queue.add("send", 1, { delayMs: 3_000 }));
+    const result = delayed.result();
+    await world.runFor(500);
+    observer.server(observer.topic("__share_group_state")!.partitions.get(0)!.leader!)!.node.pause(20_000);
+    expect(await world.run(queue.add("send", 2, { id: "second" }), 3_500)).toMatchObject({ outcome: "added" });
+    expect(await world.run(result, 3_000)).toBe(1);
+  }));
+
 test("a member keeps a short session when its coordinator hangs just before a heartbeat's response", () =>
   inHangCluster({ config }, async ({ world, varve, observer }) => {
     const sessionTimeoutMs = 9_000;

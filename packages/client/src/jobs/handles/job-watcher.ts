@@ -2,8 +2,8 @@
 // polls to the queue's coordinator.
 
 import type { AwaitedJob, AwaitJobsResponse, JobDescription } from "@varve/api";
-import { awaitedJobsMax, awaitJobsMsMax, ClusterError, type NodeId } from "@varve/model";
-import { anySignal, Backoff, retry } from "@varve/runtime";
+import { awaitedJobsMax, awaitJobsMsMax, ClusterError, failureOf, type NodeId } from "@varve/model";
+import { anySignal, Backoff, retry, type Timer, untilAborted } from "@varve/runtime";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { Wait } from "../../base/retries/wait-warnings.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
@@ -39,6 +39,11 @@ const partialPollsMax = 4;
  * broker may hang.
  */
 const overdueMs = 5_000;
+/**
+ * How long a poll stays without a response before the client asks whether the coordinator has moved. A job is read at
+ * once, but may run for hours.
+ */
+const quietMs = { untilRead: 1_000, untilEnd: 3_000 };
 
 /**
  * Waits for the jobs of one queue to end or report progress, through a few shared long polls to the
@@ -53,6 +58,9 @@ export class JobWatcher {
   /** The awaited jobs that no long poll covers yet. */
   readonly #pending = new Set<Watch>();
   readonly #polls = new Set<Poll>();
+  /** The requests in flight, each with the broker that it was sent to. */
+  readonly #attempts = new Map<AbortController, NodeId>();
+  #lookup: Promise<NodeId> | undefined;
   #coordinatorId: NodeId | undefined;
   #failures = 0;
   #isScheduled = false;
@@ -167,11 +175,24 @@ export class JobWatcher {
     const what = `waiting for jobs of queue ${this.#groupId}`;
     const attempt = async () => {
       const [nodeId, address] = await this.#findCoordinator(what, signal);
-      const response = await withDeadline(ports.clock, awaitJobsMsMax + overdueMs, what, signal, (within) =>
+      const own = new AbortController();
+      this.#attempts.set(own, nodeId);
+      let timer: Timer | undefined;
+      const watch = () => {
+        timer = ports.clock.setTimer(quietMs[untilRead ? "untilRead" : "untilEnd"], () => {
+          watch();
+          this.#lookUp(what).catch(failureOf);
+        });
+      };
+      if (brokers.advertised.length > 1) watch();
+      const either = anySignal([signal, own.signal]);
+      const response = await withDeadline(ports.clock, awaitJobsMsMax + overdueMs, what, either, (within) =>
         brokers.poll(address, (connection) => connection.jobs.awaitJobs(request, within)),
-      );
-      if (response.coordinatorId !== nodeId)
-        throw new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);
+      ).finally(() => {
+        timer?.cancel();
+        this.#attempts.delete(own);
+      });
+      if (response.coordinatorId !== nodeId) throw movedFrom(nodeId);
       this.#failures = 0;
       if (response.isUnstarted && response.updates.length === 0) this.#wait.retrying(unstarted);
       else this.#wait.end();
@@ -191,10 +212,7 @@ export class JobWatcher {
 
   async #findCoordinator(what: string, signal: AbortSignal): Promise<[NodeId, address: string]> {
     const { brokers } = this.#context;
-    const request = { groupId: this.#groupId, jobs: [], maxWaitMs: 0 };
-    const nodeId =
-      this.#coordinatorId ??
-      (await brokers.lookUp(what, ({ jobs }, within) => jobs.awaitJobs(request, within), signal)).coordinatorId;
+    const nodeId = this.#coordinatorId ?? (await untilAborted(this.#lookUp(what), signal));
     if (brokers.addressOf(nodeId) === undefined) await brokers.describeCluster(what, signal);
     const address = brokers.addressOf(nodeId);
     if (address === undefined)
@@ -202,6 +220,23 @@ export class JobWatcher {
     this.#coordinatorId = nodeId;
     return [nodeId, address];
   }
+
+  /** Asks any broker for the coordinator, and ends the requests at another, which may hang. Callers share a request. */
+  #lookUp(what: string): Promise<NodeId> {
+    const request = { groupId: this.#groupId, jobs: [], maxWaitMs: 0 };
+    this.#lookup ??= this.#context.brokers
+      .lookUp(what, ({ jobs }, within) => jobs.awaitJobs(request, within))
+      .then(({ coordinatorId }) => {
+        for (const [attempt, nodeId] of this.#attempts) if (nodeId !== coordinatorId) attempt.abort(movedFrom(nodeId));
+        return coordinatorId;
+      })
+      .finally(() => (this.#lookup = undefined));
+    return this.#lookup;
+  }
+}
+
+function movedFrom(nodeId: NodeId): ClusterError {
+  return new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);
 }
 
 const unstarted = {
