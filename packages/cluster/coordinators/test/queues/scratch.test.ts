@@ -127,6 +127,7 @@ test("a lost write is detected, although the page's old content is valid", () =>
   minorsOf(tree);
   tree.delete(0, 1);
   ports.writes = "are lost";
-  minorsOf(tree);
-  expect(() => minorsOf(tree)).toThrow(InvariantError);
+  // Lookups of the other keys evict the changed page, which a scan does not.
+  const lookUpAll = () => range(1_000).map((key) => tree.ceiling(0, key));
+  expect(() => [lookUpAll(), lookUpAll()]).toThrow(InvariantError);
 });

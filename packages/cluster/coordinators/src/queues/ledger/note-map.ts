@@ -27,6 +27,8 @@ const headerBytes = 32;
 /** A larger note gets pages of its own, since it would take hundreds of entries in a tree. */
 const inlineBytesMax = 768;
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+/** The buffer in which each note is encoded. Allocating one would cost more than storing a small note. */
+let output = new Uint8Array(1_024);
 
 /** Notes by their job's offset. Each is either resident or spilled, and the oldest spill first. */
 export class NoteMap implements SpillCodec<HeldNote> {
@@ -88,13 +90,12 @@ export class NoteMap implements SpillCodec<HeldNote> {
   /** Only `replace` makes a `PagedNote` resident, and deletes it at once. */
   encode({ timeMs, slot = -1, format, bytes }: StoredNote, pages: ScratchPages): Uint8Array {
     const body = bytes.length <= inlineBytesMax ? bytes : bytesOfNumbers(writePages(bytes, pages));
-    const name = encoder.encode(format);
-    const bodyAt = headerBytes + name.length;
-    const encoded = new Uint8Array(bodyAt + body.length);
-    encoded.set(bytesOfNumbers([timeMs, slot, bytes.length, bodyAt]));
-    encoded.set(name, headerBytes);
-    encoded.set(body, bodyAt);
-    return encoded;
+    const lengthMax = headerBytes + 3 * format.length + body.length;
+    if (output.length < lengthMax) output = new Uint8Array(lengthMax);
+    const bodyAt = headerBytes + encoder.encodeInto(format, output.subarray(headerBytes)).written;
+    output.set(bytesOfNumbers([timeMs, slot, bytes.length, bodyAt]));
+    output.set(body, bodyAt);
+    return output.subarray(0, bodyAt + body.length);
   }
 
   decode(encoded: Uint8Array, _offset: number, pages: ScratchPages): HeldNote {

@@ -28,6 +28,8 @@ export interface Page {
   readonly numbers: Float64Array;
   /** Whether the page differs from its copy in the file. Set it with each change. */
   isDirty: boolean;
+  /** Whether the page was used again since it joined the end of the cache. Only `ScratchPages` sets it. */
+  isReused: boolean;
 }
 
 /** All scratch files of one owner. State that is dropped as a whole has a file of its own. */
@@ -90,7 +92,7 @@ export class ScratchPages {
   readonly #ports: ScratchPorts;
   /** The owner's files that have pages in use. */
   readonly #used: Set<ScratchPages>;
-  /** The least recently used page is first. */
+  /** In the order of eviction, in which a reused page gets a second chance. Reordering at each use costs too much. */
   readonly #cache = new Map<number, Page>();
   /** By page id. A checksum inside the page would not reveal a lost write. */
   #checksums: number[] = [];
@@ -133,9 +135,13 @@ export class ScratchPages {
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE after `close`.
    */
   get(id: number): Page {
-    const page = this.#cache.get(id) ?? this.#unwritten.get(id) ?? this.#read(id);
-    if (this.#unwritten.size > 0) this.#unwritten.delete(id);
-    this.#cache.delete(id);
+    const cached = this.#cache.get(id);
+    if (cached !== undefined) {
+      cached.isReused = true;
+      return cached;
+    }
+    const page = this.#unwritten.get(id) ?? this.#read(id);
+    this.#unwritten.delete(id);
     this.#cache.set(id, page);
     return page;
   }
@@ -155,7 +161,10 @@ export class ScratchPages {
     for (const page of this.#cache.values()) {
       if (this.#cache.size <= sizeMax) break;
       this.#cache.delete(page.id);
-      if (page.isDirty && (this.#unwritten.size > 0 || this.#write(page) !== undefined))
+      if (page.isReused) {
+        page.isReused = false;
+        this.#cache.set(page.id, page);
+      } else if (page.isDirty && (this.#unwritten.size > 0 || this.#write(page) !== undefined))
         this.#unwritten.set(page.id, page);
       else if (sparePages.length < sparePagesMax) sparePages.push(page);
     }
@@ -221,5 +230,5 @@ export class ScratchPages {
 function newPage(id: number, isDirty: boolean): Page {
   const spare = sparePages.pop();
   const numbers = spare?.numbers.fill(0) ?? new Float64Array(pageBytes / 8);
-  return { id, bytes: spare?.bytes ?? new Uint8Array(numbers.buffer), numbers, isDirty };
+  return { id, bytes: spare?.bytes ?? new Uint8Array(numbers.buffer), numbers, isDirty, isReused: false };
 }

@@ -9,7 +9,10 @@ import type { ScratchPages } from "./scratch.ts";
 export interface SpillCodec<Value> {
   /** The size of the pieces in which values are stored: a multiple of 8, near that of a small value. */
   readonly chunkBytes: number;
-  /** Returns undefined if the value is too large for one step. It must then have spilled a part of itself. */
+  /**
+   * Returns bytes that must last until the next call, or undefined if the value is too large for one step. It must
+   * then have spilled a part of itself.
+   */
   encode(value: Value, pages: ScratchPages): Uint8Array | undefined;
   /** @param bytes fill their own buffer, and may be kept. */
   decode(bytes: Uint8Array, key: number, pages: ScratchPages): Value;
