@@ -12,7 +12,7 @@ function reload(jobs, stored) {
   return copy;
 }
 
-test("the latest ending of each offset survives loads", () => {
+test("the latest ending of each offset survives loads", async () => {
   const change = fc.tuple(fc.nat(12_000), fc.oneof(fc.nat(9), fc.nat(5_000)), fc.boolean(), fc.boolean());
   const property = fc.property(fc.array(change, { maxLength: 12 }), fc.nat(12_000), (changes, from) => {
     let jobs = new SkippedJobs();
@@ -26,7 +26,7 @@ test("the latest ending of each offset survives loads", () => {
     const expected = [...model].filter((offset) => offset >= from && offset < 15_000).sort((one, other) => one - other);
     expect(reload(jobs, stored).list(from, 15_000, 3_000).join()).toBe(expected.slice(0, 3_000).join());
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
 });
 
 test("beyond 1,024 bitmaps, the oldest jobs become unknown", () => {
