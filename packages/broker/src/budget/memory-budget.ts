@@ -37,9 +37,7 @@ import { type OwnedSource, reportEntries } from "./memory-report.ts";
 import { type Addition, exhaustedRatio, forbids, forecastText, remedyText, sheddingRatio } from "./pressure.ts";
 
 /** The forecasts are computed again once the estimates have changed by this fraction of the budget. */
-const reassessmentShare = 0.002;
-/** The same fraction for `bytesUntilShedding`, which adds smaller changes to the latest forecasts. */
-const extrapolatedShare = 0.02;
+const reassessmentShare = { current: 0.002, extrapolated: 0.02 };
 /** The fill down to which owners shed. */
 const shedToRatio = 0.85;
 /** Near the budget, a collection is requested if the garbage is this fraction of it, or the last one is this old. */
@@ -113,12 +111,12 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
     return Math.min(...own.map(({ budgetBytes, usedBytes }) => ratio * budgetBytes - usedBytes));
   }
 
-  /** How much state may grow until any forecast reaches `sheddingRatio`. Cheap enough to call for each record. */
+  /** How much state may grow until any forecast reaches `sheddingRatio`. It extrapolates, so it is cheap to call. */
   bytesUntilShedding(): number {
     const use = this.use();
-    const { estimate, forecasts: all } = this.#assessedWithin(extrapolatedShare, use);
-    const grownBytes = ({ bound }: Forecast) => bytesOf(bound, use) - bytesOf(bound, estimate);
-    return Math.min(...all.map((one) => sheddingRatio * one.budgetBytes - one.usedBytes - grownBytes(one)));
+    const { estimate, forecasts: all } = this.#assessedWithin(reassessmentShare.extrapolated, use);
+    const usedNow = ({ bound, usedBytes }: Forecast) => usedBytes + bytesOf(bound, use) - bytesOf(bound, estimate);
+    return Math.min(...all.map((forecast) => sheddingRatio * forecast.budgetBytes - usedNow(forecast)));
   }
 
   /** Stores a peer's report, which takes effect at the next assessment. */
@@ -136,7 +134,7 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
 
   /** The latest assessment, or a new one if the estimates have changed by `reassessmentShare`. */
   get current(): Assessment {
-    return this.#assessedWithin(reassessmentShare, this.use());
+    return this.#assessedWithin(reassessmentShare.current, this.use());
   }
 
   #assessedWithin(share: number, { heapBytes, bufferBytes }: Required<MemoryUse>): Assessment {
@@ -174,7 +172,7 @@ export class MemoryBudget extends RequestMemory implements StateMemory {
   }
 
   /** The estimated memory of one owner, or of all. */
-  use(only?: MemoryOwner): Required<MemoryUse> {
+  use(only?: string): Required<MemoryUse> {
     const sources = only === undefined ? this.#sources : this.#sources.filter(({ owner }) => owner === only);
     const { heapBytes, bufferBytes } = totalUse(sources, ({ source }) => source.use());
     return { heapBytes: Math.ceil(heapBytes), bufferBytes: Math.ceil(bufferBytes) };

@@ -12,7 +12,6 @@ import {
   type Logger,
   limitWarningRatio,
   type MeasureCapacity,
-  type MemoryOwner,
   type Metrics,
   memoryOwners,
   memoryReporting,
@@ -26,16 +25,7 @@ import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { bytesOf, type Forecast, fillRatio, type NodeRole, successionOf } from "./forecast.ts";
 import { HolderSearch } from "./largest-holders.ts";
 import { type Assessment, MemoryBudget } from "./memory-budget.ts";
-import {
-  exhaustedRatio,
-  forecastText,
-  largestOwner,
-  remedies,
-  remedyText,
-  sheddingRatio,
-  sizeText,
-  spillingOwners,
-} from "./pressure.ts";
+import { exhaustedRatio, forecastText, largestOwner, remedyText, sheddingRatio, sizeText, spills } from "./pressure.ts";
 import { ShardLoads } from "./shard-loads.ts";
 import { FigureTracker, readAbsentNodes, roleOf } from "./stored-figures.ts";
 
@@ -151,20 +141,23 @@ export class MemoryMonitor {
 
   async findings(): Promise<LocalFinding[]> {
     const { nodeId, role, clock } = this.#options;
-    const forecast = this.budget.assess().forecasts.find((one) => this.#isOwnConcern(one))!;
+    // A failover target's budget is this broker's concern only if this broker adds to the largest kind of state there.
+    // State that spills is the concern of its holder, who makes space before the other broker would reject anything.
+    const addsTo = (one: Forecast) => one.nodeId === nodeId || one.localOwners!.has(largestOwner(one));
+    const isLeftToPeer = (one: Forecast) => spills(one) && fillRatio(one) < 1 && !this.#holdsLargest(one);
+    const forecast = this.budget.assess().forecasts.find((one) => addsTo(one) && !isLeftToPeer(one))!;
     const ratio = fillRatio(forecast);
     if (ratio < limitWarningRatio) return [];
-    const owner = largestOwner(forecast);
-    const remedy = remedyText(forecast, role);
-    if (spillingOwners.has(owner) && (ratio < sheddingRatio || this.budget.isRelieved)) {
+    const [owner, remedy] = [largestOwner(forecast), remedyText(forecast, role)];
+    if (spills(forecast) && (ratio < sheddingRatio || this.budget.isRelieved)) {
       const what = `${forecastText(forecast, role)}; ${role} ${nodeId} keeps what exceeds ${100 * sheddingRatio}% on disk`;
-      const next = `nothing is needed while the disk has space; to shorten the load after a failover, ${remedies[owner as MemoryOwner]}`;
+      const next = `nothing is needed while the disk has space; to keep less there, ${remedy}`;
       return [...this.loads.findings(), { kind: "memory-budget", severity: "warning", what, next, resources: [] }];
     }
     const rejected =
       ratio < exhaustedRatio ? "that owner's new state" : "that owner's new state, and limits all growth";
     const what = `${forecastText(forecast, role)}; ${ratio < 1 ? "at 100%, " : ""}${role} ${nodeId} rejects ${rejected}`;
-    const holders = this.#holdsLargestOwner(forecast) ? this.budget.holders(owner) : [];
+    const holders = this.#holdsLargest(forecast) ? this.budget.holders(owner) : [];
     const subject = { text: `the memory for ${owner} on ${role} ${nodeId}`, remedy };
     return [
       ...this.loads.findings(),
@@ -173,19 +166,10 @@ export class MemoryMonitor {
     ];
   }
 
-  /** Whether this node reports a forecast. Both brokers of a failover have it, but only one may be able to act. */
-  #isOwnConcern(forecast: Forecast): boolean {
-    const owner = largestOwner(forecast);
-    if (forecast.failedId === undefined) return true;
-    if (forecast.nodeId !== this.#options.nodeId && !forecast.localOwners!.has(owner)) return false;
-    // The broker that holds such state spills it before the other one would reject anything.
-    return !spillingOwners.has(owner) || fillRatio(forecast) >= 1 || this.#holdsLargestOwner(forecast);
-  }
-
   /** Whether this node holds a good part of the forecast's largest owner, rather than the other broker of a failover. */
-  #holdsLargestOwner(forecast: Forecast): boolean {
-    const owner = largestOwner(forecast) as MemoryOwner;
-    return bytesOf(forecast.bound, this.budget.use(owner)) >= (forecast.owners.get(owner) ?? 0) / 3;
+  #holdsLargest(forecast: Forecast): boolean {
+    const [{ failedId, bound, owners }, owner] = [forecast, largestOwner(forecast)];
+    return failedId === undefined || bytesOf(bound, this.budget.use(owner)) >= (owners.get(owner) ?? 0) / 3;
   }
 
   async #run(): Promise<void> {

@@ -26,10 +26,7 @@ const rules: Readonly<Record<WorkClass, { stopsLargestWhenFull: boolean; reserve
 /** The highest fill that one owner's flood reaches. */
 export const floodedRatio: number = exhaustedRatio + rules.growth.reserve;
 
-/** The owners that shed by moving their state to disk. */
-export const spillingOwners: ReadonlySet<string> = new Set<MemoryOwner>(["queues", "results"]);
-
-export const remedies: Readonly<Record<MemoryOwner, string>> = {
+const remedies: Readonly<Record<MemoryOwner, string>> = {
   groups: "delete unused groups with `varve group rm`, or set offsets.retention.minutes",
   transactions: "reuse transactional ids, or lower transactional.id.expiration.ms",
   producers: "reuse producers, or lower producer.id.expiration.ms",
@@ -69,6 +66,11 @@ export function forbids(forecast: Forecast, { owner, kind, use, grown, isRelieve
 export function largestOwner({ owners }: Forecast): string {
   const ranked = [...owners].filter(([owner]) => owner !== unowned);
   return ranked.reduce((largest, entry) => (entry[1] > largest[1] ? entry : largest), ["", -1])[0];
+}
+
+/** Whether the forecast's largest owner sheds by moving its state to disk. */
+export function spills(forecast: Forecast): boolean {
+  return ["queues", "results"].includes(largestOwner(forecast));
 }
 
 export function sizeText(bytes: number): string {
