@@ -7,7 +7,7 @@ import { runDrawnSlowness } from "../liveness/drawn-slowness.ts";
 const [first, last = first] = (process.env.VARVE_SLOWNESS_SEEDS ?? "1-8").split("-").map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
-/** These have found a leader with a slow network, a late verdict, and a dial that failed at the caller's end. */
+/** Seeds with a leader whose network is slow, a late verdict, and a dial that fails at its own end. */
 const regressions = [49, 74, 147];
 
 test.for([...seeds, ...regressions])(

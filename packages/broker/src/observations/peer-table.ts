@@ -30,7 +30,7 @@ interface Row {
 }
 
 export class PeerTable {
-  /** Called with each peer that responds to a probe, whoever has sent it. */
+  /** Called with each peer that responds to a probe of any caller. */
   onResponse: ((nodeId: NodeId) => void) | undefined;
   readonly #clock: Clock;
   readonly #connect: ConnectPeer;
