@@ -179,6 +179,37 @@ test("keys end on their newest values under load, across a growth and in several
     expect([...rows.values()].filter((n) => n < sent - 200)).toEqual([]);
   }));
 
+test("a job that fails while its moved key is being repaired is retried after the repair", () =>
+  onStage(async (stage) => {
+    const keys = ["a", "b", "c", "d", "e", "f"];
+    const send = (n: number, bad = false) =>
+      stage.varve.send(
+        "orders",
+        keys.map((key) => order(key, n, bad)),
+      );
+    await stage.create("orders", [], one);
+    await send(0);
+    await stage.varve.admin.createPartitions("orders", 3);
+    await send(1, true);
+    const reopened = Promise.withResolvers<void>();
+    const failed = new Set<string | null>();
+    const options = { ...ordered, concurrency: 10, retry: { backoffMs: 0 }, onError() {} };
+    await using billing = start(stage, options, async (job) => {
+      if (numberOf(job) < 2 || failed.has(job.keyText())) return;
+      failed.add(job.keyText());
+      await reopened.promise;
+      throw new Error("timeout");
+    });
+    await drained(stage);
+    billing.take();
+    await send(2);
+    await sleep(stage, 2_000);
+    await abandon(stage);
+    reopened.resolve();
+    await drained(stage);
+    for (const key of keys) expect(billing.seen.filter((job) => job.keyText() === key).map(numberOf)).toEqual([1, 2]);
+  }));
+
 test("a repair survives a broker's crash, also below a purge, and holds back retention", () =>
   onStage(
     async (stage) => {

@@ -52,6 +52,10 @@ function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"
   async function handle({ ports }: Client, record: ConsumerRecord): Promise<void> {
     const [key, value] = [record.keyText()!, record.text()];
     if (key === cancelledKey) return void revived.push(String(record.offset));
+    if (kind === "queue" && random.chance(0.1)) {
+      await sleep(ports.clock, random.pick([0, 300, 2_000]));
+      throw new Error("the database has timed out");
+    }
     rows.set(key, value);
     ledger.delivered(value);
     if (nowMs() < badUntilMs && key.startsWith("eu") && record.offset % 2 === 0) mishandled.add(value);

@@ -2,7 +2,7 @@
 // (docs/decisions/0074-growth-points.md).
 
 import type { QueueProblem } from "@varve/api";
-import { type Job, type JobQueue, queueLimits } from "@varve/coordinators";
+import { isReopened, type Job, type JobQueue, queueLimits } from "@varve/coordinators";
 import { commandAdvice, getOrInsert, offsetZero, queueHeaders } from "@varve/model";
 import { type FormerPlace, formerPlaces, type GrownTopic, laterPartitions } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -140,6 +140,8 @@ export class MovedKeys {
     const places = formerPlaces(topic, partition, offset, key).filter(({ end }) => end > 0);
     const isLate = run.rules.some(({ key }) => key === queueHeaders.deliverAt) || this.#queue.jobs.mayHaveWaited(job);
     const later = isLate && deliveryCount === 0 ? laterPartitions(topic, partition, offset, key) : [];
+    // A reopened job holds its key while it is parked, so a wait for a job that has yet to start could deadlock.
+    if (isReopened(job)) later.push(...places.splice(0).map((place) => place.partition));
     if (later.length > 0 && !this.#askedFor.has(offset)) {
       this.#askedFor.add(offset);
       this.forget([keyHash]);

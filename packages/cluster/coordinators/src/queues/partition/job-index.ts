@@ -199,12 +199,13 @@ export class JobIndex {
   /** Blocks the job that `next` has just returned, until `KeyOrder.unpark`. The queue must be ordered by key. */
   park(job: Job): void {
     if (job.state === "blocked") this.#blockedCount -= 1;
-    const parked: Job = { ...job, state: "blocked", keepsKeyPlace: job.keepsKeyPlace && job.deliveryCount > 0 };
+    // A delivered or reopened job keeps its key, or a retry of a later job would overtake it.
+    const keepsKey = job.deliveryCount > 0 || isReopened(job);
+    const parked: Job = { ...job, state: "blocked", keepsKeyPlace: job.keepsKeyPlace && keepsKey };
     this.#place(parked);
     this.keys.order!.park(parked);
-    // The key's next job must be considered now. But a delivered job keeps its key, and would be unblocked again.
-    if (job.deliveryCount === 0 || !this.keys.order!.isHolder(job.keyHash, job.offset))
-      this.keys.changed(parked, false);
+    // The key's next job must be considered now. But the key's holder would be unblocked again.
+    if (!keepsKey || !this.keys.order!.isHolder(job.keyHash, job.offset)) this.keys.changed(parked, false);
   }
 
   /** Makes a blocked job ready, unless it still waits for other jobs. */
