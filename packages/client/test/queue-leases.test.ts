@@ -6,7 +6,7 @@ import { JobReports } from "../src/jobs/worker/job-reports.ts";
 import { Lease } from "../src/jobs/worker/lease.ts";
 
 test.each(["on its way", "confirmed"])(
-  "a job is not run again, and keeps its result, if its lock expired before its accept, which is %s, arrived",
+  "a delivery that may have crossed the job's accept, which is %s, is returned, and the next one runs",
   (state) => {
     let nowMs = 0;
     let fire = () => {};
@@ -36,6 +36,7 @@ test.each(["on its way", "confirmed"])(
     else fire();
     expect(leases.start(deliver(2), nowMs)).toBe(false);
     const accept = { kind: "accept", result: { format: "json", bytes: new TextEncoder().encode("42") } };
-    expect(acks.map(({ action }) => action)).toMatchObject([accept, accept]);
+    expect(acks.map(({ action }) => action)).toMatchObject([accept, { kind: "return" }]);
+    expect(leases.start(deliver(2), nowMs)).toBe(true);
   },
 );

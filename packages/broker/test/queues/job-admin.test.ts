@@ -132,3 +132,25 @@ test.each([
     { controller },
   );
 });
+
+test.for(["before", "after"])("a late accept does not end a job whose lock expires %s a repair begins", (when) => {
+  const controller = controllerWith();
+  controller.commit({ kind: "feature-level", level: 9 });
+  return withQueues(
+    async (rig) => {
+      await rig.configure({ "share.order": "key", "share.record.lock.duration.ms": 1_000 });
+      await rig.send(["old", "new"].map((value) => ({ key: "k", value })));
+      await rig.acquire();
+      await rig.ack(0);
+      expect(await rig.values({ memberId: "slow" })).toEqual(["new"]);
+      if (when === "before") await rig.sleep(1_100);
+      expect(await change(rig, "reopen", 0, 1)).toEqual(["changed", "ready"]);
+      await rig.sleep(5_000);
+      expect(await rig.values()).toEqual(["old"]);
+      await rig.ack(0);
+      expect(await rig.ack(1, "accept", { memberId: "slow" })).toBe("INVALID_RECORD_STATE");
+      expect(await rig.values()).toEqual(["new"]);
+    },
+    { controller },
+  );
+});

@@ -19,18 +19,7 @@ import type { QueuePartition } from "./queue-partitions.ts";
 const renewFromShare = 0.25;
 /** The fraction of a lock's duration at which its renewal is due. */
 const renewByShare = 0.35;
-/** An "accept" ack that may have reached the leader after the job's lock had expired. */
-interface LateAccept {
-  readonly deliveryCount: number;
-  /** The "accept" ack with the handler's result, to be sent again if the job is redelivered. */
-  readonly action: JobAction;
-  readonly atMs: number;
-}
-
-/**
- * How long a worker remembers a job that it completed after the lock may have expired. If the job is
- * redelivered within this time, the worker acknowledges it without running it again.
- */
+/** How long a worker remembers a job that it completed after the lock may have expired. */
 const lateAcceptKeptMs = 60_000;
 
 export interface JobLeasesOptions {
@@ -69,11 +58,8 @@ export class JobLeases implements LeaseOwner {
    * have expired yet.
    */
   readonly #accepting = new LeaseSet();
-  /**
-   * The jobs whose locks may have expired before the leader got their "accept", oldest first. If such a
-   * job is redelivered, the worker accepts it again without running it.
-   */
-  readonly #lateAccepts = new Map<string, LateAccept>();
+  /** The jobs whose locks may have expired before the leader got their "accept", with the time, oldest first. */
+  readonly #lateAccepts = new Map<string, number>();
   readonly #alarm: Alarm;
   #running = 0;
   #finished: PromiseWithResolvers<void> | undefined;
@@ -122,17 +108,12 @@ export class JobLeases implements LeaseOwner {
 
   /**
    * Marks a prefetched job as running, and starts its processing timeout.
-   * @returns false if the job must not run; the caller then has nothing more to do. If this worker has
-   * just completed an earlier delivery of the job, the job is acknowledged as done. If the job was
-   * aborted or has expired, or its lock may have expired, it is returned to the queue.
+   * @returns false if the job must not run; it is then returned to the queue. That is so if the job was aborted
+   * or has expired, if its lock may have expired, or if this worker has just completed an earlier delivery of it.
    */
   start(lease: Lease, nowMs: number): boolean {
-    const acceptance = this.#lateAccepts.size > 0 ? this.#earlierAcceptance(lease, nowMs) : undefined;
-    if (acceptance !== undefined) {
-      this.finish(lease, acceptance, () => {});
-      return false;
-    }
-    if (lease.isAborted || nowMs >= lease.trustedUntilMs || nowMs >= lease.expiresAtMs) {
+    const mayBeAccepted = this.#lateAccepts.size > 0 && this.#mayBeAccepted(lease, nowMs);
+    if (mayBeAccepted || lease.isAborted || nowMs >= lease.trustedUntilMs || nowMs >= lease.expiresAtMs) {
       this.giveBack(lease);
       return false;
     }
@@ -268,25 +249,20 @@ export class JobLeases implements LeaseOwner {
       if (!this.#isDisposed) this.#alarm.at(lease.trustedUntilMs);
     } else {
       this.#accepting.delete(lease);
-      this.#lateAccepts.set(keyOf(lease), {
-        deliveryCount: lease.deliveryCount,
-        action: lease.acceptance!,
-        atMs: nowMs,
-      });
+      this.#lateAccepts.set(keyOf(lease), nowMs);
     }
   }
 
   /**
-   * Returns the "accept" that this worker sent for an earlier delivery of the job, if any. When a lock
-   * expires just before its accept arrives, the leader may deliver the completed job again.
+   * Whether the delivery may have crossed this worker's accept of an earlier one. It is true once for each accept: a
+   * job that is delivered again after its return must run, as in a repair or after a reset.
    */
-  #earlierAcceptance(lease: Lease, nowMs: number): JobAction | undefined {
-    for (const [key, { atMs }] of this.#lateAccepts) {
+  #mayBeAccepted(lease: Lease, nowMs: number): boolean {
+    for (const [key, atMs] of this.#lateAccepts) {
       if (nowMs < atMs + lateAcceptKeptMs) break;
       this.#lateAccepts.delete(key);
     }
-    const earlier = this.#lateAccepts.get(keyOf(lease));
-    return earlier !== undefined && lease.deliveryCount > earlier.deliveryCount ? earlier.action : undefined;
+    return this.#lateAccepts.delete(keyOf(lease));
   }
 
   /**

@@ -146,7 +146,8 @@ export class Acknowledgements {
         this.#expiredOwners.delete(this.#expiredOwners.keys().next().value!);
       const excused = excusedAfterExpiry(job, this.#settingsOf(job), isAlone);
       store.touch(offset);
-      if (isLeaving) this.#applyTo(job, { kind: "return" }, now);
+      // After an excused expiry, a late accept could finish the job although the repair has overwritten its effect.
+      if (isLeaving || this.#followsRepair(job)) this.#applyTo(job, { kind: "return" }, now);
       else if (excused === undefined) store.index.unlock({ ...job, state: "dead" }, { cause });
       else this.#retry({ ...job, excused }, delayMs, now);
     }
@@ -249,8 +250,7 @@ export class Acknowledgements {
    */
   #acceptEarly(owner: number, job: Job, isInOrder: boolean, now: Instant): boolean {
     const { store } = this.#options;
-    const followsRepair = store.index.reopenedCount > 0 && isReopened(store.index.firstOfKey(job.keyHash));
-    if (!(isInOrder && job.keepsKeyPlace) && !followsRepair) return false;
+    if (!(isInOrder && job.keepsKeyPlace) && !this.#followsRepair(job)) return false;
     // While the key's first job is not known, the accept waits for `resolveEarlyAccepts`.
     const first = store.index.isRebuildingKeys ? "unknown" : store.index.firstOfKey(job.keyHash);
     if (first === undefined || (first !== "unknown" && first.offset === job.offset)) return false;
@@ -262,6 +262,13 @@ export class Acknowledgements {
     }
     store.index.acceptEarly(job, owner);
     return true;
+  }
+
+  /** Whether an earlier job of the job's key is reopened. */
+  #followsRepair({ keyHash, offset }: Job): boolean {
+    const { index } = this.#options.store;
+    const first = index.reopenedCount > 0 ? index.firstOfKey(keyHash) : undefined;
+    return isReopened(first) && first!.offset !== offset;
   }
 
   /** Locks a job again for a worker that turned out to be alive, as if its lock had never expired. */

@@ -65,6 +65,14 @@ export class JobEdits {
     if (offset < head.floor) store.head = { ...head, floor: offset };
   }
 
+  /** Makes an unfinished job reject the late accept of an expired delivery, whose effect a repair may overwrite. */
+  rejectLateAccept(offset: number): void {
+    const job = this.#store.index.table.get(offset);
+    if (!job?.excused) return;
+    this.#store.index.table.put({ ...job, excused: 0 });
+    this.#store.touch(offset);
+  }
+
   /** Whether the record at `offset` is unread, is an unfinished job, or is a cancelled one that may still be running. */
   isOpen(offset: number): boolean {
     const { index, packed, head } = this.#store;
