@@ -46,8 +46,6 @@ export interface Fault {
   readonly leavesIsr?: boolean;
   /** Whether the sick node must lead no partition of the load's topic, even if it stays in the ISRs. */
   readonly stopsLeading?: boolean;
-  /** Whether the load resumes and the node leaves the ISRs even below the feature level of demotions. */
-  readonly needsNoDemotion?: boolean;
   /** Whether the load may stall until the fault ends. */
   readonly mayStall?: boolean;
 
@@ -69,7 +67,7 @@ export interface Fault {
 const daySeconds = 86_400;
 const frequentRetention = { "log.retention.check.interval.ms": 5_000, "offsets.retention.check.interval.ms": 5_000 };
 const badLink = { findings: ["node-link", "node-silent"], leavesIsr: true };
-const gone = { findings: ["node-silent", "down"], leavesIsr: true, needsNoDemotion: true };
+const gone = { findings: ["node-silent", "down"], leavesIsr: true };
 const badDisk = { findings: ["node-disk"], leavesIsr: true };
 const badClock = { findings: ["node-clock"], stopsLeading: true, settings: frequentRetention };
 
@@ -139,7 +137,6 @@ export const faults: readonly Fault[] = [
     name: "stalled-disk",
     about: "fsyncs hang",
     inject: suffer({ syncsHang: true }),
-    needsNoDemotion: true,
     ...badDisk,
   },
   {
@@ -240,11 +237,6 @@ export const faults: readonly Fault[] = [
     ...gone,
   },
 ];
-
-/** The fault as a cluster must handle it in the middle of a rolling upgrade, when it cannot demote a node. */
-export function withoutDemotion(fault: Fault): Fault {
-  return fault.needsNoDemotion ? fault : { ...fault, mayStall: true, leavesIsr: false, stopsLeading: false };
-}
 
 function suffer(condition: Condition): Fault["inject"] {
   return ({ machines, sick }) => machines.set(sick, condition);

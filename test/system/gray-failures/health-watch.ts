@@ -23,14 +23,10 @@ export class HealthWatch implements Disposable {
   #isOver = false;
   readonly #print: (text: string) => void;
 
-  constructor(
-    { admin }: Varve,
-    print: (text: string) => void,
-    describeHealth = (signal: AbortSignal) => admin.describeHealth({ signal }),
-  ) {
+  constructor({ admin }: Varve, print: (text: string) => void) {
     this.#print = print;
     void this.#poll(async (signal) => {
-      const health = await describeHealth(signal);
+      const health = await admin.describeHealth({ signal });
       this.#health = health;
       for (const finding of health.findings ?? [])
         if (isBlame(finding) && !this.#blames.has(finding.brokerId)) this.#blames.set(finding.brokerId, finding);

@@ -9,8 +9,8 @@ import { brokers } from "../cycles/layout.ts";
 import { whyNoLibrdkafka } from "../cycles/librdkafka.ts";
 import { inOwnNetwork, whyNoNamespaces } from "../cycles/network.ts";
 import { ScratchDirectory } from "../cycles/scratch-directory.ts";
-import { extractRelease, level7ReleaseCommit } from "../upgrade/release.ts";
-import { type Fault, faults, type Role, roles, withoutDemotion } from "./faults.ts";
+import { extractRelease, lastRelease } from "../upgrade/release.ts";
+import { type Fault, faults, type Role, roles } from "./faults.ts";
 import { HealthWatch } from "./health-watch.ts";
 import { readBacklog } from "./load/sdk-load.ts";
 import { Machines } from "./machines/machines.ts";
@@ -22,7 +22,7 @@ const usage = `node test/system/gray-failures/main.ts FAULT… | all
   --seconds N      how long a fault lasts at least (default: 24)
   --patience N     how many more seconds it lasts while a check is unmet (default: 60)
   --commit COMMIT  runs the server and SDK of that commit
-  --older ID,…     only these nodes run that commit (default: 0.4.0), as in a rolling upgrade;
+  --older ID,…     only these nodes run that commit (default: the last release), as in a rolling upgrade;
                    node 3 is then the active controller, and in the other roles node 1 is sick
   --checkout DIR   runs the server of that checkout
   --logs           also prints the nodes' log lines and the SDK's warnings
@@ -44,9 +44,7 @@ const { values: flags, positionals: names } = parseFlags(usage, {
 const faultMs = countOf("seconds", flags.seconds) * 1_000;
 const patienceMs = countOf("patience", flags.patience) * 1_000;
 const older = flags.older?.split(",").map(Number);
-/** The node to ask for health beside older ones, which know no findings about nodes. */
-const witness = older && brokers.findLast((nodeId) => !older.includes(nodeId));
-if (older !== undefined && (witness === undefined || !older.every((nodeId) => brokers.includes(nodeId))))
+if (older !== undefined && (older.length >= brokers.length || !older.every((nodeId) => brokers.includes(nodeId))))
   usageError(`--older takes one or two of the nodes ${brokers.join(", ")}`);
 /** Outlasts the quiet period of a node that has relapsed twice. */
 const restoreMs = 150_000;
@@ -60,8 +58,7 @@ async function check(fault: Fault, role: Role, release: Omit<VarveOptions, "log"
   await using subject = await startVarve(machines, fault, { ...release, log });
   const scene = await sceneOf(subject, role);
   if (role === "follower") await subject.makeFollower(scene.sick);
-  const askWitness = witness === undefined ? undefined : (signal: AbortSignal) => subject.healthAt(witness, signal);
-  using health = new HealthWatch(subject.observer, note, askWitness);
+  using health = new HealthWatch(subject.observer, note);
   let backlogProblems = fault.readsBacklog ? ["the backlog is not read"] : [];
   const onPhase = (phase: Phase) => {
     if (phase === "lasting" && older === undefined) void health.checkCommand(subject, fault, scene);
@@ -115,7 +112,7 @@ async function main(): Promise<number> {
   );
   const chosenRoles = flags.on.split(",").map((name) => roles.find((role) => role === name) ?? unknown(`role ${name}`));
   using directory = new ScratchDirectory();
-  const commit = flags.commit ?? (older && level7ReleaseCommit);
+  const commit = flags.commit ?? (older && lastRelease.commit);
   const release = commit === undefined ? undefined : await extractRelease(directory.path, commit);
   const script =
     flags.checkout === undefined ? release?.cli : join(resolve(flags.checkout), "packages/cli/src/main.ts");
@@ -124,7 +121,7 @@ async function main(): Promise<number> {
       ? { scriptOf: () => script, connect: release?.connect }
       : { scriptOf: (nodeId) => (older.includes(nodeId) ? script : undefined), controllerId: brokers.at(-1) };
   const tally = { ...nothing };
-  for (const fault of older === undefined ? chosen : chosen.map(withoutDemotion)) {
+  for (const fault of chosen) {
     for (const role of chosenRoles) {
       print(`\n=== ${fault.name} on a ${role}: ${fault.about}`);
       const violations = await check(fault, role, options).catch((error: Error) => [`${error.stack}`]);

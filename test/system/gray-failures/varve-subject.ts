@@ -24,13 +24,14 @@ export interface VarveOptions extends Pick<ClusterOptions, "scriptOf"> {
   readonly log: (source: string, text: string) => void;
 }
 
+/** Asks this node for health, and no other. */
+type HealthAt = (nodeId: NodeId, signal: AbortSignal) => Promise<ClusterHealth>;
+
 export interface VarveSubject extends Subject {
   /** A client of its own, so that observing the cluster does not refresh the load's metadata. */
   readonly observer: Varve;
   /** See `NamespacedCluster`. */
   readonly crashes: readonly string[];
-  /** Asks this node for health, and no other. */
-  healthAt(nodeId: NodeId, signal: AbortSignal): Promise<ClusterHealth>;
   /** Runs `varve cluster health`, with that node first in its bootstrap list. */
   runHealthCommand(nodeId: NodeId): Promise<{ readonly exitCode: number | null; readonly health: ClusterHealth }>;
   /** Lists what has happened to the stopped groups and waiting jobs. */
@@ -62,7 +63,7 @@ export async function startVarve(
     );
   const [early] = await Promise.all([needs.connectsEarly ? open("SDK") : undefined, cluster.start()]);
   const network = await loadGrpcNetwork();
-  const healthAt: VarveSubject["healthAt"] = (nodeId, signal) => {
+  const healthAt: HealthAt = (nodeId, signal) => {
     const address = `${machines.network.addressOf(nodeId)}:${ports.client}`;
     const caller = grpcCaller({ network, address, clock: nodeClock, isData: true });
     return caller.admin.describeHealth(signal).finally(() => caller.close());
@@ -88,7 +89,6 @@ export async function startVarve(
     load,
     observer,
     crashes: cluster.crashes,
-    healthAt,
     checkPlantedState,
     isRestored,
     activeController: async () => (await admin.describeCluster()).controllerId,
@@ -129,11 +129,7 @@ export async function startVarve(
 }
 
 /** Pauses each other active controller until it is replaced, since no command transfers that role. */
-async function electController(
-  wanted: NodeId,
-  processes: Processes,
-  healthAt: VarveSubject["healthAt"],
-): Promise<void> {
+async function electController(wanted: NodeId, processes: Processes, healthAt: HealthAt): Promise<void> {
   let paused: NodeId | undefined;
   const isElected = async () => {
     const deadline = new AbortController();
