@@ -5,7 +5,7 @@ import { healthProblems } from "@varve/client/tooling";
 import { noFaults, type SimNode } from "@varve/sim";
 import type { Application } from "../product/application.ts";
 import { accessControl, admitApplications } from "../product/events/access-control.ts";
-import { reportAllState, spillAllQueues } from "../product/memory.ts";
+import { deferAllResults, reportAllState, spillAllQueues } from "../product/memory.ts";
 import { namesOf, type Plan } from "../product/plan.ts";
 import { Product } from "../product/product.ts";
 import { awaitWrites, checkWorkload } from "../product/run.ts";
@@ -55,6 +55,7 @@ export function ageingSeed(plan: Plan): SeedPlan {
 async function runYear(product: Product, resident: SimNode, tracker: CollectionTracker): Promise<void> {
   using _limits = scaleLimitsDown();
   using _spills = product.world.random.stream("spills").chance(0.5) ? spillAllQueues() : undefined;
+  using _deferrals = deferAllResults();
   using _reports = reportAllState();
   const { world } = product;
   const site = await world.run(product.addSite());

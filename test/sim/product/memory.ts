@@ -1,6 +1,6 @@
 // The memory budget in a product seed: its size, its reports, and the check of its estimates.
 
-import { queueLimits } from "@varve/coordinators";
+import { ledgerLimits, queueLimits } from "@varve/coordinators";
 import { type MemoryOwner, memoryOwners, memoryReporting } from "@varve/runtime";
 import { scaled } from "../scaled-limits.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
@@ -16,6 +16,11 @@ export function reportAllState(): Disposable {
 /** Makes queues and their coordinators spill all their state to disk, until the result is disposed. */
 export function spillAllQueues(): Disposable {
   return scaled(queueLimits, { residentBytesMax: 0, cachedScratchPagesMax: 1 });
+}
+
+/** Makes coordinators load nearly all job results in the background, until the result is disposed. */
+export function deferAllResults(): Disposable {
+  return scaled(ledgerLimits, { promptLoadBytes: 1_024 });
 }
 
 /** The sum of one owner's estimates on the servers that are up. */

@@ -89,7 +89,7 @@ test("health reports a coordinator that takes long to load as a problem, until i
     expect.objectContaining({
       severity: "problem",
       what: expect.stringMatching(/^__share_group_state-\d has been loading its \d+ KiB for \d+ s/),
-      next: expect.stringContaining("share.result.retention.ms"),
+      next: expect.stringContaining("do not restart"),
     }),
   );
   for (const disk of disks) disk.unblock("read");

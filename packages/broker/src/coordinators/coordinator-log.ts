@@ -39,6 +39,10 @@ export function coordinatorLog(
   }
 
   return {
+    get byteLength() {
+      return partition.log.byteLength;
+    },
+
     get unwritable() {
       return check() ?? link.orphaned ?? logs.rejectionOf("state") ?? belowMinInSync(partition, leadership);
     },

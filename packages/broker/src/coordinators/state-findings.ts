@@ -1,6 +1,6 @@
 // Reports partitions of internal topics whose state a coordinator cannot load, or takes long to load.
 
-import { catalogTopicName, commandAdvice, type Failure, internalTopicContents, queueTopicName } from "@varve/model";
+import { catalogTopicName, commandAdvice, type Failure, internalTopicContents } from "@varve/model";
 import { sizeText } from "../budget/pressure.ts";
 import type { LocalFinding } from "../health-sources.ts";
 import type { StateTopic } from "./state-topic.ts";
@@ -30,13 +30,11 @@ export function slowLoadFinding(
   ageMs: number,
 ): LocalFinding {
   const load = `${name}-${partition} has been loading its ${sizeText(logBytes)} for ${Math.floor(ageMs / 1_000)} s`;
-  const wait = "wait, and do not restart or demote this broker, since its successor would start the load again";
-  const shorten = "to shorten later loads, keep job results for less time, with a lower share.result.retention.ms";
   return {
     kind: "state-loading",
     severity: "problem",
     what: `${load}, so the ${dependentsOf(name, feature)} that depend on it wait`,
-    next: name === queueTopicName ? `${wait}; ${shorten}` : wait,
+    next: "wait, and do not restart or demote this broker, since its successor would start the load again",
     resources: [{ type: "topic", name }],
   };
 }

@@ -6,7 +6,7 @@ import { type GroupShard, QueueShard } from "@varve/coordinators";
 import type { ExpiryGate } from "@varve/log";
 import { ClusterError, type Failure, failureOf, type PartitionId, queueTopicName, type TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import type { Logger, Metrics } from "@varve/runtime";
+import { KeyedMutex, type Logger, type Metrics } from "@varve/runtime";
 import { attempt } from "../calls/attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
@@ -68,6 +68,7 @@ export function createQueues(
   const { signal } = lifetime;
   const spill = spillPorts(broker);
   const countLoad = loadCounter(broker);
+  const resultLoads = new KeyedMutex();
   const host = new ShardHost<QueueShard>(broker, logger, {
     topic: {
       name: queueTopicName,
@@ -78,9 +79,10 @@ export function createQueues(
     },
     entries: "queues",
     count: (shard) => shard.groupCount,
-    liveBytes: ({ usage }) => usage.stateBytes + usage.entryBytes + usage.noteBytes,
-    load: (log) =>
-      QueueShard.load(log, {
+    liveBytes: ({ usage, ledger }) =>
+      ledger.deferredCount > 0 ? Number.POSITIVE_INFINITY : usage.stateBytes + usage.entryBytes + usage.noteBytes,
+    async load(log) {
+      const shard = await QueueShard.load(log, {
         clock,
         compression,
         image: () => broker.metadata.image,
@@ -88,7 +90,11 @@ export function createQueues(
         spill,
         countLoad,
         logBounds: (ids) => boundsAtLeaders(broker, ids, signal),
-      }),
+      });
+      // One at a time, since each takes as much of the event loop as all other work does.
+      if (shard.ledger.deferredCount > 0) void resultLoads.run("", () => shard.loadDeferred(log));
+      return shard;
+    },
   });
   reportCoordinators(host);
   const router = new QueueRouter(broker, () => peerApi);

@@ -3,7 +3,7 @@
 
 import type { JobApi, JobPeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
-import { awaitedJobsMax, ClusterError, jobIdBytesMax, validateGroupId } from "@varve/model";
+import { awaitedJobsMax, ClusterError, jobIdBytesMax, queueTopicName, validateGroupId } from "@varve/model";
 import type { Metrics } from "@varve/runtime";
 import type { ShardHost } from "../../coordinators/shard-host.ts";
 import type { LocalFinding } from "../../health-sources.ts";
@@ -74,8 +74,7 @@ export function jobPeerApi(context: QueueContext, host: ShardHost<QueueShard>, r
 }
 
 /**
- * Registers the gauge and health warning for the memory that this broker's coordinators use for job ids
- * and results.
+ * Registers the gauge and the health warnings for the job ids and results that this broker's coordinators keep.
  */
 export function monitorLedgers({ broker }: QueueContext, host: ShardHost<QueueShard>, metrics: Metrics): void {
   const help =
@@ -88,6 +87,16 @@ export function monitorLedgers({ broker }: QueueContext, host: ShardHost<QueueSh
     ];
   });
   broker.health.add(function* (): Iterable<LocalFinding> {
+    for (const [partition, { ledger }] of host.loaded()) {
+      if (ledger.deferredCount === 0) continue;
+      yield {
+        kind: "results-loading",
+        severity: "warning",
+        what: `${queueTopicName}-${partition} is loading ${ledger.deferredCount} older job results; its queues run, but calls that read or reset those jobs wait`,
+        next: "wait; to shorten later loads, lower share.result.retention.ms",
+        resources: [{ type: "topic", name: queueTopicName }],
+      };
+    }
     for (const [groupId, atMs] of host.shards().flatMap(({ ledger }) => [...ledger.evictedAtMs])) {
       if (broker.clock.wallMs() - atMs > evictionReportedMs) continue;
       yield {

@@ -1,7 +1,7 @@
 // Serves `awaitJobs` on the group's coordinator: holds the request until one of its jobs has changed.
 
 import type { AwaitedJob, AwaitJobsRequest, AwaitJobsResponse, JobPosition, JobUpdate } from "@varve/api";
-import { type LedgerView, type QueueShard, unknownJob } from "@varve/coordinators";
+import { type LedgerView, loadingJob, type QueueShard, unknownJob } from "@varve/coordinators";
 import { awaitJobsMsMax, failureOf, partitionKey, type TopicId } from "@varve/model";
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import type { QueueContext } from "../queue-context.ts";
@@ -123,6 +123,7 @@ function check(
       result.updates.push({ index, job: { ...job, state: "removed" } });
       continue;
     }
+    if (job === loadingJob) continue;
     // The caller must wait for a redriven job at its new position.
     const hasMoved = job.position?.offset !== position.offset;
     if (job.state === "unfinished" && job.progressTimeMs <= seenProgressMs && !hasMoved) continue;

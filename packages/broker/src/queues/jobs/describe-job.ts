@@ -1,7 +1,7 @@
 // Serves `describeJob` on the group's coordinator: combines its record of job outcomes with what the leaders know.
 
 import type { InspectedJob, JobDescription, JobInspection, JobLookup, JobPosition, JobSummary } from "@varve/api";
-import { type LedgerView, type QueueShard, unknownJob } from "@varve/coordinators";
+import { type LedgerView, loadingJob, outcomesLoading, type QueueShard, unknownJob } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
 import { ClusterError, failureOf, type Offset, parseHeldBackJob } from "@varve/model";
 import type { QueueContext } from "../queue-context.ts";
@@ -80,7 +80,11 @@ async function requireQueue({ context, shard, groupId }: Search, position: JobPo
 
 async function describeAt(search: Search, position: JobPosition): Promise<JobDescription> {
   const { context, shard, groupId, jobId } = search;
-  const read = () => shard.ledger.read(groupId, (view) => view.at(position, jobId));
+  const read = async () => {
+    const job = await shard.ledger.read(groupId, (view) => view.at(position, jobId));
+    if (job === loadingJob) throw outcomesLoading(groupId);
+    return job;
+  };
   const isOpen = ({ state }: JobDescription) => state === "unfinished" || state === "unknown";
   const known = await read();
   const topic = context.broker.metadata.image.topics.get(position.id.topicId);

@@ -9,7 +9,8 @@ export {
   type StoredQueue,
 } from "./coordinator/queue-shard.ts";
 export { blockCost } from "./coordinator/state.ts";
-export { jobIdHasher, type LedgerView, unknownJob } from "./ledger/descriptions.ts";
+export { outcomesLoading } from "./ledger/deferred-outcomes.ts";
+export { jobIdHasher, type LedgerView, loadingJob, unknownJob } from "./ledger/descriptions.ts";
 export { ledgerBlockOf } from "./ledger/entries.ts";
 export * from "./ledger/limits.ts";
 export * from "./limits.ts";

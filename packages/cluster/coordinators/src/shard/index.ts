@@ -3,7 +3,8 @@
 export { CompactionAdvice, earlyCompactionLimits } from "./compaction-advice.ts";
 export { partitionForId } from "./partition-for-id.ts";
 export { type RecordCodec, type RecordOf, recordCodec } from "./record-codec.ts";
-export { type CoordinatorPorts, commitTimeoutMs, ReplicatedState } from "./replicated-state.ts";
+export { type CoordinatorPorts, replayLog } from "./replay-log.ts";
+export { commitTimeoutMs, ReplicatedState } from "./replicated-state.ts";
 export * as schema from "./schema.ts";
-export type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
+export type { CoordinatorLog, Decision, LoggedRecord, StateMachine, StoredRecord } from "./state-machine.ts";
 export { StepQueue } from "./step-queue.ts";

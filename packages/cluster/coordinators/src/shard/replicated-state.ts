@@ -5,11 +5,10 @@
 // the state is closed and its owner loads it again from the log.
 
 import { ClusterError, failureOf, invariant } from "@varve/model";
-import { BatchBuilder, batchHeaderBytes, batchSize, RecordReader, recordBytesBound } from "@varve/record";
-import { Fifo, type Ports, stepBudgetMs, type Timer, turn } from "@varve/runtime";
+import { BatchBuilder, batchHeaderBytes, recordBytesBound } from "@varve/record";
+import { Fifo, type Timer } from "@varve/runtime";
+import { type CoordinatorPorts, replayLog } from "./replay-log.ts";
 import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
-
-export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
 
 /** The size up to which a coordinator's writes of one event loop turn share a record batch. */
 const batchBytesTarget = 262_144;
@@ -22,9 +21,6 @@ export const uncommittedBytesMax = 16_777_216;
  * follower to leave the ISR.
  */
 export const commitTimeoutMs = 30_000;
-const recordsPerClockCheck = 128;
-/** The longest step of a load on a busy event loop. */
-const loadStepMsMax = 50;
 
 interface PendingBatch {
   readonly outcome: PromiseWithResolvers<void>;
@@ -62,8 +58,7 @@ export class ReplicatedState<State, Record> {
   }
 
   /**
-   * Rebuilds a coordinator's state by replaying its log in steps. Each lasts as long as the other work that ran
-   * before it. Clients retry until the load ends, so with steps of a fixed length their calls would starve it.
+   * Rebuilds a coordinator's state by replaying its log.
    * @throws {ClusterError} if the log cannot be read or decoded.
    */
   static async load<State, Record>(
@@ -71,30 +66,10 @@ export class ReplicatedState<State, Record> {
     log: CoordinatorLog,
     machine: StateMachine<State, Record>,
   ): Promise<ReplicatedState<State, Record>> {
-    const { clock, compression } = ports;
     const state = machine.initial();
-    const reader = new RecordReader(compression);
-    let stepEndMs = clock.monotonicMs() + stepBudgetMs;
-    const isStepOver = () => clock.monotonicMs() >= stepEndMs;
-    async function nextStep(): Promise<void> {
-      const pausedAtMs = clock.monotonicMs();
-      await turn(clock);
-      const nowMs = clock.monotonicMs();
-      stepEndMs = nowMs + Math.min(loadStepMsMax, Math.max(stepBudgetMs, nowMs - pausedAtMs));
-    }
-    for await (const chunk of log.readAll()) {
-      for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-        reader.open(chunk, at);
-        for (let count = 1; reader.next(); count += 1) {
-          const { key, value } = reader;
-          if (key === null)
-            throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
-          machine.replay(state, machine.decode({ key, value }));
-          if (count % recordsPerClockCheck === 0 && isStepOver()) await nextStep();
-        }
-        if (isStepOver()) await nextStep();
-      }
-    }
+    await replayLog(ports, log, (record) => {
+      if (!machine.defers?.(state, record)) machine.replay(state, machine.decode(record));
+    });
     return new ReplicatedState(ports, log, machine, state);
   }
 

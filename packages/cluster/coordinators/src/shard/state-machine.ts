@@ -8,10 +8,20 @@ export interface StoredRecord {
   readonly value: Uint8Array | null;
 }
 
+/** A record as a load reads it. */
+export interface LoggedRecord extends StoredRecord {
+  /** When the record was written, in Unix milliseconds. */
+  readonly timestamp: number;
+  /** About how much of the log is left, from the start of the record's batch. */
+  readonly bytesLeft: number;
+}
+
 export interface StateMachine<State, Record> {
   initial(): State;
   /** Applies a record in place. Must reach the same state after compaction drops superseded records. */
   replay(state: State, record: Record): void;
+  /** Whether a load passes over this record, because the state's owner replays it later. */
+  defers?(state: State, record: LoggedRecord): boolean;
   /** Turns the records of a decision into those that are applied and stored, if they differ. */
   translate?(state: State, records: readonly Record[]): readonly Record[];
   readonly encode: (record: Record) => StoredRecord;
@@ -42,6 +52,7 @@ export interface CoordinatorLog {
    * @throws {ClusterError}
    */
   readAll(): AsyncIterable<Uint8Array>;
+  readonly byteLength: number;
   /** Why an append could not commit now, for example because the ISR is too small. */
   readonly unwritable: Failure | undefined;
   /**

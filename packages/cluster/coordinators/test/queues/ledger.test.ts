@@ -6,7 +6,7 @@ import { sleep } from "@varve/runtime";
 import { nodeCompression as compression } from "@varve/runtime/node";
 import { diskOnly } from "@varve/sim";
 import { afterEach, expect, test, vi } from "vitest";
-import { JobQueue, jobIdHasher, ledgerLimits, QueueShard, queueLimits } from "../../src/queues/index.ts";
+import { JobQueue, jobIdHasher, ledgerLimits, loadingJob, QueueShard, queueLimits } from "../../src/queues/index.ts";
 import { MemoryScratchPorts } from "./memory-scratch.ts";
 
 const topicId = uuidToText(new Uint8Array(16).fill(7));
@@ -21,6 +21,7 @@ class Rig {
   leaders = [];
   /** The end offset of each partition's log. */
   ends = [0, 0];
+  keepsResults = false;
   partitions = new Map([0, 1].map((partition) => [partition, { leader: 1, leaderEpoch: 0 }]));
 
   constructor(clock, spills: boolean) {
@@ -52,7 +53,9 @@ class Rig {
       topics: new Map([[topicId, { name: "t", partitions: this.partitions }]]),
     };
     const options = { clock: this.clock, compression, image: () => image, logBounds, spill: this.spill };
-    this.shard = await QueueShard.load({ readAll: () => this.batches, append }, options);
+    const byteLength = this.batches.reduce((sum, { length }) => sum + length, 0);
+    this.log = { readAll: () => [...this.batches], append, byteLength };
+    this.shard = await QueueShard.load(this.log, options);
   }
 
   async load(partition: number) {
@@ -81,7 +84,7 @@ class Rig {
       offset: offsetOf(at),
       ...hashOf(jobId),
       timestamp,
-      keepsResult: false,
+      keepsResult: this.keepsResults,
     }));
     return this.shard.ledger.claim({ ...request, claims });
   }
@@ -96,7 +99,9 @@ class Rig {
     jobs.append(isDelayed ? added : [], start + jobIds.length, 0);
     this.ends[partition] = Math.max(this.ends[partition], start + jobIds.length);
     const accepted = { ending: "accepted", deliveryCount: 1, cause: "", progress: new Uint8Array(0) };
-    await this.write(partition, isDelayed ? [] : offsets.map((offset) => ({ offset, ...accepted })));
+    const resultOf = (offset) => (this.keepsResults ? { format: "bytes", bytes: Uint8Array.of(offset) } : undefined);
+    this.changes = isDelayed ? [] : offsets.map((offset) => ({ offset, ...accepted, result: resultOf(offset) }));
+    await this.write(partition, this.changes);
     return offsets.map((offset) => jobIds[offset - start]);
   }
 
@@ -331,4 +336,51 @@ test("a partition that keeps storing results deletes the expired ones ahead of t
       sizes.add(rig.shard.usage.noteBytes);
     }
     expect(sizes.size).toBe(1);
+  }));
+
+/** Finishes three jobs with results, and fails over to a coordinator that has not loaded those yet. */
+async function deferResults(rig: Rig) {
+  vi.spyOn(ledgerLimits, "promptLoadBytes", "get").mockReturnValue(0);
+  rig.keepsResults = true;
+  await rig.read(0, ["a", "b", "c"]);
+  await rig.pass(10);
+  await rig.failOver();
+  expect(rig.shard.ledger.deferredCount).toBe(3);
+  return (offset) => rig.shard.ledger.read("g", (view) => view.at({ id: { topicId, partition: 0 }, offset }, ""));
+}
+
+test("jobs finish with results while the older results load, and their waiters wake when those are loaded", () =>
+  withLedger(60_000, async (rig) => {
+    const jobAt = await deferResults(rig);
+    await rig.write(0, rig.changes);
+    await rig.load(0);
+    expect(await rig.read(0, ["a", "d"])).toEqual(["d"]);
+    expect(await jobAt(4)).toMatchObject({ result: { bytes: Uint8Array.of(4) } });
+    expect(await jobAt(1)).toBe(loadingJob);
+    const wake = vi.fn();
+    rig.shard.ledger.watch("g", [{ id: { topicId, partition: 0 }, offset: 1 }], wake);
+    await rig.shard.loadDeferred(rig.log);
+    expect(wake).toHaveBeenCalled();
+    for (const offset of [0, 1, 2, 4])
+      expect(await jobAt(offset)).toMatchObject({ result: { bytes: Uint8Array.of(offset) } });
+    await rig.pass(4_000_000);
+    expect(rig.shard.ledger.usage).toMatchObject({ noteBytes: 0 });
+    await rig.failOver();
+    expect(rig.shard.ledger.deferredCount).toBe(0);
+  }));
+
+test("a reset is rejected until the results that it deletes are loaded", () =>
+  withLedger(60_000, async (rig) => {
+    const jobAt = await deferResults(rig);
+    const reset = async () => {
+      await rig.load(0);
+      rig.leaders[0].jobs.reset(1, 0);
+      await rig.write(0);
+    };
+    await expect(reset()).rejects.toThrow("is still loading older job results");
+    await rig.shard.loadDeferred(rig.log);
+    expect(await jobAt(2)).toMatchObject({ result: { bytes: Uint8Array.of(2) } });
+    await reset();
+    await rig.failOver();
+    expect(rig.shard.ledger.deferredCount).toBe(1);
   }));

@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { noteKinds } from "../../src/queues/coordinator/records.ts";
 import { resultsOf } from "../../src/queues/coordinator/shard-spiller.ts";
 import { queueMachine } from "../../src/queues/coordinator/state.ts";
+import { deferOutcome, replayOutcome } from "../../src/queues/ledger/deferred-outcomes.ts";
 import { Scratch } from "../../src/queues/spill/scratch.ts";
 import { MemoryScratchPorts } from "./memory-scratch.ts";
 
@@ -88,5 +89,46 @@ test("a copy that resumes in a compacted log has the live notes, also across the
       }
       expect(notesOf(copy), `seed ${seed}`).toEqual(expected);
     }
+  }
+});
+
+test("a load that defers outcomes has the live notes, also if notes change before its second pass has ended", () => {
+  for (let seed = 1; seed <= 200; seed += 1) {
+    const random = new Random(seed);
+    const expected = {};
+    const log = [];
+    const change = (state, isAllowed = (_name) => true) => {
+      const key = { groupId: random.pick(["g", "h"]), ...partition, offset: random.below(6) };
+      const kind = random.pick(["outcome", ...noteKinds]);
+      const name = `${key.groupId} ${kind} ${key.offset}`;
+      if (!isAllowed(name)) return;
+      const value = random.chance(0.5) ? null : { format: "json", timeMs: log.length, bytes: Uint8Array.of(49) };
+      expected[name] = value?.timeMs;
+      const [record] = state.slots.translate([{ kind, key, value }]);
+      log.push(queueMachine.encode(record));
+      queueMachine.replay(state, record);
+    };
+    const first = queueMachine.initial();
+    for (let step = 0; step < 60; step += 1) change(first);
+    const [state, tail, kept] = [queueMachine.initial(), random.below(20), { ...expected }];
+    const spill = spilling(state);
+    for (const [at, stored] of log.entries()) {
+      const bytesLeft = at < log.length - tail ? Number.POSITIVE_INFINITY : 0;
+      if (!deferOutcome(state, { ...stored, timestamp: 0, bytesLeft }))
+        queueMachine.replay(state, queueMachine.decode(stored));
+    }
+    for (const stored of [...log]) {
+      replayOutcome(state, stored);
+      if (random.chance(0.2)) spill();
+      // The ledger changes no stored outcome meanwhile.
+      if (random.chance(0.5)) change(state, (name) => !name.includes("outcome") || kept[name] === undefined);
+    }
+    state.ledger.deferred.clear();
+    expect(notesOf(state), `seed ${seed}`).toEqual(expected);
+    for (let step = 0; step < 20; step += 1) change(state);
+    const successor = queueMachine.initial();
+    for (const stored of log) queueMachine.replay(successor, queueMachine.decode(stored));
+    expect(notesOf(state), `seed ${seed}`).toEqual(expected);
+    expect(notesOf(successor), `seed ${seed}`).toEqual(expected);
   }
 });

@@ -29,7 +29,8 @@ import {
   temporaryQueueOwner,
 } from "@varve/model";
 import type { MemoryGate, Timer } from "@varve/runtime";
-import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
+import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState, replayLog } from "../../shard/index.ts";
+import { deferOutcome, replayOutcome } from "../ledger/deferred-outcomes.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queueFills, queuesPerPageMax } from "../limits.ts";
@@ -123,7 +124,7 @@ export class QueueShard {
   }
 
   /**
-   * Rebuilds a queue coordinator from its log.
+   * Rebuilds a queue coordinator from its log, apart from the older results and errors. Call `loadDeferred` next.
    * @throws {ClusterError} if the log cannot be read or decoded.
    */
   static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
@@ -139,13 +140,26 @@ export class QueueShard {
     }
     const endCount = options.countLoad?.(parts);
     try {
-      const machine = { ...queueMachine, initial: () => state, replay, translate };
+      const machine = { ...queueMachine, initial: () => state, replay, translate, defers: deferOutcome };
       return new QueueShard(await ReplicatedState.load(options, log, machine), options, parts);
     } catch (error) {
       for (const { spiller } of Object.values(parts)) spiller?.close();
       throw error;
     } finally {
       endCount?.();
+    }
+  }
+
+  /** Loads the results and errors that `load` has passed over, while the shard serves. Closes the shard if that fails. */
+  async loadDeferred(log: CoordinatorLog): Promise<void> {
+    try {
+      await replayLog(this.#options, log, (record) => {
+        this.signal.throwIfAborted();
+        if (replayOutcome(this.#replicated.state, record)) this.parts.results.replayedInLoad();
+      });
+      this.ledger.deferredLoaded();
+    } catch (error) {
+      this.close(`the job results cannot be loaded: ${failureOf(error).message}`);
     }
   }
 

@@ -62,6 +62,7 @@ interface Layouts {
 
 export type QueueRecord = RecordOf<Layouts>;
 
+const slotType = 1014;
 const { array, blob, int32, keyString, keyStruct, long, string, struct, topicId } = schema;
 const partitionFields = { groupId: keyString, topicId, partition: int32 };
 const noteKey = keyStruct({ ...partitionFields, offset: long });
@@ -103,5 +104,16 @@ export const queueCodec: RecordCodec<QueueRecord> = recordCodec<Layouts>("queue"
   outcome: { type: 1011, key: noteKey, value: note },
   progress: { type: 1012, key: noteKey, value: note },
   log: { type: 1013, key: noteKey, value: note },
-  slot: { type: 1014, key: keyStruct({ slot: int32 }), value: struct({ kind: noteKind, key: noteKey, note }) },
+  slot: { type: slotType, key: keyStruct({ slot: int32 }), value: struct({ kind: noteKind, key: noteKey, note }) },
 });
+
+/** Reads the number in the key of a "slot" record, which is much faster than decoding the record. */
+export function slotOf(key: Uint8Array): number | undefined {
+  if (key.length !== 6 || ((key[0]! << 8) | key[1]!) !== slotType) return undefined;
+  return (key[2]! << 24) | (key[3]! << 16) | (key[4]! << 8) | key[5]!;
+}
+
+/** Whether the value of a "slot" record has the version 0 and the first of `noteKinds`. */
+export function holdsOutcome(value: Uint8Array | null): boolean {
+  return value !== null && value[0] === 0 && value[1] === 0 && value[2] === 0;
+}

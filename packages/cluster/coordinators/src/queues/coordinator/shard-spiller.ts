@@ -98,6 +98,14 @@ export class ShardSpiller {
     this.#checkedBytes = this.#part.spillableBytes();
   }
 
+  /** Like `replayed`, for a record of a load that goes on while the coordinator serves. */
+  replayedInLoad(): void {
+    if (this.spiller === undefined) return;
+    this.spiller.isLoading = true;
+    this.replayed();
+    this.spiller.isLoading = false;
+  }
+
   #spill(scratch: Scratch): boolean {
     const part = this.#part;
     this.#pages ??= scratch.newPages();

@@ -6,6 +6,7 @@ import { appendJobLog, type Offset } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { Note, PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
+import { isDeferred } from "./deferred-outcomes.ts";
 import { type Entry, holdsId } from "./entries.ts";
 import { anonymousEntry, withNext } from "./entry-links.ts";
 import { isSameId } from "./id-hash.ts";
@@ -163,6 +164,8 @@ export function changeJobs(
       if ((change.entry ?? change.nextOffset) !== undefined) edit.put(entry);
       continue;
     }
+    // The leader repeats a write that the previous coordinator has stored.
+    if (ledger.deferred.size > 0 && isDeferred(ledger, ledger.partition(key), edit.stored(offset))) continue;
     const kept = ending === "accepted" && entry.keepsResult ? result : undefined;
     edit.put({ ...entry, ending, endedMs: nowMs, deliveryCount, hasResult: kept !== undefined });
     const note: Note | undefined = kept

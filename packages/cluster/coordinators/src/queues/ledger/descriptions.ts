@@ -7,6 +7,7 @@ import type { Offset } from "@varve/model";
 import type { PartitionKey } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { hashText } from "../partition/hash.ts";
+import { isDeferred } from "./deferred-outcomes.ts";
 import { type Entry, holdsId } from "./entries.ts";
 import { admissionOf, isNeeded, nextOffsetOf } from "./entry-links.ts";
 import { hashJobId, isSameId } from "./id-hash.ts";
@@ -35,6 +36,9 @@ export const unknownJob: JobDescription = {
   result: undefined,
   original: undefined,
 };
+
+/** Stands for a finished job whose result or error is still being loaded. Compare it by identity. */
+export const loadingJob: JobDescription = { ...unknownJob };
 
 const deletedResult: JobResult = {
   format: "error",
@@ -113,7 +117,7 @@ export class LedgerView {
   /**
    * Describes the job at a position. A job whose outcome the coordinator does not keep is "unknown",
    * though it may have progress. If the dead letter of a job without an id was sent back to the queue,
-   * the new job is described instead.
+   * the new job is described instead. The caller must handle `loadingJob`.
    * @param jobId unless empty, a job with another id is ignored, since a truncated log has reused the
    *   offset.
    */
@@ -138,6 +142,7 @@ export class LedgerView {
     if (entry === undefined || isOtherJob) return known;
     const { ending, keepsResult } = entry;
     if (ending === undefined) return { ...known, state: "unfinished", keepsResult };
+    if (isDeferred(this.#state.ledger, partition, entry)) return loadingJob;
     const stored = partition?.outcome.get(position.offset);
     const isKept = stored !== undefined && (stored.timeMs > this.#resultsSinceMs || isNeeded(partition!, entry, 0));
     const outcome = isKept ? stored : undefined;

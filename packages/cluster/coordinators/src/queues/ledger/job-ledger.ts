@@ -9,6 +9,7 @@ import type { ShardState, StoredPartition } from "../coordinator/state.ts";
 import { type Head, headIndex } from "../partition/head-codec.ts";
 import { type Cleanup, endDropped, forgetFrom } from "./cleanup.ts";
 import { cancelledJobs, changeJobs, claimJobs } from "./decisions.ts";
+import { requireOutcomes } from "./deferred-outcomes.ts";
 import { LedgerView } from "./descriptions.ts";
 import { ledgerBlockOf } from "./entries.ts";
 import { LedgerKeeper, type LedgerOptions } from "./ledger-keeper.ts";
@@ -41,9 +42,19 @@ export class JobLedger {
     this.#replicated = replicated;
     this.#options = options;
     this.#keeper = new LedgerKeeper(replicated, options);
-    replicated.signal.addEventListener("abort", () => {
-      for (const groupId of this.#watchers.keys()) this.wakeAll(groupId);
-    });
+    replicated.signal.addEventListener("abort", () => this.#wakeEveryGroup());
+  }
+
+  /** How many results and errors are still being loaded. */
+  get deferredCount(): number {
+    return this.#replicated.state.ledger.deferred.size;
+  }
+
+  /** Lets requests read and delete the results and errors that the load had passed over. Call once they are replayed. */
+  deferredLoaded(): void {
+    this.#replicated.state.ledger.deferred.clear();
+    this.#keeper.changed();
+    this.#wakeEveryGroup();
   }
 
   /** The size of the job ids (`entryBytes`) and of results, progress and logs (`noteBytes`), spilled or not. */
@@ -95,9 +106,11 @@ export class JobLedger {
     const key = { groupId, ...id };
     this.#requireReconciled(write);
     const before = storedHead(state, key);
+    const heads = blocks.flatMap(({ index, bytes }) => (index === headIndex ? (headOf(bytes) ?? []) : []));
+    for (const { readOffset } of heads)
+      if (readOffset < (before?.readOffset ?? 0)) requireOutcomes(state.ledger, key, readOffset);
     const records = changeJobs(state, key, changes, this.#keeper.keepsNotes(groupId, changes), this.#nowMs);
     const stored = store(records);
-    const heads = blocks.flatMap(({ index, bytes }) => (index === headIndex ? (headOf(bytes) ?? []) : []));
     this.#wake(records);
     this.#wakeRange(key, before?.readOffset ?? 0, heads.at(-1)?.readOffset ?? 0);
     this.#wakeRange(key, before?.floor ?? 0, heads.at(-1)?.floor ?? 0);
@@ -119,6 +132,7 @@ export class JobLedger {
     if (partition !== undefined) this.#reconciled.add(partition);
     if (state.ledger.partition(key) === undefined) return;
     const readOffset = storedHead(state, key)?.readOffset ?? 0;
+    requireOutcomes(state.ledger, key, readOffset);
     // The records of jobs registered beyond the read position may have been truncated.
     await this.#clean(key, stateEpoch, forgetFrom(state, key, readOffset));
     await this.#clean(key, stateEpoch, endDropped(state, key, 0, readOffset, this.#nowMs));
@@ -155,6 +169,10 @@ export class JobLedger {
    */
   wakeAll(groupId: string): void {
     for (const watchers of this.#watchers.get(groupId)?.values() ?? []) for (const wake of watchers) wake();
+  }
+
+  #wakeEveryGroup(): void {
+    for (const groupId of this.#watchers.keys()) this.wakeAll(groupId);
   }
 
   get #nowMs(): number {

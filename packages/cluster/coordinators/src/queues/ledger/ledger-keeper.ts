@@ -92,7 +92,7 @@ export class LedgerKeeper {
   /** Schedules the periodic deletion of expired job ids, outcomes and results. Call after storing any of these. */
   changed(): void {
     const { state, signal } = this.#replicated;
-    if (state.ledger.groups.size === 0 || signal.aborted) return;
+    if (state.ledger.groups.size === 0 || state.ledger.deferred.size > 0 || signal.aborted) return;
     this.#timer ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
       void this.#sweep()
         .catch(failureOf)
@@ -112,7 +112,7 @@ export class LedgerKeeper {
     const { clock } = this.#options;
     const { state } = this.#replicated;
     const partition = state.ledger.partition(key);
-    if (partition === undefined) return;
+    if (partition === undefined || state.ledger.deferred.size > 0) return;
     if (clock.monotonicMs() - (this.#resultsExpiredMs.get(partition) ?? -Infinity) < resultExpiryIntervalMs) return;
     this.#resultsExpiredMs.set(partition, clock.monotonicMs());
     const cleanup = expireResults(partition, settingsOf(state, key.groupId).resultRetentionMs, clock.wallMs());

@@ -22,6 +22,7 @@ import type { EntryBlock } from "./entry-block.ts";
 import { isSameId } from "./id-hash.ts";
 import { runsPerIdMax } from "./limits.ts";
 import { NoteMap, type StoredNote } from "./note-map.ts";
+import { SlotSet } from "./slot-set.ts";
 import { SpilledEntries } from "./spilled-entries.ts";
 
 export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
@@ -84,6 +85,10 @@ export class LedgerState {
   heapBytes = 0;
   /** The number of unfinished jobs whose id or outcome this coordinator tracks. */
   unfinished = 0;
+  /** The slots whose results and errors are still being loaded; see deferred-outcomes.ts. */
+  readonly deferred: SlotSet = new SlotSet();
+  /** The Unix time at which the latest of those was stored. */
+  deferredUntilMs = 0;
   /**
    * Finds where a job's outcome is kept, by the hash of the job's id. It omits jobs that were dropped as
    * duplicates, and jobs without an id.
@@ -174,9 +179,9 @@ export class LedgerState {
       number: ++this.#lastNumber,
       blocks: new SpillBlockMap(spilled),
       spilled,
-      outcome: new NoteMap(countNote),
-      progress: new NoteMap(countNote),
-      log: new NoteMap(countNote),
+      outcome: new NoteMap(countNote, this.deferred),
+      progress: new NoteMap(countNote, this.deferred),
+      log: new NoteMap(countNote, this.deferred),
     };
     this.#partitions.set(partition.number, partition);
     return partition;

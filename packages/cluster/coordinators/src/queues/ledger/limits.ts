@@ -8,6 +8,8 @@ export const ledgerLimits = {
   entryBytesMax: 268_435_456,
   /** The memory for job ids that each queue may use even when its coordinator has reached `entryBytesMax`. */
   guaranteedBytes: 65_536,
+  /** How much of the end of its log a coordinator loads with its results, before it serves. Older results follow. */
+  promptLoadBytes: 4_194_304,
 } as const;
 
 /**

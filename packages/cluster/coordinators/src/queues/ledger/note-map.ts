@@ -5,6 +5,7 @@ import { bytesOfNumbers, numbersIn } from "../spill/codecs.ts";
 import { PageTree } from "../spill/page-tree.ts";
 import { pageBytes, type ScratchPages } from "../spill/scratch.ts";
 import { type SpillCodec, SpillMap } from "../spill/spill-map.ts";
+import type { SlotSet } from "./slot-set.ts";
 
 export interface StoredNote extends Note {
   /** The note's key in the log, unless it is stored under its job's offset; see `NoteSlots`. */
@@ -35,11 +36,16 @@ export class NoteMap implements SpillCodec<HeldNote> {
   readonly chunkBytes = 56;
   readonly #notes: SpillMap<HeldNote> = new SpillMap(this);
   readonly #onResident: (length: number, sign: 1 | -1) => void;
+  readonly #hidden: SlotSet;
   /** The spilled notes, by `timeMs` and offset. */
   #byTime: PageTree | undefined;
 
-  /** @param onResident gets a note's length, and a `sign` of 1 when the note enters memory or -1 when it leaves. */
-  constructor(onResident: (length: number, sign: 1 | -1) => void) {
+  /**
+   * @param onResident gets a note's length, and a `sign` of 1 when the note enters memory or -1 when it leaves.
+   * @param hidden the slots that are still being loaded. `has` and `get` ignore their notes, which may be superseded.
+   */
+  constructor(onResident: (length: number, sign: 1 | -1) => void, hidden: SlotSet) {
+    this.#hidden = hidden;
     this.#onResident = onResident;
   }
 
@@ -48,12 +54,13 @@ export class NoteMap implements SpillCodec<HeldNote> {
   }
 
   has(offset: number): boolean {
-    return this.#notes.has(offset);
+    return this.#notes.has(offset) && !(this.#hidden.size > 0 && this.#hidden.has(this.slotOf(offset)));
   }
 
   /** Returns a note. A spilled one stays spilled. */
   get(offset: number): StoredNote | undefined {
     const note = this.#notes.peek(offset);
+    if (this.#hidden.has(note?.slot)) return undefined;
     if (note === undefined || "bytes" in note) return note;
     return { format: note.format, timeMs: note.timeMs, slot: note.slot, bytes: readPages(note) };
   }

@@ -7,6 +7,9 @@ import type { ScratchPages } from "../spill/scratch.ts";
 import { SpillMap } from "../spill/spill-map.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import type { StoredNote } from "./note-map.ts";
+import { SlotSet } from "./slot-set.ts";
+
+type SlotRecord = QueueRecord & { kind: "slot" };
 
 /**
  * The number of reusable record keys for job results, progress values and logs, as a multiple of how many of these
@@ -24,8 +27,8 @@ export class NoteSlots {
   readonly #ledger: LedgerState;
   /** Where each slot's note is: its partition's number and its kind as one number, and its offset. */
   readonly #notes = new SpillMap(numbersCodec);
-  /** A bit for each slot that is in use, so that the search for a free one reads nothing from disk. */
-  #used = new Uint8Array(0);
+  /** The slots that are in use, so that the search for a free one reads nothing from disk. */
+  readonly #used = new SlotSet();
   #lastSlot = -1;
 
   constructor(ledger: LedgerState) {
@@ -46,7 +49,7 @@ export class NoteSlots {
    */
   translate(records: readonly QueueRecord[]): readonly QueueRecord[] {
     if (!records.some(isNote)) return records;
-    const slotCount = Math.ceil(slotsPerNote * (this.#notes.size + records.length));
+    const slotCount = Math.ceil(slotsPerNote * (this.#used.size + records.length));
     const assigned = new Map<string, number>();
     return records.map((record): QueueRecord => {
       if (!isNote(record)) return record;
@@ -63,41 +66,48 @@ export class NoteSlots {
     });
   }
 
-  replay({ key: { slot }, value }: QueueRecord & { kind: "slot" }): void {
-    if (this.#isUsed(slot)) this.#free(slot);
-    if (value === null) return;
-    const { kind, key } = value;
-    const { format, timeMs, bytes } = value.note;
+  replay({ key: { slot }, value }: SlotRecord): void {
+    if (!this.#ledger.deferred.delete(slot)) this.#removeNote(slot);
+    if (value === null) return void this.#used.delete(slot);
+    this.#used.add(slot);
+    this.#addNote(slot, value);
+  }
+
+  /** Reserves a slot whose record the load passes over. */
+  defer(slot: number): void {
+    if (!this.#ledger.deferred.has(slot)) this.#removeNote(slot);
+    this.#used.add(slot);
+    this.#ledger.deferred.add(slot);
+  }
+
+  /** Replays a record that the load has passed over, unless its job has got a later note since. */
+  replayDeferred({ key: { slot }, value }: SlotRecord): void {
+    this.#removeNote(slot);
+    if (!this.#ledger.partition(value!.key)?.outcome.has(value!.key.offset)) this.#addNote(slot, value!);
+  }
+
+  #addNote(slot: number, { kind, key, note: { format, timeMs, bytes } }: NonNullable<SlotRecord["value"]>): void {
     const note: StoredNote = { format, timeMs, bytes, slot };
     this.#ledger.replay({ kind, key, value: note });
     const place = this.#ledger.partition(key)!.number * noteKinds.length + noteKinds.indexOf(kind);
     this.#notes.resident.set(slot, [place, key.offset]);
-    if (slot >> 3 >= this.#used.length) {
-      const used = new Uint8Array(2 * (slot >> 3) + 1);
-      used.set(this.#used);
-      this.#used = used;
-    }
-    this.#used[slot >> 3]! |= 1 << (slot & 7);
   }
 
-  #free(slot: number): void {
-    const [place, offset] = this.#notes.get(slot) as [number, number];
+  #removeNote(slot: number): void {
+    const found = this.#used.has(slot) ? this.#notes.get(slot) : undefined;
+    if (found === undefined) return;
+    const [place, offset] = found as [number, number];
     const partition = this.#ledger.numbered(Math.floor(place / noteKinds.length));
     const kind = noteKinds[place % noteKinds.length]!;
     // A copy that has skipped compacted records may have seen the job's next note already, in another slot.
     if (partition?.[kind].slotOf(offset) === slot)
       this.#ledger.replay({ kind, key: { ...partition.key, offset }, value: null });
     this.#notes.resident.delete(slot);
-    this.#used[slot >> 3]! &= ~(1 << (slot & 7));
-  }
-
-  #isUsed(slot: number): boolean {
-    return ((this.#used[slot >> 3] ?? 0) & (1 << (slot & 7))) !== 0;
   }
 
   #nextFree(slotCount: number): number {
     do this.#lastSlot = this.#lastSlot + 1 < slotCount ? this.#lastSlot + 1 : 0;
-    while (this.#isUsed(this.#lastSlot));
+    while (this.#used.has(this.#lastSlot));
     return this.#lastSlot;
   }
 }
