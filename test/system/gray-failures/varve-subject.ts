@@ -1,6 +1,7 @@
 // Three Varve nodes on the machines, under the steady load of the SDK and librdkafka.
 
 import { type ClusterHealth, connect, type Varve } from "@varve/client";
+import { healthProblems } from "@varve/client/tooling";
 import type { NodeId } from "@varve/model";
 import { nodeClock } from "@varve/runtime/node";
 import { grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
@@ -134,13 +135,15 @@ async function electController(wanted: NodeId, processes: Processes, healthAt: H
   const isElected = async () => {
     const deadline = new AbortController();
     const timer = nodeClock.setTimer(10_000, () => deadline.abort());
-    const { controllerId, brokers } = await healthAt(wanted, deadline.signal).finally(() => timer.cancel());
+    const health = await healthAt(wanted, deadline.signal).finally(() => timer.cancel());
+    const { controllerId } = health;
     if (controllerId === undefined || controllerId === paused) return false;
     if (paused !== undefined) {
       processes.resume(paused);
       paused = undefined;
     }
-    if (controllerId === wanted) return !brokers.some(({ isFenced }) => isFenced);
+    // A paused node is demoted for a while.
+    if (controllerId === wanted) return healthProblems(health).length === 0;
     paused = controllerId;
     processes.pause(paused);
     return false;
